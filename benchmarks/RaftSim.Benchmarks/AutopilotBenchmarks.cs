@@ -5,9 +5,8 @@ using RaftSim.Autopilot;
 namespace RaftSim.Benchmarks;
 
 /// <summary>
-/// Measures the computations of autopilot in one round: the state, the plan, and the explanation in words. Half of the
-/// servers run a newer version, there are ten zones, and a few servers are dead, so that autopilot has something to
-/// decide.
+/// Measures one autopilot round: computing the state, the reconciliation plan and the explanation. Half of the servers run a
+/// newer version, there are ten zones, and a few servers are dead, so that the plan is not empty.
 /// </summary>
 public class AutopilotBenchmarks
 {

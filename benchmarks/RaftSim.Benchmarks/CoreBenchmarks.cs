@@ -73,11 +73,11 @@ public class CoreBenchmarks
             _group.TickOnce();
         }
 
-        // Each follower must have received one heartbeat and answered it, and nothing else may have been sent.
+        // Each follower must have received one heartbeat and responded to it, and nothing else may have been sent.
         CoreGroup.Require(_group.Delivered - before == Ticks / Voters * 2 * (Voters - 1));
     }
 
-    // Closed loop: whenever a command is committed, the next one is proposed, in a batch of its own.
+    // Closed loop: whenever a command is committed, the next one is proposed, in a separate batch.
     private void RunWindow(Func<CoreGroup, bool> goesOn)
     {
         int proposed = 0;

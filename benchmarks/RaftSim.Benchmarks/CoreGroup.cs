@@ -4,10 +4,9 @@ using RaftSim.Wire;
 namespace RaftSim.Benchmarks;
 
 /// <summary>
-/// A group of Raft engines that are connected by one queue. There are no codec and no checks, disks complete at once,
-/// and time advances only when the caller passes a later one. After every input, all outputs of the engine are handled,
-/// so that each proposal and each answer is sent separately. The loop that measured the other engines works in the same
-/// way.
+/// A group of Raft engines that are connected by one queue. There is no codec and no checker, disk writes complete immediately,
+/// and time advances only when the caller advances it. All outputs of an engine are drained after every input, so each proposal
+/// and each response is sent separately. The harness that measured the other engines works the same way.
 /// </summary>
 internal sealed class CoreGroup
 {
@@ -45,7 +44,7 @@ internal sealed class CoreGroup
         }
     }
 
-    /// <summary>The position of the leader. It is only valid after <see cref="Elect"/>.</summary>
+    /// <summary>The leader's index in the group. Only valid after <see cref="Elect"/>.</summary>
     public int Leader { get; private set; }
 
     /// <summary>The number of delivered messages.</summary>

@@ -6,8 +6,8 @@ using RaftSim.Server;
 namespace RaftSim.Benchmarks;
 
 /// <summary>
-/// Compares the engines with three servers in one process, which use TCP and store their data on disk. Only ratios
-/// between the engines are meaningful, because callers, servers and disks share one machine.
+/// Compares the engines with three servers in one process, which use TCP and store their data on disk. Only ratios between the
+/// engines are meaningful, because clients, servers and disks share one machine.
 /// </summary>
 [WarmupCount(2)]
 [IterationCount(9)]
@@ -49,13 +49,13 @@ public class EngineBenchmarks : IAsyncDisposable
     [IterationSetup(Target = nameof(FailOver))]
     public void Repair() => RepairAsync().GetAwaiter().GetResult();
 
-    [Benchmark(Description = "commit, 1 caller", OperationsPerInvoke = CommitsEach)]
+    [Benchmark(Description = "commit, 1 client", OperationsPerInvoke = CommitsEach)]
     public Task Commit1() => CommitAsync(1);
 
-    [Benchmark(Description = "commit, 16 callers", OperationsPerInvoke = 16 * CommitsEach)]
+    [Benchmark(Description = "commit, 16 clients", OperationsPerInvoke = 16 * CommitsEach)]
     public Task Commit16() => CommitAsync(16);
 
-    [Benchmark(Description = "commit, 64 callers", OperationsPerInvoke = 64 * CommitsEach)]
+    [Benchmark(Description = "commit, 64 clients", OperationsPerInvoke = 64 * CommitsEach)]
     public Task Commit64() => CommitAsync(64);
 
     [Benchmark(Description = "leader killed, another one commits")]

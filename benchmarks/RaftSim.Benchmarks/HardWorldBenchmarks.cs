@@ -4,7 +4,7 @@ using RaftSim.Simulation;
 namespace RaftSim.Benchmarks;
 
 /// <summary>
-/// Measures worlds of campaigns and worlds with many servers, with all checkers. One operation is one simulated second.
+/// Measures campaign worlds and large clusters, with all checkers. One operation is one simulated second.
 /// </summary>
 public class HardWorldBenchmarks
 {
@@ -13,7 +13,7 @@ public class HardWorldBenchmarks
     private const int ManyServers = 500;
     private const int SecondsOfMany = 5;
 
-    // 100 commands a second, and no other requests.
+    // 100 commands per second, and no other requests.
     private static readonly Workload _work = new() { Gap = Duration.Milliseconds(10), ReadsPerMille = 0 };
 
     private SimWorld _many = null!;

@@ -2,7 +2,7 @@ using RaftSim.Raft;
 
 namespace RaftSim.Benchmarks;
 
-/// <summary>A first-in, first-out queue of messages, stored by value. It grows and never shrinks.</summary>
+/// <summary>A FIFO ring buffer of messages, stored by value. It grows and never shrinks.</summary>
 internal sealed class MessageQueue
 {
     // The queue starts small, because benchmarks with new groups would measure its allocation, too. The size is a power

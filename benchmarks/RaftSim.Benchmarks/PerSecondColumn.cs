@@ -5,7 +5,7 @@ using BenchmarkDotNet.Running;
 
 namespace RaftSim.Benchmarks;
 
-/// <summary>Shows how many operations of a row fit into a second, based on the median.</summary>
+/// <summary>Shows a benchmark's throughput in operations per second, based on the median.</summary>
 internal sealed class PerSecondColumn : IColumn
 {
     public string Id => nameof(PerSecondColumn);
@@ -22,7 +22,7 @@ internal sealed class PerSecondColumn : IColumn
 
     public UnitType UnitType => UnitType.Dimensionless;
 
-    public string Legend => "Operations in a second, by the median; docs/BENCHMARKS.md says what an operation is";
+    public string Legend => "Median throughput in operations per second; docs/BENCHMARKS.md defines an operation";
 
     public string GetValue(Summary summary, BenchmarkCase benchmarkCase) =>
         summary[benchmarkCase]?.ResultStatistics is { Median: > 0 } figures

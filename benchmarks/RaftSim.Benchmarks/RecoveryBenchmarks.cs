@@ -3,8 +3,8 @@ using BenchmarkDotNet.Attributes;
 namespace RaftSim.Benchmarks;
 
 /// <summary>
-/// Reads a write-ahead log of 256 MB as a server does at its start. One operation is one MB (a million bytes) of log,
-/// so operations per second are MB/s.
+/// Recovers a 256 MB write-ahead log, as a server does at startup. One operation is one MB (a million bytes) of log, so
+/// operations per second are MB/s.
 /// </summary>
 [WarmupCount(2)]
 [IterationCount(7)]
@@ -19,7 +19,7 @@ public class RecoveryBenchmarks
     [Params(100, 4096)]
     public int EntryBytes { get; set; }
 
-    // 1 is typical of a server with one caller at a time, 64 of a busy one.
+    // 1 is typical of a server with one client at a time, 64 of a busy one.
     [Params(1, 64)]
     public int EntriesPerBatch { get; set; }
 

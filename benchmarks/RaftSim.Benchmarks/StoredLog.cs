@@ -53,7 +53,7 @@ internal sealed class StoredLog : IDisk
         _disk.Submit(op);
     }
 
-    /// <summary>Reads the log as a server does at its start.</summary>
+    /// <summary>Recovers the log from memory, as a server does at startup.</summary>
     public int Recover()
     {
         WriteAheadLog log = Open(_disk);
@@ -61,7 +61,7 @@ internal sealed class StoredLog : IDisk
         return Check(log);
     }
 
-    /// <summary>Does the same with the files that <see cref="CopyTo"/> has written.</summary>
+    /// <summary>Recovers the log from the files that <see cref="CopyTo"/> has written.</summary>
     public int RecoverFrom(string folder)
     {
         using BlockingCollection<DiskCompletion> completions = [];
@@ -77,7 +77,7 @@ internal sealed class StoredLog : IDisk
         return Check(log);
     }
 
-    /// <summary>Writes the files of the log to a folder.</summary>
+    /// <summary>Writes the files of the log to a directory.</summary>
     public void CopyTo(string folder)
     {
         foreach (FileId file in Ask(new DiskOp(1, DiskOpKind.List)).Files.ToArray())

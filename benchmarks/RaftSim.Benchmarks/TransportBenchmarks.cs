@@ -4,7 +4,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Benchmarks;
 
-/// <summary>Compares the commit throughput over WebSockets with that over TCP, with every write synced.</summary>
+/// <summary>Compares the commit throughput over WebSockets with that over TCP, with an fsync for every write.</summary>
 [WarmupCount(6)]
 [IterationCount(15)]
 [InvocationCount(1, 1)]

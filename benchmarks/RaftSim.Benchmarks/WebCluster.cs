@@ -10,7 +10,7 @@ using RaftSim.Runtime;
 
 namespace RaftSim.Benchmarks;
 
-/// <summary>Three web applications in this process, each with a Raft server and a data folder.</summary>
+/// <summary>Three web applications in this process, each with a Raft server and a data directory.</summary>
 internal sealed class WebCluster : IAsyncDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("raftsim-transports-");

@@ -7,8 +7,7 @@ using RaftSim.Wire;
 namespace RaftSim.Benchmarks;
 
 /// <summary>
-/// Measures the encoding by a leader and the decoding by a follower of an Append with one entry, about 350 bytes as
-/// sent.
+/// Measures encoding (leader) and decoding (follower) of an Append with one entry, about 350 bytes on the wire.
 /// </summary>
 public class WireBenchmarks
 {

@@ -3,11 +3,10 @@ using RaftSim.Simulation;
 
 namespace RaftSim.Benchmarks;
 
-/// <summary>Measures a calm world of five servers, with all checkers. One operation is one simulated second.</summary>
+/// <summary>Measures a fault-free world of five servers, with all checkers. One operation is one simulated second.</summary>
 public class WorldBenchmarks
 {
-    // These runs are long because of the just-in-time compiler: the first few thousand simulated seconds are several
-    // times slower.
+    // These runs are long because of JIT warm-up: the first few thousand simulated seconds are several times slower.
     private const int IdleSeconds = 2000;
     private const int BusySeconds = 200;
     private const int RequestsPerSecond = 20;

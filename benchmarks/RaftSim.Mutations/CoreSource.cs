@@ -29,7 +29,7 @@ internal sealed class CoreSource
     private readonly CSharpCompilation _clean;
     private readonly string[] _projects;
 
-    /// <summary>Builds the simulator of a checkout or its tests, which also generates a part of the source of Core.</summary>
+    /// <summary>Builds a checkout's simulator or its tests, which also produces Core's generated sources.</summary>
     public CoreSource(string root, bool hasTests = false)
     {
         Root = Path.GetFullPath(root);
@@ -64,7 +64,9 @@ internal sealed class CoreSource
         return !_clean.ReplaceSyntaxTree(clean, changed).GetSemanticModel(changed).GetDiagnostics(member.Span).Any(IsError);
     }
 
-    /// <summary>Fills a folder with this program, what was built of the checkout, and Core with a switch for each bug.</summary>
+    /// <summary>
+    /// Copies this program and the checkout's build output to a directory, and compiles Core into it with one switch per bug.
+    /// </summary>
     public void Build(IReadOnlyList<Bug> bugs, string folder)
     {
         Copy(AppContext.BaseDirectory, folder);

@@ -2,12 +2,12 @@ using static System.FormattableString;
 
 namespace RaftSim.Mutations;
 
-/// <summary>Prints what became of each mutation of a draw, and the share of the harmful ones that were found.</summary>
+/// <summary>Prints the result for each mutation of a draw, and the share of harmful mutations that were detected.</summary>
 internal static class DrawReport
 {
     private static readonly string[] _benign = ["equivalent", "harmless"];
 
-    /// <summary>A survivor counts as harmful unless <c>survivors.tsv</c> says that it is equivalent or harmless.</summary>
+    /// <summary>A survivor counts as harmful unless <c>survivors.tsv</c> labels it as equivalent or harmless.</summary>
     public static void Print(string root, IReadOnlyList<Suspect> suspects)
     {
         Dictionary<string, string> labels = File.ReadLines(Path.Combine(root, "benchmarks/RaftSim.Mutations/survivors.tsv"))
@@ -33,6 +33,6 @@ internal static class DrawReport
             $"{suspects.Count} mutations: {found - byTests} found by seeds, {byTests} by tests{string.Concat(counts)}"));
         Console.WriteLine(Invariant($"found {found} of {harmful} harmful ones, {100.0 * found / Math.Max(harmful, 1):F0} %"));
 
-        string LabelOf(Suspect suspect) => labels.GetValueOrDefault(suspect.Bug.Name, "unread");
+        string LabelOf(Suspect suspect) => labels.GetValueOrDefault(suspect.Bug.Name, "unlabelled");
     }
 }

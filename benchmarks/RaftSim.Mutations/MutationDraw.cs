@@ -17,8 +17,8 @@ internal static class MutationDraw
         [("negated", Negate), ("bound moved", MoveBound), ("dropped", Drop)];
 
     /// <summary>
-    /// Returns the mutations that compile and have the lowest hashes of the seed and their place. So a change elsewhere in
-    /// the source leaves a draw nearly the same.
+    /// Returns the mutations that compile and have the lowest hashes of the seed and their source location, so that unrelated
+    /// edits leave a draw nearly unchanged.
     /// </summary>
     public static List<Bug> Of(CoreSource source, int seed, int count, string[] files)
     {
@@ -26,7 +26,7 @@ internal static class MutationDraw
         List<Bug> drawn = [];
         for (int kind = 0; kind < _kinds.Length; kind++)
         {
-            // A node is changed once, because a second mutation would find another node in its place.
+            // Each node is mutated at most once, because the first mutation replaces the node that a second one would expect.
             HashSet<SyntaxNode> taken = [.. drawn.Select(bug => bug.Edits[0].Node)];
             Bug[] shuffled =
             [
@@ -64,7 +64,7 @@ internal static class MutationDraw
     private static bool IsInScope(SyntaxTree file) =>
         file.FilePath.Split('/') is ["src", "RaftSim.Core", string folder, not "Typed", ..] && _folders.Contains(folder);
 
-    // Assertions, the checks of arguments and settings, and texts decide nothing in a correct program.
+    // Assertions, argument and settings validation, and message strings do not affect the behaviour of a correct program.
     private static bool IsInScope(SyntaxNode node) => node switch
     {
         ExpressionStatementSyntax { Expression: InvocationExpressionSyntax call } =>
@@ -77,7 +77,7 @@ internal static class MutationDraw
         _ => node is not InterpolatedStringExpressionSyntax,
     };
 
-    // The condition of a branch or loop, or one part of a condition with && or ||.
+    // Negates the condition of a branch or loop, or one operand of && or ||.
     private static Edit? Negate(SyntaxNode node)
     {
         bool isCondition = node is ExpressionSyntax && node.Parent switch
@@ -92,7 +92,7 @@ internal static class MutationDraw
             : null;
     }
 
-    // A comparison includes or excludes its bound, or "+ 1" or "- 1" is left out.
+    // Off-by-one: swaps a strict and a non-strict comparison, or drops "+ 1" or "- 1".
     private static Edit? MoveBound(SyntaxNode node)
     {
         SyntaxKind? moved = node.Kind() switch
@@ -113,7 +113,7 @@ internal static class MutationDraw
         });
     }
 
-    // An assignment, a call, or a jump without a value.
+    // Drops an expression statement, a continue, or a return without a value.
     private static Edit? Drop(SyntaxNode node) =>
         node is ExpressionStatementSyntax or ContinueStatementSyntax or ReturnStatementSyntax { Expression: null }
             ? new Edit(node, (current, isOn) => IfStatement(

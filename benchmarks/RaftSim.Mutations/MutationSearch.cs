@@ -1,13 +1,13 @@
 namespace RaftSim.Mutations;
 
-/// <summary>What the search knows of one mutation.</summary>
+/// <summary>The search state of one mutation.</summary>
 internal sealed class Suspect(int number, Bug bug)
 {
     public int Number => number;
 
     public Bug Bug => bug;
 
-    /// <summary>The number of seeds that have run its code.</summary>
+    /// <summary>The number of seeds that have executed the mutated code.</summary>
     public int Reached { get; set; }
 
     /// <summary>Whether it has changed a run in which it was the only bug.</summary>
@@ -17,8 +17,9 @@ internal sealed class Suspect(int number, Bug bug)
 }
 
 /// <summary>
-/// Looks for mutations, seed after seed and test after test. Those that survive their first seeds share a run, since most of
-/// them change little. A find counts only if the mutation fails alone, so sharing can lose a find but never adds one.
+/// Tries to detect mutations, seed by seed and then test by test. Mutants that survive their first seeds are batched into one
+/// run, since most of them change little. A detection counts only if the mutant fails in isolation, so batching can cause false
+/// negatives but no false positives.
 /// </summary>
 internal sealed class MutationSearch(Simulator simulator, IReadOnlyList<Bug> bugs, int together)
 {
@@ -32,7 +33,7 @@ internal sealed class MutationSearch(Simulator simulator, IReadOnlyList<Bug> bug
         Suspect[] live = [.. clean.Reached.Select(number => Suspects[number]).Where(suspect => suspect.Found is null)];
         Array.ForEach(live, suspect => suspect.Reached++);
 
-        // Other neighbours for each seed, so that no mutation always hides another.
+        // Shuffles the batches for each seed, so that no mutant always masks another.
         live = [.. live.OrderBy(suspect => Prng.Hash(seed, (ulong)suspect.Number))];
         IEnumerable<Suspect[]> groups = live.Where(suspect => suspect.Reached <= SeedsAlone).Chunk(1)
             .Concat(live.Where(suspect => suspect.Reached > SeedsAlone).Chunk(together));
@@ -42,7 +43,9 @@ internal sealed class MutationSearch(Simulator simulator, IReadOnlyList<Bug> bug
         }
     }
 
-    /// <summary>A test that also fails without a bug finds nothing. Some do, because Core has switches.</summary>
+    /// <summary>
+    /// Runs a test against the survivors. Ignores tests that also fail without a bug, as some do because Core has switches.
+    /// </summary>
     public void Try(string test)
     {
         Trial trial = new(0, [], test);
@@ -64,7 +67,7 @@ internal sealed class MutationSearch(Simulator simulator, IReadOnlyList<Bug> bug
         }
         else if (outcome.Checker is not null)
         {
-            // A run that hangs costs more than many that pass, so its mutations are tried one by one instead of by halves.
+            // A run that hangs costs more than many that pass, so its mutations are tried one by one instead of by bisection.
             bool isCostly = outcome.Seconds > clean.Seconds * group.Length;
             foreach (Suspect[] part in group.Chunk(isCostly ? 1 : (group.Length + 1) / 2))
             {

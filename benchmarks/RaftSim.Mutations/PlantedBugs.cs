@@ -7,7 +7,7 @@ namespace RaftSim.Mutations;
 
 /// <summary>
 /// Puts the patches of <c>tests/tools/Mutants</c> behind switches. A member that a patch changes gets both bodies, and the
-/// members that it adds are always there.
+/// members that it adds are unconditional.
 /// </summary>
 internal static class PlantedBugs
 {

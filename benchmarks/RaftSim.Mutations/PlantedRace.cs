@@ -2,19 +2,19 @@ using static System.FormattableString;
 
 namespace RaftSim.Mutations;
 
-/// <summary>Measures the processor time that default worlds need to find each planted bug, in one or two checkouts.</summary>
+/// <summary>Measures the CPU time that default worlds need to find each planted bug, in one or two checkouts.</summary>
 internal static class PlantedRace
 {
-    // Enough for the just-in-time compiler to finish, whose time belongs to no bug.
+    // Enough for JIT compilation to finish, so that its time is not attributed to a bug.
     private const int WarmUpSeeds = 150;
 
     private const int RateSeeds = 150;
 
-    /// <summary>The checkouts take turns, so that the load of the machine affects them alike.</summary>
+    /// <summary>Interleaves the checkouts, so that machine load affects them equally.</summary>
     public static void Run(IReadOnlyList<Simulator> simulators, IReadOnlyList<string> names, ulong first, int seeds)
     {
         _ = RatesOf(simulators, first + RateSeeds, WarmUpSeeds);
-        Print("virtual seconds a second", RatesOf(simulators, first, RateSeeds), rate => $"{rate:F0}");
+        Print("virtual seconds per second", RatesOf(simulators, first, RateSeeds), rate => $"{rate:F0}");
         List<Search[]> rows = [];
         for (int bug = 0; bug < names.Count; bug++)
         {

@@ -44,7 +44,7 @@ internal static class Program
         Option<int> together = Number("--together", "How many survivors share a run; 1 is exact and slow", 12);
         Option<string[]> only = Only();
         Option<string[]> files = Texts("--files", "Draws only from files with one of these in their path");
-        Option<string[]> tests = Texts("--tests", "Asks only tests with one of these in their name");
+        Option<string[]> tests = Texts("--tests", "Runs only tests with one of these in their name");
         Option<bool> planted = new("--planted") { Description = "Looks for the bugs of tests/tools/Mutants instead" };
         Command command = new("draw", "Draws mechanical mutations and reports which ones default worlds or tests find.")
         {
@@ -83,7 +83,7 @@ internal static class Program
         Option<int> first = Number("--first", "The first seed", 1);
         Option<int> seeds = Number("--seeds", "How many worlds look for each bug at most", 1000);
         Option<string[]> only = Only();
-        Command command = new("planted", "Measures the processor time that default worlds need for the planted bugs.")
+        Command command = new("planted", "Measures the CPU time that default worlds need for the planted bugs.")
         {
             against, first, seeds, only,
         };

@@ -4,18 +4,18 @@ using System.Text.Json;
 namespace RaftSim.Mutations;
 
 /// <summary>
-/// A build with bugs, and a <see cref="Worker"/> that runs it. A bug may hang or end that process; it is then replaced.
+/// A build with bugs, and a <see cref="Worker"/> that runs it. If a bug hangs or crashes the worker, it is restarted.
 /// </summary>
 internal sealed class Simulator : IDisposable
 {
-    // Several times as long as the slowest clean world takes in a new process.
+    // Several times as long as the slowest bug-free world takes in a new process.
     private static readonly TimeSpan _hangsAfter = TimeSpan.FromSeconds(30);
 
     private readonly DirectoryInfo _folder;
     private readonly Dictionary<ulong, Outcome> _clean = [];
     private Process? _worker;
 
-    // Some tests look for files of the checkout above their own folder.
+    // Some tests look for files of the checkout above their own directory.
     private Simulator(string root) => _folder = Directory.CreateDirectory(
         Path.Combine(root, "src/RaftSim.Simulation/bin", $"bugs-{Path.GetRandomFileName()}"));
 
@@ -34,7 +34,9 @@ internal sealed class Simulator : IDisposable
         }
     }
 
-    /// <summary>Returns the outcome of a seed without bugs. Throws if it fails, because no find would then count.</summary>
+    /// <summary>
+    /// Returns the outcome of a seed without bugs. Throws if it fails, because no detection would then be valid.
+    /// </summary>
     public Outcome Clean(ulong seed)
     {
         Outcome outcome = _clean[seed] = _clean.GetValueOrDefault(seed) ?? Run(seed);
@@ -50,7 +52,7 @@ internal sealed class Simulator : IDisposable
 
     public Outcome Run(ulong seed, params int[] bugs) => Run(new Trial(seed, bugs));
 
-    /// <summary>The outcome without bugs, if it is known, gives a slow test more time before it counts as hanging.</summary>
+    /// <summary>Runs a trial. The bug-free baseline, if known, extends the hang timeout for a slow test.</summary>
     public Outcome Run(Trial trial, Outcome? clean = null)
     {
         TimeSpan limit = _hangsAfter + TimeSpan.FromSeconds(5 * (clean?.Seconds ?? 0));
@@ -90,11 +92,11 @@ internal sealed class Simulator : IDisposable
             RedirectStandardOutput = true,
             RedirectStandardError = true,
 
-            // As in a campaign of raftsim. Otherwise the just-in-time compiler is still busy after hundreds of worlds.
+            // As in a raftsim campaign. Otherwise the JIT compiler is still busy after hundreds of worlds.
             Environment = { ["DOTNET_TC_CallCountingDelayMs"] = "0" },
         })!;
 
-        // Discards the stack of a crash, which could fill the pipe.
+        // Discards the stack trace of a crash, which could fill the pipe.
         worker.BeginErrorReadLine();
         return worker;
     }

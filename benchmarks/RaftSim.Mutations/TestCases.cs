@@ -4,7 +4,7 @@ using Xunit.Sdk;
 
 namespace RaftSim.Mutations;
 
-/// <summary>Runs single tests in this process, where bugs can be switched. Tests with real servers are not among them.</summary>
+/// <summary>Runs single tests in this process, where bugs can be switched. Tests with real servers are excluded.</summary>
 internal sealed class TestCases
 {
     private readonly SortedDictionary<string, (AssemblyName Project, ITestCase Case)> _cases = new(StringComparer.Ordinal);
@@ -19,7 +19,7 @@ internal sealed class TestCases
             xunit.GetDiscoverer(Reflector.Wrap(tests)).Find(includeSourceInformation: false, found, new Defaults());
             foreach (ITestCaseDiscoveryMessage one in found.All.OfType<ITestCaseDiscoveryMessage>())
             {
-                // Long arguments are cut off in a name.
+                // Display names truncate long arguments, so they can collide.
                 string name = one.TestCase.DisplayName;
                 _cases[_cases.ContainsKey(name) ? $"{name} {one.TestCase.UniqueID}" : name] = (tests.GetName(), one.TestCase);
             }

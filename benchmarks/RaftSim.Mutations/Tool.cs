@@ -2,10 +2,10 @@ using System.Diagnostics;
 
 namespace RaftSim.Mutations;
 
-/// <summary>Runs another program to its end.</summary>
+/// <summary>Runs another program to completion.</summary>
 internal static class Tool
 {
-    /// <summary>Returns its output. Throws <see cref="InvalidOperationException"/> with that if it fails.</summary>
+    /// <summary>Returns its output. Throws <see cref="InvalidOperationException"/> with the output if it fails.</summary>
     public static string Run(string folder, string program, params string[] arguments)
     {
         using Process process = Process.Start(new ProcessStartInfo(program, arguments)

@@ -7,15 +7,17 @@ namespace RaftSim.Mutations;
 internal sealed record Trial(ulong Seed, int[] Bugs, string? Test = null);
 
 /// <summary>The result of a trial.</summary>
-/// <param name="Checker">What has failed; <see langword="null"/> if the world or test passed.</param>
-/// <param name="Seconds">The processor time that it took.</param>
+/// <param name="Checker">
+/// The checker that failed, or a marker for a failed test, crash or hang; <see langword="null"/> if the world or test passed.
+/// </param>
+/// <param name="Seconds">The CPU time used.</param>
 internal sealed record Outcome(string? Checker, double Seconds)
 {
     public double VirtualSeconds { get; init; }
 
     public UInt128 Trace { get; init; }
 
-    /// <summary>The bugs, on or off, in code that has run.</summary>
+    /// <summary>The bugs whose code was executed, whether enabled or not.</summary>
     public int[] Reached { get; init; } = [];
 }
 

@@ -7,8 +7,8 @@ using RaftSim.Runtime;
 namespace RaftSim.Race;
 
 /// <summary>
-/// Compares reads of the operator API with an empty endpoint of the same web server, on the leader and on a follower of
-/// three servers in one process. The paths take short turns, so that a change of the machine's speed affects all of them.
+/// Compares reads of the operator API with an empty endpoint of the same web server, on the leader and on a follower of three
+/// servers in one process. The paths are interleaved in short rounds, so that drift in machine speed affects all of them equally.
 /// </summary>
 internal static class ApiReads
 {
@@ -16,7 +16,7 @@ internal static class ApiReads
     private const int RequestsOfTurn = 4_000;
     private const int Turns = 40;
 
-    // The just-in-time compiler needs some seconds when all processors are busy.
+    // JIT warm-up takes several seconds when all cores are busy.
     private const int WarmUpTurns = 25;
     private const string Nothing = "/nothing";
     private const string Health = "/v1/operator/autopilot/health";
@@ -33,7 +33,7 @@ internal static class ApiReads
         report.PrintReads("follower", _paths, await MeasureAsync(cluster.Servers.First(server => server != leader)));
     }
 
-    // Returns the requests per second of each path, for each turn.
+    // Returns the requests per second of each path, for each round.
     private static async Task<double[][]> MeasureAsync(LocalServer server)
     {
         await using WebApplication web = OperatorWebHost.Create(server, "127.0.0.1:0");
@@ -45,7 +45,7 @@ internal static class ApiReads
             await Waiting.UntilAsync(() => Task.FromResult(first.StatusOf(Health) == 200), "the cluster is not healthy");
         }
 
-        // The callers block, so they must not take a thread from the web server's pool.
+        // The clients block, so they must not take a thread from the web server's pool.
         return await Task.Factory.StartNew(
             () => TakeTurns(address), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
     }

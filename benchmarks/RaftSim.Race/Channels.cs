@@ -2,12 +2,14 @@ using Grpc.Net.Client;
 
 namespace RaftSim.Race;
 
-/// <summary>The same gRPC client for all contenders.</summary>
+/// <summary>The same gRPC client for all benchmarked clusters.</summary>
 internal static class Channels
 {
     /// <summary>Returns a client for a port.</summary>
     /// <param name="port">The port.</param>
-    /// <param name="certificates">The folder of the certificate that the port uses; <see langword="null"/> without TLS.</param>
+    /// <param name="certificates">
+    /// The directory of the certificate that the port uses; <see langword="null"/> without TLS.
+    /// </param>
     public static GrpcChannel To(int port, string? certificates = null)
     {
         SocketsHttpHandler handler = new() { EnableMultipleHttp2Connections = true };

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace RaftSim.Race;
 
-/// <summary>A process that ends with this one.</summary>
+/// <summary>A child process that is killed on disposal.</summary>
 internal sealed class ChildProcess : IDisposable
 {
     private readonly Process _process;
@@ -19,14 +19,14 @@ internal sealed class ChildProcess : IDisposable
         };
         _process = Process.Start(start)!;
 
-        // A full pipe would stop the process.
+        // A full pipe would block the process.
         _process.ErrorDataReceived += (_, line) => _firstError ??= line.Data;
         _process.BeginErrorReadLine();
     }
 
     public int Id => _process.Id;
 
-    /// <summary>Sends a line and returns the line that answers it.</summary>
+    /// <summary>Writes a request line to stdin and returns the response line from stdout.</summary>
     public async Task<string> AskAsync(string line)
     {
         try
@@ -39,11 +39,11 @@ internal sealed class ChildProcess : IDisposable
         }
         catch (IOException)
         {
-            // It has ended.
+            // The process has exited.
         }
 
         await _process.WaitForExitAsync();
-        throw new InvalidOperationException($"a member has ended: {_firstError}");
+        throw new InvalidOperationException($"a member has exited: {_firstError}");
     }
 
     public void Kill()

@@ -3,7 +3,7 @@ using Grpc.Core;
 
 namespace RaftSim.Race;
 
-/// <summary>Lets two contenders write in turns, and kills their leaders.</summary>
+/// <summary>Measures the write throughput and latency of two clusters in alternating rounds, then their failover time.</summary>
 internal sealed class Contest(RaceSettings settings, IContender rival, IContender own)
 {
     /// <summary>The length of <see cref="Value"/>.</summary>
@@ -15,7 +15,7 @@ internal sealed class Contest(RaceSettings settings, IContender rival, IContende
     /// <summary>The value that every write sets, unless another size is chosen.</summary>
     public static byte[] Value => ValueOf(ValueBytes);
 
-    /// <summary>Returns a value that cannot be compressed, so that every disk has to store all of it.</summary>
+    /// <summary>Returns an incompressible value, so that every disk has to store all of it.</summary>
     public static byte[] ValueOf(int bytes)
     {
         byte[] value = new byte[bytes];
@@ -36,7 +36,7 @@ internal sealed class Contest(RaceSettings settings, IContender rival, IContende
         {
             foreach (int callers in settings.Callers)
             {
-                await Console.Error.WriteLineAsync($"turn {turn + 1} of {settings.Turns}: {callers} callers");
+                await Console.Error.WriteLineAsync($"turn {turn + 1} of {settings.Turns}: {callers} clients");
                 foreach (IContender contender in both)
                 {
                     int leader = await contender.LeaderAsync();
@@ -60,13 +60,13 @@ internal sealed class Contest(RaceSettings settings, IContender rival, IContende
         return result;
     }
 
-    // Returns the time, in milliseconds, from the death of the leader until one of the others has committed a write.
+    // Returns the failover time in milliseconds: from killing the leader until another member has committed a write.
     private static async Task<double> FailOverAsync(IContender cluster)
     {
         int leader = await cluster.LeaderAsync();
         int[] others = [.. Enumerable.Range(0, 3).Where(member => member != leader)];
 
-        // Connections are open, as those of a client that works all the time.
+        // Opens the connections in advance, as a continuously active client would have.
         await Task.WhenAll(others.Select(member => cluster.WriteAsync(member, default)));
         using CancellationTokenSource done = new();
         TaskCompletionSource committed = new(TaskCreationOptions.RunContinuationsAsynchronously);

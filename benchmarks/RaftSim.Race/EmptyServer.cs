@@ -3,7 +3,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Race;
 
-/// <summary>Answers each request at once and does nothing. With a gRPC port, it shows what the calls alone cost.</summary>
+/// <summary>A no-op server that responds immediately. Behind a gRPC port, it measures the RPC overhead alone.</summary>
 internal sealed class EmptyServer : IOperator
 {
     private readonly Task<ServerReply> _reply = Task.FromResult<ServerReply>(new CommandReply(new(1), default));

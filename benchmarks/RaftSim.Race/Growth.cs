@@ -7,20 +7,20 @@ using RaftSim.Server;
 
 namespace RaftSim.Race;
 
-/// <summary>Measures how cost grows with the number of servers, with the log, and with the absence of a server.</summary>
+/// <summary>Measures how performance scales with cluster size, log length and a follower's downtime.</summary>
 internal static class Growth
 {
     private const int Callers = 256;
     private const int LogEntries = 1_000_000;
 
-    // Ten minutes with a thousand commands a second.
+    // Ten minutes at 1,000 commands per second.
     private const int Missed = 600_000;
 
     private static readonly ProposeRequest _command = new(KeyValueStore.Put(Contest.Key, Contest.Value));
 
     public static async Task RunAsync(DirectoryInfo folder)
     {
-        Write($"| servers | commits/s, 64 callers | p50 ms, 1 caller |");
+        Write($"| servers | commits/s, 64 clients | p50 ms, 1 client |");
         Write($"|---|---|---|");
         foreach (int servers in new[] { 3, 5, 11, 51 })
         {
@@ -79,10 +79,10 @@ internal static class Growth
     private static async Task MeasureAbsenceAsync(DirectoryInfo folder)
     {
         await using LocalCluster cluster = await StartAsync(folder, takesSnapshots: true);
-        Write($"after an absence of {Missed} commands: {await ReturnAsync(cluster, leader => FillAsync(leader, Missed)):0.0} s");
+        Write($"after missing {Missed} commands: {await ReturnAsync(cluster, leader => FillAsync(leader, Missed)):0.0} s");
     }
 
-    // Kills a follower, and returns how many seconds it needs, once it is started again, until it has what the leader has.
+    // Kills and restarts a follower. Returns the seconds from the restart until it has caught up with the leader.
     private static async Task<double> ReturnAsync(LocalCluster cluster, Func<LocalServer, Task> meanwhile)
     {
         LocalServer leader = await cluster.WaitForLeaderAsync();
@@ -103,7 +103,7 @@ internal static class Growth
             DataFolder = Directory.CreateDirectory(Path.Combine(folder.FullName, Guid.NewGuid().ToString())).FullName,
             StateMachine = _ => takesSnapshots ? new KeyValueStore() : new Forgetful(),
 
-            // Autopilot must not remove the server that is away.
+            // Autopilot must not remove the server that is down.
             Configure = static options => options.InitialAutopilot = options.InitialAutopilot with { CleanupDeadServers = false },
         });
         await cluster.StartAsync();

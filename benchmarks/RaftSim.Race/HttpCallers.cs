@@ -6,15 +6,15 @@ using System.Text;
 namespace RaftSim.Race;
 
 /// <summary>
-/// Callers of an HTTP server that each keep one connection and send the next request when they have the reply. One
-/// thread serves all of them with blocking sockets and reads only what it needs, so it costs little beside the server.
+/// Closed-loop HTTP clients with one connection each. A single thread drives all of them with blocking sockets and parses only
+/// what it needs, so its overhead is small compared with the server's.
 /// </summary>
 internal sealed class HttpCallers : IDisposable
 {
     private readonly Socket[] _sockets;
     private readonly byte[] _reply = new byte[64 << 10];
 
-    /// <summary>Connects the callers.</summary>
+    /// <summary>Connects the clients.</summary>
     public HttpCallers(IPEndPoint server, int callers)
     {
         _sockets = new Socket[callers];
@@ -26,8 +26,8 @@ internal sealed class HttpCallers : IDisposable
     }
 
     /// <summary>
-    /// Reads a path <paramref name="times"/> times altogether. Throws if a reply has another status than 200, or 429,
-    /// which a cluster on a busy machine has for its health.
+    /// Sends <paramref name="times"/> GET requests in total. Throws on any status other than 200 or 429, which the health
+    /// endpoint can return on a busy machine.
     /// </summary>
     public void Get(string path, int times)
     {
@@ -37,7 +37,7 @@ internal sealed class HttpCallers : IDisposable
             Socket socket = _sockets[i % _sockets.Length];
             if (i >= _sockets.Length && Receive(socket) is not (200 or 429) and int status)
             {
-                throw new InvalidOperationException($"{path} was answered with status {status}");
+                throw new InvalidOperationException($"{path} returned status {status}");
             }
 
             if (i < times)
@@ -47,7 +47,7 @@ internal sealed class HttpCallers : IDisposable
         }
     }
 
-    /// <summary>Reads a path once and returns the status.</summary>
+    /// <summary>Sends one GET request and returns the status code.</summary>
     public int StatusOf(string path)
     {
         _sockets[0].Send(Encoding.ASCII.GetBytes($"GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n"));
@@ -62,7 +62,7 @@ internal sealed class HttpCallers : IDisposable
         }
     }
 
-    // Reads one reply to its end and returns its status.
+    // Reads one complete response and returns its status code.
     private int Receive(Socket socket)
     {
         int received = 0;

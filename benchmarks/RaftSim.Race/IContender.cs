@@ -1,21 +1,21 @@
 namespace RaftSim.Race;
 
-/// <summary>A cluster of three processes that takes part in the race.</summary>
+/// <summary>A three-process cluster under benchmark.</summary>
 internal interface IContender : IAsyncDisposable
 {
     /// <summary>The name in the results.</summary>
     string Name { get; }
 
-    /// <summary>The ways in which callers can write through a member, by name.</summary>
+    /// <summary>The named client modes for writing through a member, each with its measurement function.</summary>
     IReadOnlyList<(string Way, Func<int, int, TimeSpan, Task<Load>> Measure)> Ways { get; }
 
-    /// <summary>The ways in which callers can make linearizable reads through a member, by name.</summary>
+    /// <summary>The named client modes for linearizable reads through a member, each with its measurement function.</summary>
     IReadOnlyList<(string Way, Func<int, int, TimeSpan, Task<Load>> Measure)> ReadWays { get; }
 
     /// <summary>Starts all members. Returns when one of them leads.</summary>
     Task StartAsync();
 
-    /// <summary>Returns the number of the member that leads, or -1 if there is no leader.</summary>
+    /// <summary>Returns the index of the leader, or -1 if there is no leader.</summary>
     Task<int> LeaderAsync();
 
     /// <summary>Writes one value through a member over gRPC. Returns when the write is committed; throws if it fails.</summary>

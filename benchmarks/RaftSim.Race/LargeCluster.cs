@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace RaftSim.Race;
 
-/// <summary>Three processes of <see cref="LargeMember"/>, and what Linux records about them.</summary>
+/// <summary>Three processes of <see cref="LargeMember"/>, with their statistics from /proc.</summary>
 internal sealed class LargeCluster(string folder, string engine) : IDisposable
 {
     public const int Size = 3;
@@ -34,7 +34,7 @@ internal sealed class LargeCluster(string folder, string engine) : IDisposable
     /// <summary>Kills a member with SIGKILL.</summary>
     public void Kill(int member) => _members[member]?.Kill();
 
-    /// <summary>Returns the answer of a member when it has carried out an order.</summary>
+    /// <summary>Sends a command to a member, and returns its response once it has been executed.</summary>
     public Task<string> OrderAsync(int member, params object[] words) =>
         _members[member]!.AskAsync(string.Join('\t', words)).WaitAsync(_orderTimeout);
 

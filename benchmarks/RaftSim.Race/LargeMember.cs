@@ -6,15 +6,15 @@ using RaftSim.Runtime;
 namespace RaftSim.Race;
 
 /// <summary>
-/// A process with one server whose state is in SQLite. It carries out orders from its standard input, and ends with it or with
-/// its server.
+/// A process with one server whose state is in SQLite. It executes commands from standard input, and exits when that is closed or
+/// the server stops.
 /// </summary>
 internal sealed class LargeMember(ServerHost server)
 {
     /// <summary>The limit of the process's heap.</summary>
     public const long HeapBytes = 256 << 20;
 
-    /// <summary>The number of callers whose writes are timed.</summary>
+    /// <summary>The number of clients whose writes are timed.</summary>
     public const int Callers = 4;
 
     private static readonly byte[] _write = KeyValueStore.Put(Contest.Key, Contest.Value);
@@ -40,7 +40,7 @@ internal sealed class LargeMember(ServerHost server)
         await await Task.WhenAny(Task.Run(new LargeMember(server).ServeAsync), server.Completion);
     }
 
-    /// <summary>Repeats a request until the cluster has carried it out.</summary>
+    /// <summary>Retries a request until it succeeds.</summary>
     public static async Task RepeatAsync(Func<Task> request)
     {
         while (true)
@@ -74,7 +74,7 @@ internal sealed class LargeMember(ServerHost server)
                 ["load"] => (await Load.MeasureAsync(Callers, _usualDuration, WriteAsync)).ToString(),
                 ["load and save", string file] =>
                     (await Load.MeasureAsync(Callers, Task.Run(() => SaveAsync(file)), WriteAsync)).ToString(),
-                _ => throw new InvalidOperationException($"unknown order: {order}"),
+                _ => throw new InvalidOperationException($"unknown command: {order}"),
             });
         }
     }
@@ -90,7 +90,7 @@ internal sealed class LargeMember(ServerHost server)
 
     private Task WriteAsync() => RepeatAsync(() => _client.ApplyAsync(_write));
 
-    // Ends when a new write has been committed through this server, and applied by it.
+    // Completes when a new write has been committed through this server, and applied by it.
     private Task CatchUpAsync() =>
         RepeatAsync(async () => await _client.WaitForIndexAsync((await _client.ApplyWithIndexAsync(_write)).Index));
 

@@ -16,7 +16,7 @@ internal sealed class LargeState(LargeCluster cluster, string folder, int megaby
     // The peak memory of each member under small writes, in MiB.
     private double[] _normal = [];
 
-    /// <summary>Returns the same measures in the same order for every size.</summary>
+    /// <summary>Returns the same metrics in the same order for every size.</summary>
     public async Task<IReadOnlyList<(string Measure, string Result)>> RunAsync()
     {
         await FillAsync();
@@ -66,7 +66,7 @@ internal sealed class LargeState(LargeCluster cluster, string folder, int megaby
     {
         int leader = await cluster.LeaderAsync();
 
-        // The servers have just started, so the first writes wait for the compiler.
+        // The servers have just started, so the first writes wait for the JIT compiler.
         await cluster.OrderAsync(leader, "load");
         cluster.ResetPeaks();
         Load usual = Load.Parse(await cluster.OrderAsync(leader, "load"));
@@ -76,7 +76,7 @@ internal sealed class LargeState(LargeCluster cluster, string folder, int megaby
         Load during = Load.Parse(await cluster.OrderAsync(leader, "load and save", _archive));
         Add("p99 of writes: usual, during a backup, ratio",
             $"{usual.Slow:0.0} ms, {during.Slow:0.0} ms, {during.Slow / usual.Slow:0.00}");
-        Add("commits a second: usual, during a backup", $"{usual.PerSecond:0}, {during.PerSecond:0}");
+        Add("commits/s: usual, during a backup", $"{usual.PerSecond:0}, {during.PerSecond:0}");
         Add("backup under writes: memory above normal", $"{AboveNormal()}");
 
         // The archive that is restored later is the one that was made under writes.
@@ -84,7 +84,7 @@ internal sealed class LargeState(LargeCluster cluster, string folder, int megaby
         await CompareAsync("backup", leader, () => cluster.OrderAsync(leader, "save", other));
         File.Delete(other);
 
-        // This checks the restarts, too. Reading everything right after them would have raised the normal memory.
+        // This checks the restarts, too. Reading everything right after them would have raised the memory baseline.
         await CheckAsync(isChanged: false);
     }
 
@@ -143,7 +143,7 @@ internal sealed class LargeState(LargeCluster cluster, string folder, int megaby
     private string AboveNormal() => string.Join(", ", LargeCluster.Members.Select(member =>
         (int)Math.Round(cluster.PeakOf(member) - _normal[member]))) + " MiB";
 
-    // Returns the seconds that it takes to copy the database and to sync the copy.
+    // Returns the seconds that it takes to copy the database and fsync the copy.
     private double TimeCopy(int member)
     {
         FileInfo database = new DirectoryInfo(cluster.FolderOf(member))

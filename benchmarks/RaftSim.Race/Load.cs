@@ -3,10 +3,10 @@ using System.Globalization;
 
 namespace RaftSim.Race;
 
-/// <summary>What callers got that write or read one value after the other.</summary>
-/// <param name="PerSecond">Calls a second, of all callers together.</param>
-/// <param name="Median">The median time of a call, in milliseconds.</param>
-/// <param name="Slow">The time that 99 % of the calls did not exceed, in milliseconds.</param>
+/// <summary>The throughput and latency of closed-loop clients.</summary>
+/// <param name="PerSecond">The total throughput, in calls per second.</param>
+/// <param name="Median">The median latency, in milliseconds.</param>
+/// <param name="Slow">The p99 latency, in milliseconds.</param>
 internal sealed record Load(double PerSecond, double Median, double Slow)
 {
     // Connections, buffers and compiled code are ready after this time.

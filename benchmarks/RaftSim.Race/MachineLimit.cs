@@ -7,8 +7,8 @@ using Microsoft.Win32.SafeHandles;
 namespace RaftSim.Race;
 
 /// <summary>
-/// What a commit costs at least on this machine: the leader's message to a follower, the sync of the follower's disk, and
-/// the reply. The caller's own round trip comes on top when it is in another process.
+/// Measures the lower bound of commit latency on this machine: the leader's message to a follower, the follower's fsync, and the
+/// response. A client in another process adds its own round trip.
 /// </summary>
 internal static partial class MachineLimit
 {
@@ -16,8 +16,8 @@ internal static partial class MachineLimit
     private const int Bytes = 512;
 
     /// <summary>
-    /// Returns median times in milliseconds: of a sync alone, of one while two other files on the disk are synced, too, and of
-    /// a round trip over loopback.
+    /// Returns median latencies in milliseconds: a single fsync, an fsync concurrent with two others on the same disk, and a
+    /// loopback round trip.
     /// </summary>
     public static (double Sync, double SharedSync, double RoundTrip) Measure(string folder) =>
         (MeasureSyncs(folder, 1), MeasureSyncs(folder, 3), MeasureRoundTrip());

@@ -10,7 +10,9 @@ using RaftSim.Server;
 
 namespace RaftSim.Race;
 
-/// <summary>A process with one server of RaftSim. It answers questions on its standard input, and ends with it.</summary>
+/// <summary>
+/// A process with one server of RaftSim. It serves requests from standard input, and exits when that is closed.
+/// </summary>
 internal static class MemberProcess
 {
     public static async Task RunAsync(string name, string peers, string listen, string folder, string? certificates)

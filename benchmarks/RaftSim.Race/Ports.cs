@@ -4,15 +4,15 @@ using System.Net.Sockets;
 namespace RaftSim.Race;
 
 /// <summary>
-/// Chooses the ports of members, which need to know each other's ports before they start. They are below those that the system
-/// assigns, because another socket could get one of these while its member is not running.
+/// Chooses the ports of members, which need to know each other's ports before they start. They lie below the ephemeral range,
+/// because another socket could get an ephemeral port while its member is down.
 /// </summary>
 internal static class Ports
 {
     private const int First = 10_000;
     private const int Count = 10_000;
 
-    // Races that run at the same time begin at different ports.
+    // Concurrent benchmark processes begin at different ports.
     private static int _taken = Environment.ProcessId % 100 * 100;
 
     /// <summary>Returns ports that are free now, and that no earlier call has returned.</summary>

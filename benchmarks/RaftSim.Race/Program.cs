@@ -3,7 +3,7 @@ using System.CommandLine;
 namespace RaftSim.Race;
 
 /// <summary>
-/// Races RaftSim against etcd: three processes each, on loopback and the same disk, with their default settings.
+/// Benchmarks RaftSim against etcd: three processes each, on loopback and the same disk, with their default settings.
 /// </summary>
 internal static class Program
 {
@@ -35,7 +35,7 @@ internal static class Program
         Option<bool> reads = new("--reads") { Description = "Measures linearizable reads on the leader and on a follower" };
         Option<int[]> callers = new("--callers")
         {
-            Description = "How many callers write or read at the same time, in one measurement after the other",
+            Description = "The numbers of concurrent clients; each is measured separately",
             DefaultValueFactory = given => given.GetValue(reads) ? [1, 16, 64] : [1, 16, 64, 256],
             AllowMultipleArgumentsPerToken = true,
         };
@@ -57,7 +57,7 @@ internal static class Program
         };
         Option<DirectoryInfo?> disk = new("--folder")
         {
-            Description = "A new folder for all data, which decides the disk; deleted at the end. Default: a temporary folder",
+            Description = "A new directory for all data, which selects the disk; deleted at the end. Default: a temporary one",
         };
         RootCommand command = new("Races RaftSim against etcd and prints medians and ratios.")
         {
@@ -88,7 +88,7 @@ internal static class Program
 
     private static Command GrowthCommand()
     {
-        Command growth = new("growth", "Measures how cost grows with servers, with the log, and with the absence of a server.");
+        Command growth = new("growth", "Measures scaling with cluster size, log length and a follower's downtime.");
         growth.SetAction(async (_, _) =>
         {
             DirectoryInfo folder = Directory.CreateTempSubdirectory("raftsim-growth-");
@@ -124,7 +124,7 @@ internal static class Program
     {
         if (place is { Exists: true })
         {
-            await Console.Error.WriteLineAsync($"{place} exists: --folder must be a new folder.");
+            await Console.Error.WriteLineAsync($"{place} exists: --folder must be a new directory.");
             return 1;
         }
 
@@ -146,7 +146,7 @@ internal static class Program
                 MeasuresEmptyPort = parent is null,
             };
 
-            // After Ctrl+C, whatever is being measured ends with its members.
+            // On Ctrl+C, killing the members aborts the measurement in progress.
             await using CancellationTokenRegistration end = cancellation.Register(() => KillAll(rival, own));
             if (settings.Reads)
             {

@@ -5,7 +5,7 @@ using RaftSim.Runtime;
 
 namespace RaftSim.Race;
 
-/// <summary>A certificate that all members and callers of a race share, and the token of the callers.</summary>
+/// <summary>A certificate that all members and clients of the benchmark share, and the clients' ACL token.</summary>
 internal static class RaceCertificate
 {
     /// <summary>The secret of a management token.</summary>
@@ -14,7 +14,7 @@ internal static class RaceCertificate
     private const string CertificateFile = "race.pem";
     private const string KeyFile = "race-key.pem";
 
-    /// <summary>Creates the certificate, which is its own authority.</summary>
+    /// <summary>Creates the self-signed certificate, which also serves as the CA.</summary>
     public static void Create(string folder)
     {
         using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -37,7 +37,7 @@ internal static class RaceCertificate
         KeyFile = Path.Combine(folder, KeyFile),
     });
 
-    /// <summary>Returns how a caller checks the certificate.</summary>
+    /// <summary>Returns the chain policy with which a client validates the certificate.</summary>
     public static X509ChainPolicy Trust(string folder)
     {
         X509ChainPolicy policy = new()

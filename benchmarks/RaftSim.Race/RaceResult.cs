@@ -1,6 +1,6 @@
 namespace RaftSim.Race;
 
-/// <summary>All measurements, in the order of the turns.</summary>
+/// <summary>All measurements, in the order of the rounds.</summary>
 internal sealed class RaceResult
 {
     private readonly Dictionary<(string Contender, string Way, int Callers), List<Load>> _loads = [];

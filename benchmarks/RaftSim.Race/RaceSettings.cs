@@ -1,7 +1,7 @@
 namespace RaftSim.Race;
 
 /// <summary>What is measured.</summary>
-/// <param name="Callers">The numbers of callers that write or read at the same time.</param>
+/// <param name="Callers">The numbers of concurrent clients.</param>
 /// <param name="Duration">How long each measurement takes, after a second of warm-up.</param>
 /// <param name="Turns">How often each measurement is repeated.</param>
 /// <param name="Kills">How often each cluster loses its leader.</param>

@@ -30,11 +30,11 @@ internal sealed class RaftSimCluster : IContender
     /// <summary>Prepares the cluster.</summary>
     /// <param name="name">The name in the results.</param>
     /// <param name="program">A build of this program, which runs the members; <see langword="null"/> for this one.</param>
-    /// <param name="folder">The folder for all data.</param>
+    /// <param name="folder">The directory for all data.</param>
     /// <param name="key">The key that every write sets.</param>
     /// <param name="value">The value that every write sets.</param>
     /// <param name="certificates">
-    /// The folder of the certificate for all ports, which then also need a token; <see langword="null"/> for neither.
+    /// The directory of the certificate for all ports, which then also need a token; <see langword="null"/> for neither.
     /// </param>
     public RaftSimCluster(
         string name, string? program, string folder, byte[] key, byte[] value, string? certificates = null)
@@ -44,7 +44,7 @@ internal sealed class RaftSimCluster : IContender
         _folder = folder;
         _certificates = certificates;
 
-        // Earlier builds know only the usual size, and no word for it.
+        // Older builds support only the default size, and accept no size argument.
         _size = value.Length == Contest.ValueBytes ? "" : string.Create(CultureInfo.InvariantCulture, $" {value.Length}");
         _token = certificates is null ? null : new() { { "x-nomad-token", RaceCertificate.Token } };
         int[] ports = Ports.Free(6);
@@ -113,7 +113,7 @@ internal sealed class RaftSimCluster : IContender
     private async Task WriteAsync(GrpcChannel channel, CancellationToken cancellation) =>
         await new StateMachine.StateMachineClient(channel).ApplyAsync(_write, _token, cancellationToken: cancellation);
 
-    // Writes one value with the client that sends the commands of many callers together.
+    // Writes one value with the client that batches concurrent commands.
     private async Task WriteTogetherAsync(int member)
     {
         if (await _remote[member].RequestAsync(_propose) is not CommandReply)
@@ -125,7 +125,7 @@ internal sealed class RaftSimCluster : IContender
     private async Task ReadAsync(GrpcChannel channel) => ReadContest.RequireValue(
         (await new StateMachine.StateMachineClient(channel).QueryAsync(_read, _token)).Result.Length);
 
-    // Has callers inside the member's process write ("load") or read for a while.
+    // Runs a write ("load") or read workload inside the member's process.
     private async Task<Load> LoadInsideAsync(string verb, int member, int callers, TimeSpan duration) => Load.Parse(
         await _members[member]!.AskAsync(
             string.Create(CultureInfo.InvariantCulture, $"{verb} {callers} {duration.TotalSeconds}{_size}")));

@@ -2,10 +2,10 @@ using System.Buffers.Binary;
 
 namespace RaftSim.Race;
 
-/// <summary>Makes bytes that cannot be compressed, and that the same seed makes again.</summary>
+/// <summary>Generates incompressible bytes, deterministically from a seed.</summary>
 internal static class RandomBytes
 {
-    /// <summary>Fills a buffer with the output of SplitMix64, which takes little time from the servers.</summary>
+    /// <summary>Fills a buffer with the output of SplitMix64, which takes little CPU time from the servers.</summary>
     public static void Fill(Span<byte> bytes, ulong seed)
     {
         ulong state = Mix(seed);

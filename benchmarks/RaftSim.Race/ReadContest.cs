@@ -3,7 +3,9 @@ using RaftSim.Runtime;
 
 namespace RaftSim.Race;
 
-/// <summary>Lets two contenders answer linearizable reads of one value in turns, on their leaders and on a follower.</summary>
+/// <summary>
+/// Measures linearizable reads of one value on two clusters in alternating rounds, on the leader and on a follower.
+/// </summary>
 internal sealed class ReadContest(RaceSettings settings, IContender rival, IContender own)
 {
     private static readonly byte[] _key = Contest.Key;
@@ -34,7 +36,7 @@ internal sealed class ReadContest(RaceSettings settings, IContender rival, ICont
         {
             foreach (int callers in settings.Callers)
             {
-                await Console.Error.WriteLineAsync($"turn {turn + 1} of {settings.Turns}: {callers} callers");
+                await Console.Error.WriteLineAsync($"turn {turn + 1} of {settings.Turns}: {callers} clients");
                 foreach ((_, int afterLeader, RaceResult result) in places)
                 {
                     foreach (IContender contender in both)

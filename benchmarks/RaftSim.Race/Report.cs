@@ -2,23 +2,23 @@ using System.Globalization;
 
 namespace RaftSim.Race;
 
-/// <summary>Prints the medians of the turns. A ratio is the median of the ratios within each turn.</summary>
+/// <summary>Prints the medians of the rounds. A ratio is the median of the per-round ratios.</summary>
 internal sealed class Report(TextWriter output)
 {
     public void PrintLimit((double Sync, double SharedSync, double RoundTrip) limit)
     {
-        Write($"limit of this machine: {limit.Sync + (2 * limit.RoundTrip):0.00} ms");
+        Write($"latency floor of this machine: {limit.Sync + (2 * limit.RoundTrip):0.00} ms");
         Write($"(one fdatasync of {limit.Sync:0.00} ms and two round trips of {limit.RoundTrip:0.000} ms)");
         Write($"with three logs on this disk, as in the race, an fdatasync takes {limit.SharedSync:0.00} ms");
     }
 
-    /// <summary>Prints a table with a row for each number of callers, contender and way.</summary>
+    /// <summary>Prints a table with a row for each client count, cluster and mode.</summary>
     public void PrintRates(
         string unit, RaceSettings settings, RaceResult result, IContender rival, IContender own,
         Func<IContender, IEnumerable<string>> waysOf)
     {
         Write($"");
-        Write($"| callers | through | {unit} | spread | ratio | p50 ms | p99 ms | p99 ratio |");
+        Write($"| clients | through | {unit} | spread | ratio | p50 ms | p99 ms | p99 ratio |");
         Write($"|---|---|---|---|---|---|---|---|");
         foreach (int callers in settings.Callers)
         {
@@ -26,7 +26,7 @@ internal sealed class Report(TextWriter output)
             {
                 foreach (string way in waysOf(contender))
                 {
-                    // etcd can be used in one way only, and all others are compared with it.
+                    // etcd has only one mode, and all other modes are compared with it.
                     string other = waysOf(rival).Contains(way, StringComparer.Ordinal) ? way : waysOf(rival).First();
                     IReadOnlyList<Load> compared = result.Of(rival.Name, other, callers);
                     Print(callers, $"{contender.Name}, {way}", result.Of(contender.Name, way, callers), compared);
@@ -52,10 +52,10 @@ internal sealed class Report(TextWriter output)
         }
     }
 
-    /// <summary>Prints the rate of each path, also relative to the first. A turn has one rate for each path.</summary>
+    /// <summary>Prints the rate of each path, also relative to the first. A round has one rate for each path.</summary>
     public void PrintReads(string server, string[] paths, double[][] turns)
     {
-        Write($"| GET on the {server} | requests/s | ratio | middle half of the ratios |");
+        Write($"| GET on the {server} | requests/s | ratio | interquartile range of the ratios |");
         Write($"|---|---|---|---|");
         for (int path = 0; path < paths.Length; path++)
         {
@@ -68,7 +68,7 @@ internal sealed class Report(TextWriter output)
         Write($"");
     }
 
-    /// <summary>Prints a column for each size of a state. All columns have the same measures.</summary>
+    /// <summary>Prints a column for each size of a state. All columns have the same metrics.</summary>
     public void PrintSizes(string engine, int[] megabytes, IReadOnlyList<IReadOnlyList<(string Measure, string Result)>> columns)
     {
         Write($"| `{engine}` | {string.Join(" | ", megabytes.Select(static size => $"{size:N0} MB"))} |");

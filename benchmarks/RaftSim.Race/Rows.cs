@@ -3,7 +3,7 @@ using RaftSim.Runtime;
 
 namespace RaftSim.Race;
 
-/// <summary>The content of a large state. A value follows from its row and version, so every server can check it.</summary>
+/// <summary>The content of a large state. A value is derived from its row and version, so every server can check it.</summary>
 /// <param name="Count">The number of rows.</param>
 /// <param name="IsChanged">Whether every hundredth row has its second version.</param>
 internal readonly record struct Rows(int Count, bool IsChanged)
@@ -16,7 +16,7 @@ internal readonly record struct Rows(int Count, bool IsChanged)
     /// <summary>The size of the commands that write all rows.</summary>
     public long CommandBytes => (long)Count * (1 + sizeof(int) + ValueBytes);
 
-    /// <summary>Writes all rows, or the changed ones if there are any. A write that fails is repeated.</summary>
+    /// <summary>Writes all rows, or the changed ones if there are any. Failed writes are retried.</summary>
     public Task WriteAsync(RaftClient client)
     {
         Rows rows = this;
@@ -27,7 +27,7 @@ internal readonly record struct Rows(int Count, bool IsChanged)
                 client.ApplyAsync(rows.CommandOf(row), cancellationToken: cancellation)));
     }
 
-    /// <summary>Reads all rows from the state of the client's own server. Throws if one of them differs.</summary>
+    /// <summary>Reads all rows from the state of the client's local server. Throws if one of them differs.</summary>
     public Task CheckAsync(RaftClient client)
     {
         Rows rows = this;

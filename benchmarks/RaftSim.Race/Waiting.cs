@@ -6,7 +6,7 @@ internal static class Waiting
 {
     private static readonly TimeSpan _most = TimeSpan.FromSeconds(60);
 
-    /// <summary>Asks other processes again and again until something holds.</summary>
+    /// <summary>Polls until a condition holds. Throws after a timeout.</summary>
     public static async Task UntilAsync(Func<Task<bool>> holds, string otherwise)
     {
         long startedAt = Stopwatch.GetTimestamp();

@@ -14,7 +14,7 @@ using RaftSim.Runtime;
 
 namespace RaftSim.Cli;
 
-/// <summary>The program without its process, so that tests can run it.</summary>
+/// <summary>The CLI entry point, decoupled from the process so that tests can run it.</summary>
 public static class CommandLine
 {
     private const string Description =
@@ -25,8 +25,8 @@ public static class CommandLine
         + "  raftsim help cluster";
 
     /// <summary>
-    /// Runs one command. Returns 0 if the command succeeded, or if an interruption is its normal end; returns 1 if it
-    /// failed, after writing one line with the reason to the error output.
+    /// Runs one command. Returns 0 if the command succeeded, or if an interruption is its normal way to exit; returns 1 if it
+    /// failed, after writing one line with the reason to stderr.
     /// </summary>
     public static async Task<int> RunAsync(IReadOnlyList<string> args, Terminal terminal)
     {
@@ -34,7 +34,7 @@ public static class CommandLine
         ArgumentNullException.ThrowIfNull(terminal);
         terminal = PlainText.Guard(terminal);
 
-        // Creating all commands takes longer than most of them run. Only help, completion and corrections need the others.
+        // Creating all commands takes longer than most of them run. Only help, completion and typo suggestions need the others.
         ParseResult? parsed = args is [string name, ..] && Create(name, terminal) is { } named
             ? Parse(new RootCommand { named }, args)
             : null;
@@ -103,7 +103,9 @@ public static class CommandLine
         return root;
     }
 
-    /// <summary>Returns an error as one plain line. A long one loses its middle, because the rule is at its end.</summary>
+    /// <summary>
+    /// Returns an error as one plain line. A long one is truncated in the middle, because the violated rule is at its end.
+    /// </summary>
     internal static string LineOf(string error)
     {
         // Nomad lists several causes on indented lines.
@@ -138,7 +140,7 @@ public static class CommandLine
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The exit code is all that is left.
+            // stderr is not writable, so only the exit code reports the failure.
         }
 
         return 1;

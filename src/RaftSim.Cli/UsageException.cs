@@ -1,6 +1,6 @@
 namespace RaftSim.Cli;
 
-/// <summary>A command that cannot be carried out as given. The message is the one line that the user reads.</summary>
+/// <summary>A command that cannot be executed as given. The message is the one line that the user reads.</summary>
 public sealed class UsageException : Exception
 {
     /// <summary>Creates an error. The message names the value and the rule.</summary>
@@ -12,9 +12,9 @@ public sealed class UsageException : Exception
     /// <summary>Creates an error without an explanation.</summary>
     public UsageException() { }
 
-    /// <summary>Whether the message is printed as it is, without a prefix that marks it as an error.</summary>
+    /// <summary>Whether the message is printed verbatim, without the "error: " prefix.</summary>
     public bool IsWhole { get; private init; }
 
-    /// <summary>Creates an error with a line that other programs look for.</summary>
+    /// <summary>Creates an error that is printed verbatim, because other programs match its message.</summary>
     public static UsageException Whole(string message) => new(message) { IsWhole = true };
 }

@@ -1,8 +1,8 @@
 namespace RaftSim.Client;
 
 /// <summary>
-/// Waits for a task on behalf of a synchronous method. The thread pool replaces blocked threads only slowly, so many such calls
-/// would starve the renewals of locks. Each call on a pool thread therefore raises the pool's minimum by one while it blocks.
+/// Sync-over-async helper. The thread pool replaces blocked threads slowly, so many blocking calls would starve lock renewals.
+/// Each call on a pool thread therefore raises the pool's minimum by one while it blocks.
 /// </summary>
 internal static class BlockingCall
 {

@@ -3,16 +3,15 @@ using System.Runtime.CompilerServices;
 namespace RaftSim.Client;
 
 /// <summary>
-/// A client for a cluster of RaftSim or Nomad. It repeats a call during an election, and moves on to the next address when a
-/// server fails. A call that fails all the same throws <see cref="ClusterException"/>. It is thread-safe, and a program needs
-/// only one.
+/// A client for a RaftSim or Nomad cluster. It retries calls during elections, and fails over to the next address when a server
+/// is down. A call that still fails throws <see cref="ClusterException"/>. Thread-safe; one instance per program is enough.
 /// </summary>
 public sealed class ClusterClient : IDisposable
 {
     private readonly LockQueues _lockQueues = new();
     private readonly RequestSender _send;
 
-    /// <summary>Creates a client for the HTTP addresses of some servers, or else for those in <c>NOMAD_ADDR</c>.</summary>
+    /// <summary>Creates a client for the given HTTP addresses, or for those in <c>NOMAD_ADDR</c> if there are none.</summary>
     public ClusterClient(params string[] addresses)
         : this(addresses is [] ? new ClusterClientOptions() : new() { Address = string.Join(',', addresses) })
     {
@@ -26,7 +25,7 @@ public sealed class ClusterClient : IDisposable
         _send = (method, path, body, cancellation) => Servers.SendAsync(method, path, body, Servers.Usual, cancellation);
     }
 
-    /// <summary>Creates a client whose requests to the operator API have another retry policy.</summary>
+    /// <summary>Creates a client with a custom retry policy for operator API requests.</summary>
     internal ClusterClient(ServerPool servers, RequestSender send) => (Variables, _send) = (new(servers), send);
 
     /// <summary>Sends a request, with all its retries.</summary>
@@ -36,25 +35,23 @@ public sealed class ClusterClient : IDisposable
 
     internal ServerPool Servers => Variables.Servers;
 
-    /// <summary>Returns the health of the cluster, also if it is unhealthy.</summary>
+    /// <summary>Returns the cluster's health report, even if the cluster is unhealthy.</summary>
     public Task<ClusterHealth> GetHealthAsync(CancellationToken cancellationToken = default) =>
         ReadAsync(ClusterHealth.Path, stale: false, ClusterHealth.Read, cancellationToken);
 
-    /// <summary>
-    /// Returns the servers that take part in Raft. A <paramref name="stale"/> read needs no leader, and may be old.
-    /// </summary>
+    /// <summary>Returns the Raft configuration. A <paramref name="stale"/> read needs no leader, and may be outdated.</summary>
     public Task<RaftConfiguration> GetRaftConfigurationAsync(bool stale = false, CancellationToken cancellationToken = default) =>
         ReadAsync(RaftConfiguration.Path, stale, RaftConfiguration.Read, cancellationToken);
 
-    /// <summary>Removes the server with an id from Raft.</summary>
+    /// <summary>Removes the server with the given ID from the Raft configuration.</summary>
     public Task RemovePeerAsync(string id, CancellationToken cancellationToken = default) =>
         WriteAsync(HttpMethod.Delete, "/v1/operator/raft/peer?id=" + Uri.EscapeDataString(id), null, cancellationToken);
 
-    /// <summary>Returns the settings of autopilot. A <paramref name="stale"/> read needs no leader, and may be old.</summary>
+    /// <summary>Returns the autopilot settings. A <paramref name="stale"/> read needs no leader, and may be outdated.</summary>
     public Task<AutopilotConfiguration> GetAutopilotAsync(bool stale = false, CancellationToken cancellationToken = default) =>
         ReadAsync(AutopilotConfiguration.Path, stale, AutopilotConfiguration.Read, cancellationToken);
 
-    /// <summary>Replaces all settings of autopilot.</summary>
+    /// <summary>Replaces all autopilot settings.</summary>
     public Task SetAutopilotAsync(AutopilotConfiguration settings, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(settings);
@@ -62,8 +59,8 @@ public sealed class ClusterClient : IDisposable
     }
 
     /// <summary>
-    /// Replaces them only if they still have the <see cref="AutopilotConfiguration.ModifyIndex"/> of
-    /// <paramref name="settings"/>. Returns whether they had.
+    /// Check-and-set: replaces the autopilot settings only if their <see cref="AutopilotConfiguration.ModifyIndex"/> still equals
+    /// that of <paramref name="settings"/>. Returns whether they were replaced.
     /// </summary>
     public async Task<bool> TrySetAutopilotAsync(AutopilotConfiguration settings, CancellationToken cancellationToken = default)
     {
@@ -73,11 +70,11 @@ public sealed class ClusterClient : IDisposable
         bool isDone = reply.Read(static json => json).Flag;
         return isDone || !reply.IsInDoubt
             ? isDone
-            : throw (reply with { Problem = "an attempt got no answer, and the next one met a conflict" }).ToException();
+            : throw (reply with { Problem = "an attempt got no response, and the retry hit a conflict" }).ToException();
     }
 
     /// <summary>
-    /// Returns a variable; <see langword="null"/> if it does not exist. It includes every write that was answered before.
+    /// Returns a variable; <see langword="null"/> if it does not exist. The read reflects every previously acknowledged write.
     /// </summary>
     public async Task<Variable?> GetVariableAsync(string path, CancellationToken cancellationToken = default) =>
         await Variables.GetAsync(path, cancellationToken).ConfigureAwait(false) is { } found ? Variable.Of(found) : null;
@@ -104,10 +101,10 @@ public sealed class ClusterClient : IDisposable
     /// <param name="path">The path.</param>
     /// <param name="items">At least one key and value.</param>
     /// <param name="checkIndex">
-    /// The <see cref="Variable.ModifyIndex"/> that it must have; 0 if it must not exist. Without one, a write that is retried
-    /// may be applied twice, also after a later write.
+    /// The expected <see cref="Variable.ModifyIndex"/> (check-and-set); 0 if the variable must not exist. Without it, a retried
+    /// write may be applied twice, even after a later write.
     /// </param>
-    /// <param name="cancellationToken">Ends the wait, but may not prevent the write.</param>
+    /// <param name="cancellationToken">Cancels the wait; the write may still be applied.</param>
     public async Task<Variable> PutVariableAsync(
         string path, IReadOnlyDictionary<string, string> items, ulong? checkIndex = null,
         CancellationToken cancellationToken = default) => Variable.Of(
@@ -118,8 +115,8 @@ public sealed class ClusterClient : IDisposable
         Variables.DeleteAsync(path, checkIndex, cancellationToken);
 
     /// <summary>
-    /// Returns a variable now and after each change, and <see langword="null"/> while it does not exist. It outlasts any
-    /// outage. Of changes in quick succession, it may return only the last.
+    /// Yields a variable now and after each change, and <see langword="null"/> while it does not exist. Keeps retrying through
+    /// outages. Rapid changes may be coalesced into the last one.
     /// </summary>
     public async IAsyncEnumerable<Variable?> WatchVariableAsync(
         string path, [EnumeratorCancellation] CancellationToken cancellationToken = default)
@@ -135,13 +132,15 @@ public sealed class ClusterClient : IDisposable
         }
     }
 
-    /// <summary>Waits for the lock of a variable, through any outage. The variable need not exist.</summary>
+    /// <summary>
+    /// Acquires the lock of a variable, waiting indefinitely, even through outages. The variable need not exist.
+    /// </summary>
     public Task<VariableLock> LockAsync(
         string path, LockOptions? options = null, CancellationToken cancellationToken = default) =>
         TryLockAsync(path, Timeout.InfiniteTimeSpan, options, cancellationToken)!;
 
     /// <summary>
-    /// Takes the lock of a variable; <see langword="null"/> if it is still taken after <paramref name="timeout"/>. It throws if
+    /// Acquires the lock of a variable; <see langword="null"/> if it is still held after <paramref name="timeout"/>. Throws if
     /// the cluster is unavailable until then, or for <see cref="ClusterClientOptions.RetryTime"/> if the timeout is zero.
     /// </summary>
     public Task<VariableLock?> TryLockAsync(

@@ -6,12 +6,12 @@ using Microsoft.Extensions.Logging;
 
 namespace RaftSim.Client;
 
-/// <summary>Adds the client to a program's services and settings.</summary>
+/// <summary>Integrates the client with dependency injection and configuration.</summary>
 public static partial class ClusterClientExtensions
 {
     /// <summary>
-    /// Registers a <see cref="ClusterClient"/> that writes to the program's log, and an <see cref="IDistributedLockProvider"/>
-    /// that uses it.
+    /// Registers a <see cref="ClusterClient"/> that uses the application's logger, and an <see cref="IDistributedLockProvider"/>
+    /// backed by it.
     /// </summary>
     public static IServiceCollection AddClusterClient(
         this IServiceCollection services, Action<ClusterClientOptions>? configure = null)
@@ -25,8 +25,8 @@ public static partial class ClusterClientExtensions
     }
 
     /// <summary>
-    /// Does the same for a client that exists already, such as the one of <see cref="AddVariable"/>. Once it has been resolved,
-    /// the service provider owns it, and it writes to the program's log unless it has a log of its own.
+    /// Like <see cref="AddClusterClient"/>, but for an existing client, such as the one passed to <see cref="AddVariable"/>. Once
+    /// resolved, it is owned by the service provider, and uses the application's logger unless it already has a log callback.
     /// </summary>
     public static IServiceCollection AddSharedClusterClient(this IServiceCollection services, ClusterClient client)
     {
@@ -39,12 +39,12 @@ public static partial class ClusterClientExtensions
     }
 
     /// <summary>
-    /// Adds the items of a variable as settings, which are reloaded when they change. In a key, <c>:</c> or <c>__</c> separates
-    /// sections. During an outage, the last values stay.
+    /// Adds the items of a variable as a configuration source that reloads on change. In a key, <c>:</c> or <c>__</c> separates
+    /// sections. During an outage, the last values are kept.
     /// </summary>
-    /// <param name="builder">The program's settings.</param>
-    /// <param name="client">The client, which stays the caller's.</param>
-    /// <param name="path">The variable.</param>
+    /// <param name="builder">The configuration builder.</param>
+    /// <param name="client">The client. The caller keeps ownership.</param>
+    /// <param name="path">The path of the variable.</param>
     /// <param name="optional">Whether the program may start while the variable is missing or the cluster is unavailable.</param>
     public static IConfigurationBuilder AddVariable(
         this IConfigurationBuilder builder, ClusterClient client, string path, bool optional = false)

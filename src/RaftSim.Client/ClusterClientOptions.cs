@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace RaftSim.Client;
 
-/// <summary>The settings of a <see cref="ClusterClient"/>. Where one is not set, Nomad's environment variable counts.</summary>
+/// <summary>The settings of a <see cref="ClusterClient"/>. Unset ones fall back to Nomad's environment variables.</summary>
 public sealed class ClusterClientOptions
 {
     private readonly Dictionary<string, GivenValue?> _set = new(StringComparer.Ordinal);
@@ -25,22 +25,24 @@ public sealed class ClusterClientOptions
     /// <summary>USER:PASSWORD for a reverse proxy. <c>NOMAD_HTTP_AUTH</c>.</summary>
     public string? HttpAuth { get => Given(NomadVariable.HttpAuth)?.Value; set => Set(NomadVariable.HttpAuth, value); }
 
-    /// <summary>A PEM file with the authorities to trust, in place of the system's. <c>NOMAD_CACERT</c>.</summary>
+    /// <summary>A PEM file with the CA certificates to trust instead of the system's. <c>NOMAD_CACERT</c>.</summary>
     public string? CaCert { get => Given(NomadVariable.CaCert)?.Value; set => Set(NomadVariable.CaCert, value); }
 
-    /// <summary>A folder of such files, which counts without <see cref="CaCert"/>. <c>NOMAD_CAPATH</c>.</summary>
+    /// <summary>A directory of CA certificate files, used if <see cref="CaCert"/> is not set. <c>NOMAD_CAPATH</c>.</summary>
     public string? CaPath { get => Given(NomadVariable.CaPath)?.Value; set => Set(NomadVariable.CaPath, value); }
 
-    /// <summary>A PEM file with the client's certificate. <c>NOMAD_CLIENT_CERT</c>.</summary>
+    /// <summary>A PEM file with the client certificate for mTLS. <c>NOMAD_CLIENT_CERT</c>.</summary>
     public string? ClientCert { get => Given(NomadVariable.ClientCert)?.Value; set => Set(NomadVariable.ClientCert, value); }
 
-    /// <summary>A PEM file with its key, unless the same file has it. <c>NOMAD_CLIENT_KEY</c>.</summary>
+    /// <summary>
+    /// A PEM file with the client's private key, unless the certificate file contains it. <c>NOMAD_CLIENT_KEY</c>.
+    /// </summary>
     public string? ClientKey { get => Given(NomadVariable.ClientKey)?.Value; set => Set(NomadVariable.ClientKey, value); }
 
-    /// <summary>The name in the servers' certificates, if it is not their host. <c>NOMAD_TLS_SERVER_NAME</c>.</summary>
+    /// <summary>The expected name in server certificates, if it differs from the host. <c>NOMAD_TLS_SERVER_NAME</c>.</summary>
     public string? TlsServerName { get => Given(NomadVariable.ServerName)?.Value; set => Set(NomadVariable.ServerName, value); }
 
-    /// <summary>Accepts every certificate, so any program can pose as a server. <c>NOMAD_SKIP_VERIFY</c>.</summary>
+    /// <summary>Disables certificate verification, so anyone can impersonate a server. <c>NOMAD_SKIP_VERIFY</c>.</summary>
     public bool TlsSkipVerify
     {
         get => Given(NomadVariable.SkipVerify)?.ToFlag() ?? false;
@@ -48,39 +50,42 @@ public sealed class ClusterClientOptions
     }
 
     /// <summary>
-    /// How long a call is retried while no server can answer it. The default of 20 s lasts for several elections. The last
-    /// attempt may take half as long again, from 1 s to 12 s. Zero means one attempt of up to 12 s for each address.
+    /// How long a call is retried while no server can serve it. The default of 20 s covers several elections. The last attempt
+    /// gets a grace period of half this time, clamped to between 1 s and 12 s. Zero means one attempt of up to 12 s per address.
     /// </summary>
     public TimeSpan RetryTime { get; set; } = TimeSpan.FromSeconds(20);
 
-    /// <summary>Gets a line for each problem that no call reports, such as a lost lock or a watch that waits.</summary>
+    /// <summary>
+    /// Receives a message for each problem that no call reports, such as a lost lock or a watch that is waiting out an outage.
+    /// </summary>
     public Action<string>? Log { get; set; }
 
     /// <summary>The clock for timeouts, retries and locks.</summary>
     public TimeProvider Time { get; set; } = TimeProvider.System;
 
-    /// <summary>Returns an environment variable, or the option of a command that overrides it.</summary>
+    /// <summary>Looks up an environment variable, or the command-line option that overrides it.</summary>
     internal Func<string, GivenValue?> Defaults { get; init; } =
         static name => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? new(name, value) : null;
 
-    /// <summary>Returns what advice calls the setting of an environment variable.</summary>
+    /// <summary>Maps an environment variable to the name that error messages use for its setting.</summary>
     internal Func<string, string> NameOf { get; init; } = static name => name;
 
     /// <summary>Returns the full path of a file.</summary>
     internal Func<string, string> PathOf { get; init; } = Path.GetFullPath;
 
     /// <summary>
-    /// Whether a person waits. Then addresses that have never answered are more likely wrong than away, so calls fail at once.
+    /// Whether a user is waiting for the result. If so, calls fail fast while no server has ever responded, because the addresses
+    /// are more likely wrong than temporarily down.
     /// </summary>
     internal bool IsInteractive { get; init; }
 
-    /// <summary>Creates what sends the requests in place of sockets; for tests.</summary>
+    /// <summary>Creates an HTTP handler that replaces the socket-based one; for tests.</summary>
     internal Func<HttpMessageHandler>? Handler { get; init; }
 
-    /// <summary>Whether any setting of TLS is given.</summary>
+    /// <summary>Whether any TLS setting is specified.</summary>
     internal bool HasTlsSettings => (CaCert ?? CaPath ?? ClientCert ?? TlsServerName) is not null || TlsSkipVerify;
 
-    /// <summary>Returns the setting of an environment variable, with its source.</summary>
+    /// <summary>Returns the effective value of a setting, identified by its environment variable, with its source.</summary>
     internal GivenValue? Given(string variable) => _set.TryGetValue(variable, out GivenValue? set) ? set : Defaults(variable);
 
     private void Set(string variable, string? value, [CallerMemberName] string property = "") =>

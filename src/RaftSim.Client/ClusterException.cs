@@ -3,19 +3,19 @@ namespace RaftSim.Client;
 /// <summary>Why a call has failed.</summary>
 public enum ClusterErrorKind
 {
-    /// <summary>The server has refused the request, or its reply cannot be read. The message says why.</summary>
+    /// <summary>The server rejected the request, or its response cannot be parsed. The message gives the reason.</summary>
     Refused = 0,
 
-    /// <summary>No server could answer in time. Nothing has changed.</summary>
+    /// <summary>No server could serve the request in time. Nothing has changed.</summary>
     Unavailable = 1,
 
-    /// <summary>A write may or may not have happened. Read to find out.</summary>
+    /// <summary>A write may or may not have been applied. Read to find out.</summary>
     OutcomeUnknown = 2,
 
-    /// <summary>The variable has another index than the expected one, or is locked. Nothing has changed.</summary>
+    /// <summary>The variable's index differs from the expected one, or it is locked. Nothing has changed.</summary>
     Conflict = 3,
 
-    /// <summary>The token is unknown, or lacks a right.</summary>
+    /// <summary>The token is unknown, or lacks a required permission.</summary>
     Denied = 4,
 }
 
@@ -33,6 +33,6 @@ public sealed class ClusterException(ClusterErrorKind kind, string message) : Ex
     /// </summary>
     public Variable? Current => Met is { ModifyIndex: > 0 } met ? Variable.Of(met) : null;
 
-    /// <summary>The variable that a write has met in a conflict. Its index is 0 if it is locked or missing.</summary>
+    /// <summary>The stored variable that a write conflicted with. Its index is 0 if it is locked or missing.</summary>
     internal VarData? Met { get; init; }
 }

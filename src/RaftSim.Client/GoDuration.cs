@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace RaftSim.Client;
 
-/// <summary>Durations as servers write and read them, such as <c>1m30s</c> and <c>39.14ms</c>.</summary>
+/// <summary>Formats and parses Go durations, such as <c>1m30s</c> and <c>39.14ms</c>.</summary>
 internal static class GoDuration
 {
     private const string Digits = "0123456789.";
@@ -12,7 +12,7 @@ internal static class GoDuration
         ((decimal)span.Ticks / TimeSpan.TicksPerSecond).ToString(CultureInfo.InvariantCulture) + "s";
 
     /// <summary>
-    /// Returns <see langword="null"/> for any other text. Rounds away from zero, because <c>-1ns</c> means "never".
+    /// Returns <see langword="null"/> for invalid input. Rounds away from zero, because <c>-1ns</c> means "never".
     /// </summary>
     public static TimeSpan? Parse(string text)
     {

@@ -4,17 +4,17 @@ using System.Text.Json;
 namespace RaftSim.Client;
 
 /// <summary>
-/// A part of a JSON reply. A part that is missing or has another type reads as empty, so that every release of RaftSim and
-/// Nomad can be read. Unlike a serializer, it needs no compiling at the start of a short command.
+/// A lenient view of an element of a JSON response. A missing or mistyped element reads as empty, so that responses from every
+/// RaftSim and Nomad release can be parsed. Unlike a serializer, it adds no compilation time to the startup of a short command.
 /// </summary>
 internal sealed class JsonFields(JsonElement json)
 {
-    /// <summary>A part that is missing.</summary>
+    /// <summary>A missing element.</summary>
     public static JsonFields None => new(default);
 
     public bool Exists => json.ValueKind is not (JsonValueKind.Undefined or JsonValueKind.Null);
 
-    /// <summary>A string, a number or a flag, as text.</summary>
+    /// <summary>A string, number or boolean, as a string.</summary>
     public string Text => json.ValueKind switch
     {
         JsonValueKind.String => json.GetString()!,
@@ -33,17 +33,17 @@ internal sealed class JsonFields(JsonElement json)
             ? time
             : default;
 
-    /// <summary>The elements of a list.</summary>
+    /// <summary>The elements of an array.</summary>
     public JsonFields[] Items =>
         json.ValueKind is JsonValueKind.Array ? [.. json.EnumerateArray().Select(static item => new JsonFields(item))] : [];
 
-    /// <summary>The elements of a list, as texts.</summary>
+    /// <summary>The elements of an array, as strings.</summary>
     public string[] Texts => Array.ConvertAll(Items, static item => item.Text);
 
     public JsonFields this[string name] =>
         json.ValueKind is JsonValueKind.Object && json.TryGetProperty(name, out JsonElement part) ? new(part) : None;
 
-    /// <summary>Reads a reply. Throws <see cref="FormatException"/> unless it is valid JSON.</summary>
+    /// <summary>Parses a response body. Throws <see cref="FormatException"/> unless it is valid JSON.</summary>
     public static JsonFields Parse(string text)
     {
         try
@@ -51,7 +51,7 @@ internal sealed class JsonFields(JsonElement json)
             JsonElement whole = JsonElement.Parse(text);
             if (text.Contains("\\ud", StringComparison.OrdinalIgnoreCase))
             {
-                // Texts are decoded lazily, and half of a surrogate pair would fail later.
+                // Strings are decoded lazily, so an unpaired surrogate would otherwise fail later.
                 using Utf8JsonWriter check = new(Stream.Null);
                 whole.WriteTo(check);
             }
@@ -64,18 +64,18 @@ internal sealed class JsonFields(JsonElement json)
         }
     }
 
-    /// <summary>Returns the part if it is an object, and else throws <see cref="FormatException"/>.</summary>
+    /// <summary>Returns the element if it is an object; otherwise throws <see cref="FormatException"/>.</summary>
     public static JsonFields Whole(JsonFields part) => part.Require(JsonValueKind.Object, "it is not an object");
 
     /// <summary>
     /// Reads a list of objects, which Go writes as null if it is empty. Throws <see cref="FormatException"/> for anything else.
     /// </summary>
-    /// <typeparam name="T">What an object describes.</typeparam>
+    /// <typeparam name="T">The type that each object is mapped to.</typeparam>
     public T[] List<T>(string name, Func<JsonFields, T> read) => json.ValueKind is JsonValueKind.Null
         ? []
         : Array.ConvertAll(Require(JsonValueKind.Array, $"it has no list of {name}").Items, item => read(Whole(item)));
 
-    /// <summary>Returns the members of an object, as texts.</summary>
+    /// <summary>Returns the members of an object, as strings.</summary>
     public Dictionary<string, string> ToMap()
     {
         Dictionary<string, string> map = new(StringComparer.Ordinal);

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace RaftSim;
 
-/// <summary>Normalizes addresses, so that each address has one spelling. Source: RFC 4291, section 2.2.</summary>
+/// <summary>Normalizes addresses to a canonical form. Source: RFC 4291, section 2.2.</summary>
 internal static class AddressSpelling
 {
     private const int Groups = 8;

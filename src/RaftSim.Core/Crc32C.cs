@@ -11,10 +11,11 @@ namespace RaftSim;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class Crc32C
 {
-    // The instruction takes three cycles, but a new one can begin in each. So three blocks of this size are read side by side.
+    // The CRC instruction has a latency of three cycles and a throughput of one per cycle, so three blocks of this size are
+    // interleaved.
     private const int BlockBytes = 1 << 10;
 
-    // The checksum is linear. For each value of each of its four bytes, this has what a block of zeros turns it into.
+    // CRC is linear. For each value of each of its four bytes, this table holds the CRC after a further block of zeros.
     private static readonly ImmutableArray<uint> _afterZeros = [.. Enumerable.Range(0, 4 << 8).Select(AfterZeros)];
 
     /// <summary>

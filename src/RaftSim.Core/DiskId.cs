@@ -1,8 +1,9 @@
 namespace RaftSim;
 
 /// <summary>
-/// The identity of a data folder: 128 random bits, generated when the folder is first written. A server with a wiped disk
-/// returns with a new identity, so that other servers do not mistake it for its former self. <c>default</c> means "not known".
+/// The identity of a data directory: 128 random bits, generated when the directory is first written. A server with a wiped disk
+/// returns with a new identity, so that other servers do not mistake it for the server that had the old data. <c>default</c>
+/// means "not known".
 /// </summary>
 /// <param name="High">The upper 64 bits.</param>
 /// <param name="Low">The lower 64 bits.</param>

@@ -16,8 +16,8 @@ public readonly partial record struct Duration
     private const ulong NanosPerHour = 60 * NanosPerMinute;
 
     /// <summary>
-    /// Returns Go's text: <c>0s</c>, <c>1.5µs</c>, <c>200ms</c>, <c>10s</c>, <c>1h0m0s</c>. The micro sign is U+00B5.
-    /// Parsing the text returns the same duration.
+    /// Formats in Go's duration syntax: <c>0s</c>, <c>1.5µs</c>, <c>200ms</c>, <c>10s</c>, <c>1h0m0s</c>. The micro sign is
+    /// U+00B5. Parsing the text returns the same duration.
     /// </summary>
     public override string ToString()
     {
@@ -53,8 +53,8 @@ public readonly partial record struct Duration
     }
 
     /// <summary>
-    /// Parses Go's text: an optional sign, then either <c>0</c> or decimal numbers with units (ns, us, µs, ms, s, m, h) in any
-    /// order, which are added up. Throws <see cref="FormatException"/> with Go's error text if the text is invalid.
+    /// Parses Go's duration syntax: an optional sign, then either <c>0</c> or decimal numbers with units (ns, us, µs, ms, s, m,
+    /// h) in any order, which are added up. Throws <see cref="FormatException"/> with Go's error message if the text is invalid.
     /// </summary>
     public static Duration Parse(string text)
     {
@@ -62,7 +62,7 @@ public readonly partial record struct Duration
         return TryParse(text, out Duration duration, out string error) ? duration : throw new FormatException(error);
     }
 
-    /// <summary>Parses Go's text. <paramref name="error"/> is Go's error text, or empty on success.</summary>
+    /// <summary>Parses Go's duration syntax. <paramref name="error"/> is Go's error message, or empty on success.</summary>
     public static bool TryParse([NotNullWhen(true)] string? text, out Duration duration, out string error)
     {
         text ??= "";
@@ -97,7 +97,7 @@ public readonly partial record struct Duration
         return error.Length == 0;
     }
 
-    // Reads one decimal number with its unit and adds it to the total. Returns Go's error text, or an empty string on success.
+    // Reads one decimal number with its unit and adds it to the total. Returns Go's error message, or an empty string on success.
     private static string ReadTerm(string text, ref ReadOnlySpan<char> rest, ref ulong total)
     {
         int before = rest.Length;

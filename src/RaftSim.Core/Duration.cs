@@ -1,8 +1,8 @@
 namespace RaftSim;
 
 /// <summary>
-/// A length of time in whole nanoseconds, with the range (about ±292 years) and the text form of Go's
-/// <c>time.Duration</c>. Source: Nomad's HTTP API, which writes durations as Go text such as <c>200ms</c>.
+/// A length of time in whole nanoseconds, with the range (about ±292 years) and the text form of Go's <c>time.Duration</c>.
+/// Source: Nomad's HTTP API, which writes durations as Go duration strings such as <c>200ms</c>.
 /// </summary>
 /// <param name="Nanos">Nanoseconds; may be negative.</param>
 [TypeConverter(typeof(DurationConverter))]

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace RaftSim;
 
 /// <summary>
-/// Reads Go's text, and .NET's <see cref="TimeSpan"/> text if it has hours, minutes and seconds. Shorter forms are
+/// Parses Go's duration syntax, and .NET's <see cref="TimeSpan"/> format if it has hours, minutes and seconds. Shorter forms are
 /// refused because they mislead: to .NET, <c>2</c> is two days and <c>00:02</c> two minutes.
 /// </summary>
 internal sealed class DurationConverter : TextConverter<Duration>

@@ -9,7 +9,7 @@ internal static class DurationRounding
     public static Duration Rounded(this Duration span) => Round(span, awayFrom: null);
 
     /// <summary>
-    /// Rounds a duration that a text compares with <paramref name="limit"/>. The result stays on the same side of the limit:
+    /// Rounds a duration that a message compares with <paramref name="limit"/>. The result stays on the same side of the limit:
     /// against 1s, 1.0001s becomes 1.01s and 999.99ms becomes 999ms.
     /// </summary>
     public static Duration RoundedAgainst(this Duration span, Duration limit) => span == limit ? span : Round(span, limit);

@@ -25,7 +25,7 @@ public enum EventAction : byte
     /// <summary>Following a leader, or waiting for one.</summary>
     Follow,
 
-    /// <summary>Running an election: asking for votes, or asking whether the server could win them.</summary>
+    /// <summary>Running an election or a pre-vote.</summary>
     Campaign,
 
     /// <summary>Adopting a new Raft configuration.</summary>
@@ -34,9 +34,7 @@ public enum EventAction : byte
     /// <summary>Adopting new autopilot settings.</summary>
     ChangeSettings,
 
-    /// <summary>
-    /// Being in contact with a server: failed when it has been silent for too long, done when it answers again.
-    /// </summary>
+    /// <summary>Contact with a server: failed when it has been unresponsive for too long, done when it responds again.</summary>
     Contact,
 
     /// <summary>Accepting a message from another server.</summary>
@@ -72,10 +70,10 @@ public enum EventAction : byte
     /// <summary>Reading the upgrade version from a server's tags.</summary>
     ReadUpgradeVersion,
 
-    /// <summary>Giving a server a vote.</summary>
+    /// <summary>Promoting a server to voter.</summary>
     Promote,
 
-    /// <summary>Taking away a server's vote.</summary>
+    /// <summary>Demoting a voter to non-voter.</summary>
     Demote,
 
     /// <summary>Removing a server that is unknown to the membership.</summary>
@@ -126,7 +124,7 @@ public enum EventPhase : byte
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum ReasonCode : byte
 {
-    /// <summary>No reason is given, or only the text gives it.</summary>
+    /// <summary>No reason is given, or only the message gives it.</summary>
     None,
 
     /// <summary>A server has been healthy for long enough.</summary>
@@ -150,10 +148,10 @@ public enum ReasonCode : byte
     /// <summary>The server is the leader.</summary>
     IsLeader,
 
-    /// <summary>The server already has a vote.</summary>
+    /// <summary>The server is already a voter.</summary>
     HasVote,
 
-    /// <summary>The server has no vote.</summary>
+    /// <summary>The server is not a voter.</summary>
     HasNoVote,
 
     /// <summary>The server is a read replica.</summary>
@@ -180,7 +178,7 @@ public enum ReasonCode : byte
     /// <summary>The upgrade is waiting for more servers with the new version.</summary>
     UpgradeWaits,
 
-    /// <summary>Another server must get or lose its vote first.</summary>
+    /// <summary>Another server must be promoted or demoted first.</summary>
     AnotherFirst,
 
     /// <summary>Fewer than MinQuorum voters would remain.</summary>
@@ -195,7 +193,7 @@ public enum ReasonCode : byte
     /// <summary>No reported autopilot state has shown the server as dead yet.</summary>
     NotShown,
 
-    /// <summary>The policy asks for it, or no longer does.</summary>
+    /// <summary>The policy requires it, or no longer does.</summary>
     Policy,
 
     /// <summary>A setting disables it.</summary>
@@ -207,7 +205,7 @@ public enum ReasonCode : byte
     /// <summary>The disk is full.</summary>
     DiskFull,
 
-    /// <summary>A server returned with the same id but another data folder.</summary>
+    /// <summary>A server returned with the same id but a different data directory.</summary>
     SameIdNewFolder,
 
     /// <summary>Another server appeared at the same address.</summary>
@@ -216,7 +214,7 @@ public enum ReasonCode : byte
     /// <summary>A server with the same id or address still responds.</summary>
     FormerSelfAnswers,
 
-    /// <summary>The server is not in the list of servers.</summary>
+    /// <summary>The server is not one of the initial peers.</summary>
     NotListed,
 
     /// <summary>The server belongs to another cluster.</summary>
@@ -225,7 +223,7 @@ public enum ReasonCode : byte
     /// <summary>The server belongs to another region.</summary>
     OtherRegion,
 
-    /// <summary>The server was started with a different list of servers.</summary>
+    /// <summary>The server was started with different initial peers.</summary>
     OtherPeers,
 
     /// <summary>This version does not know this kind of message.</summary>
@@ -234,7 +232,7 @@ public enum ReasonCode : byte
     /// <summary>The client session is not open.</summary>
     SessionNotOpen,
 
-    /// <summary>The client session no longer remembers the result for this command number.</summary>
+    /// <summary>The client session has evicted the cached result for this sequence number.</summary>
     NumberForgotten,
 
     /// <summary>A server other than the requested one was elected.</summary>
@@ -246,7 +244,7 @@ public enum ReasonCode : byte
     /// <summary>A state machine called its own server, which would then wait for that same state machine.</summary>
     CalledFromStateMachine,
 
-    /// <summary>Another process runs with the same id and a copy of the same data folder.</summary>
+    /// <summary>Another process runs with the same id and a copy of the same data directory.</summary>
     CopiedFolder,
 
     /// <summary>A server returned at an address other than the configured one.</summary>
@@ -258,30 +256,32 @@ public enum ReasonCode : byte
     /// <summary>A server runs a release that does not support this.</summary>
     OlderRelease,
 
-    /// <summary>Another server rejected it; the text gives the reason.</summary>
+    /// <summary>Another server rejected it; the message gives the reason.</summary>
     Rejected,
 
-    /// <summary>The server that was asked does not run, or cannot be reached.</summary>
+    /// <summary>The target server is not running, or is unreachable.</summary>
     Unavailable,
 
-    /// <summary>The caller's token does not allow the request.</summary>
+    /// <summary>The client's token does not allow the request.</summary>
     NotPermitted,
 
     /// <summary>Another server has the same name.</summary>
     SameName,
 
-    /// <summary>The leader keeps a command out of the log because of its content, so repeating it does not help.</summary>
+    /// <summary>
+    /// The leader rejected the command because of its content, without appending it, so retrying does not help.
+    /// </summary>
     CommandRefused,
 
     /// <summary>The command is in the log, but the servers have agreed never to apply it.</summary>
     CommandSkipped,
 
-    /// <summary>The state of the server is not that of a majority of the voters.</summary>
+    /// <summary>Divergence: the server's state differs from that of a majority of the voters.</summary>
     StateDiffers,
 }
 
 /// <summary>
-/// The machine-readable part of an event. The text next to it is human-readable and may change at any time.
+/// The machine-readable part of an event. The accompanying message is human-readable and may change at any time.
 /// </summary>
 /// <param name="Action">What the event is about.</param>
 /// <param name="Phase">How far the action has progressed.</param>

@@ -4,8 +4,8 @@ using System.Runtime.CompilerServices;
 namespace RaftSim;
 
 /// <summary>
-/// Thrown when something impossible has happened, so that the state can no longer be trusted. A shell treats it as
-/// fatal; in the simulator it fails the seed.
+/// Thrown when an invariant is violated, so that the state can no longer be trusted. The host treats it as fatal; in the
+/// simulator it fails the seed.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class InvariantException : Exception

@@ -21,7 +21,7 @@ public static class Limits
     /// <summary>Maximum number of entries in one Append.</summary>
     public const int AppendEntriesMax = 4_096;
 
-    /// <summary>Maximum size of one log frame: 64 MiB. A larger length means that the frame is damaged.</summary>
+    /// <summary>Maximum size of one log frame: 64 MiB. A larger length means that the frame is corrupt.</summary>
     public const int LogFrameBytesMax = 64 << 20;
 
     /// <summary>Maximum number of pending requests on one server; further ones are refused as busy.</summary>
@@ -33,11 +33,11 @@ public static class Limits
     public const int SessionsMax = 16_384;
 
     /// <summary>
-    /// In a client session, a command's number must be less than this far ahead of the oldest open number.
+    /// In a client session, a command's sequence number must be less than this far ahead of the oldest outstanding one.
     /// </summary>
     public const int SessionWindow = 256;
 
-    /// <summary>Maximum size of the answers that one client session remembers, without the newest: 1 MiB.</summary>
+    /// <summary>Maximum size of the results that one client session caches, excluding the newest: 1 MiB.</summary>
     public const int SessionAnswerBytesMax = 1 << 20;
 
     /// <summary>Maximum size of all records of a cluster together, names and values: 8 MiB.</summary>
@@ -49,13 +49,13 @@ public static class Limits
     /// <summary>Maximum number of servers in a configuration.</summary>
     public const int ConfigurationServersMax = 1_000;
 
-    /// <summary>Maximum number of autopilot events that a leader remembers; it drops the oldest first.</summary>
+    /// <summary>Maximum number of autopilot events that a leader retains; it drops the oldest first.</summary>
     public const int AutopilotEventsMax = 256;
 
-    /// <summary>Maximum length of the text of such an event, in characters; longer texts are cut.</summary>
+    /// <summary>Maximum length of such an event's message, in characters; longer messages are truncated.</summary>
     public const int AutopilotEventCharsMax = 1_000;
 
-    /// <summary>Returns why something is too large for a command; <see langword="null"/> if it is not.</summary>
+    /// <summary>Returns an error message if the size exceeds the command limit; otherwise <see langword="null"/>.</summary>
     internal static string? SizeProblem(string what, int bytes) =>
         bytes > CommandBytesMax ? $"{what} of {bytes} bytes: at most {CommandBytesMax} are allowed" : null;
 }

@@ -1,40 +1,40 @@
 namespace RaftSim;
 
 /// <summary>
-/// Divides the memory of a log. The newest entries get half, pages that were read back a quarter, and entries that wait for the
-/// state machine a quarter. Each share takes at least one entry, so the total is at most the budget and four entries.
+/// Divides the log's memory budget: half for the newest entries, a quarter for pages read back from disk, and a quarter for
+/// entries waiting to be applied. Each share holds at least one entry, so the total is at most the budget plus four entries.
 /// </summary>
 /// <param name="Bytes">The whole budget.</param>
 internal readonly record struct LogBudget(long Bytes)
 {
-    /// <summary>What an entry costs besides its payload.</summary>
+    /// <summary>The memory overhead of an entry, in addition to its payload.</summary>
     public const int EntryOverheadBytes = 64;
 
-    /// <summary>Keeps the whole log in memory, for a consensus whose shell cannot read entries back.</summary>
+    /// <summary>Keeps the whole log in memory, for a consensus engine whose host cannot read entries back from disk.</summary>
     public static LogBudget Unlimited => new(long.MaxValue);
 
-    /// <summary>The newest entries. Older ones leave the memory once they are durable.</summary>
+    /// <summary>The budget for the newest entries. Older ones are evicted once they are durable.</summary>
     public long Tail => Bytes / 2;
 
-    /// <summary>The unit in which they leave it.</summary>
+    /// <summary>The unit of eviction.</summary>
     public long Chunk => Bytes / 16;
 
     /// <summary>
-    /// One stage of the pipeline: a leader's entries that are not durable, those in flight to one follower, those that wait for
-    /// the state machine, or all pages.
+    /// The budget for one pipeline stage: a leader's entries that are not yet durable, those in flight to one follower, those
+    /// waiting to be applied, or all cached pages.
     /// </summary>
     public long Window => Bytes / 4;
 
-    /// <summary>What is read back at a time. No frame is larger, because a frame is only read as a whole.</summary>
+    /// <summary>The size of one read from disk. No frame is larger, because a frame is only read as a whole.</summary>
     public long Page => Bytes / 8;
 
-    /// <summary>A follower's entries that are not durable. A leader with the same budget sends less.</summary>
+    /// <summary>The budget for a follower's entries that are not yet durable. A leader with the same budget sends less.</summary>
     public long Received => Tail - Page;
 
-    /// <summary>Returns what an entry costs.</summary>
+    /// <summary>Returns the memory cost of an entry, in bytes.</summary>
     public static long CostOf(in LogEntry entry) => entry.Payload.Length + EntryOverheadBytes;
 
-    /// <summary>Returns what entries cost.</summary>
+    /// <summary>Returns the total memory cost of the entries, in bytes.</summary>
     public static long CostOf(ReadOnlySpan<LogEntry> entries)
     {
         long bytes = 0;

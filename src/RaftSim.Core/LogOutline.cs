@@ -1,8 +1,8 @@
 namespace RaftSim;
 
 /// <summary>
-/// The terms and sizes of consecutive entries whose payloads are not in memory. It needs one record for each run of up to
-/// 1,024 entries or 1 MiB.
+/// Metadata (terms and sizes) of consecutive entries whose payloads are not in memory. Run-length encoded: one record for each
+/// run of up to 1,024 entries or 1 MiB.
 /// </summary>
 internal sealed class LogOutline
 {
@@ -81,8 +81,10 @@ internal readonly record struct LogRun(LogIndex First, Term Term, int Count, int
     public int MeanBytes => Bytes / Count;
 }
 
-/// <summary>A recovered log that is too large for the memory.</summary>
+/// <summary>A recovered log that is too large to load into memory.</summary>
 /// <param name="Last">Its last entry.</param>
-/// <param name="Runs">The outline of all its entries.</param>
-/// <param name="Landmarks">The entries that a server must know before it applies them, such as configurations.</param>
+/// <param name="Runs">The terms and sizes of all its entries.</param>
+/// <param name="Landmarks">
+/// The entries that are always loaded because they are needed before they are applied, such as configurations.
+/// </param>
 internal sealed record UnloadedLog(LogPosition Last, IReadOnlyList<LogRun> Runs, IReadOnlyList<LogEntry> Landmarks);

@@ -1,7 +1,7 @@
-#pragma warning disable RS0030 // Never enumerated unsorted: the order of the hashes decides nothing.
+#pragma warning disable RS0030 // Never enumerated unsorted: hash order cannot affect behaviour.
 namespace RaftSim;
 
-/// <summary>A dictionary that does not show the order of its hashes.</summary>
+/// <summary>A dictionary that never exposes hash order, to keep its users deterministic.</summary>
 /// <typeparam name="TKey">The type of the keys.</typeparam>
 /// <typeparam name="TValue">The type of the values.</typeparam>
 internal sealed class Lookup<TKey, TValue>(IEqualityComparer<TKey>? comparer = null)
@@ -31,7 +31,7 @@ internal sealed class Lookup<TKey, TValue>(IEqualityComparer<TKey>? comparer = n
     /// <summary>Removes a key; returns false if it does not exist.</summary>
     public bool Remove(TKey key) => _values.Remove(key);
 
-    /// <summary>Removes a key and gives its value; returns false if the key does not exist.</summary>
+    /// <summary>Removes a key and returns its value; returns false if the key does not exist.</summary>
     public bool TryTake(TKey key, out TValue value) => _values.Remove(key, out value!);
 
     /// <summary>Removes all keys, and returns their values in the order of the keys, which must be comparable.</summary>

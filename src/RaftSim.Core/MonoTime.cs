@@ -39,6 +39,6 @@ public readonly record struct MonoTime(long Nanos) : IComparable<MonoTime>
     /// <summary>Whether the left moment is later or the same.</summary>
     public static bool operator >=(MonoTime left, MonoTime right) => left.Nanos >= right.Nanos;
 
-    /// <summary>Returns the time since the origin as Go duration text.</summary>
+    /// <summary>Returns the time since the origin as a Go duration string.</summary>
     public override string ToString() => this == Never ? "never" : new Duration(Nanos).ToString();
 }

@@ -3,9 +3,9 @@ using System.Runtime.CompilerServices;
 namespace RaftSim;
 
 /// <summary>
-/// A counter-based random number generator: value <c>n</c> of a stream is a hash of (key, n), so a stream does not
-/// depend on how often others were read. Derive one stream for each concern, link, server and incarnation with
-/// <see cref="Derive"/>. Not for cryptography.
+/// A counter-based random number generator: value <c>n</c> of a stream is a hash of (key, n), so a stream does not depend on how
+/// often others were read. Derive one stream for each purpose, link, server and incarnation with <see cref="Derive"/>. Not for
+/// cryptography.
 /// </summary>
 public sealed class Prng
 {

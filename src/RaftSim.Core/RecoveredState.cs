@@ -21,7 +21,7 @@ public sealed record RecoveredState
     /// </summary>
     public LogPosition LogStart { get; init; }
 
-    /// <summary>Returns the error text for a log that starts after the end of its snapshot.</summary>
+    /// <summary>Returns the error message for a log that starts after the end of its snapshot.</summary>
     internal static string MissingBefore(LogIndex start, LogIndex snapshot) => snapshot == LogIndex.Zero
         ? $"the log begins after index {start}, but there is no snapshot"
         : $"the log begins after index {start}, but the snapshot ends at index {snapshot}";
@@ -29,7 +29,7 @@ public sealed record RecoveredState
     /// <summary>The entries after <see cref="LogStart"/>, without gaps.</summary>
     public IReadOnlyList<LogEntry> Entries { get; init; } = [];
 
-    /// <summary>Replaces <see cref="Entries"/> if they are too large for the memory.</summary>
+    /// <summary>Replaces <see cref="Entries"/> if they are too large to load into memory.</summary>
     internal UnloadedLog? Unloaded { get; init; }
 
     /// <summary>The entries that are in memory. They include all configurations.</summary>

@@ -1,6 +1,6 @@
 namespace RaftSim;
 
-/// <summary>Accepts any text.</summary>
+/// <summary>Converts any string to a <see cref="ServerAddress"/>, without validation.</summary>
 internal sealed class ServerAddressConverter : TextConverter<ServerAddress>
 {
     /// <inheritdoc/>

@@ -3,10 +3,10 @@ using System.Runtime.InteropServices;
 namespace RaftSim;
 
 /// <summary>
-/// The identity of a server: normally a lower-case UUID generated at its first start, or any non-empty text that an
-/// operator sets instead. Compared and ordered by its bytes. <c>default</c> means "no server".
+/// The identity of a server: normally a lower-case UUID generated at its first start, or any non-empty string that an operator
+/// sets instead. Compared and ordered by its bytes. <c>default</c> means "no server".
 /// </summary>
-/// <param name="Value">The text of the id; <see langword="null"/> only in <c>default</c>.</param>
+/// <param name="Value">The id string; <see langword="null"/> only in <c>default</c>.</param>
 [TypeConverter(typeof(ServerIdConverter))]
 public readonly record struct ServerId(string Value) : IComparable<ServerId>
 {
@@ -33,9 +33,7 @@ public readonly record struct ServerId(string Value) : IComparable<ServerId>
         static int Rank(char one) => char.IsSurrogate(one) ? one + char.MaxValue : one;
     }
 
-    /// <summary>
-    /// Whether the texts are equal byte for byte. An empty text equals <c>default</c>: both mean "no server".
-    /// </summary>
+    /// <summary>Whether the ids are equal byte for byte. An empty string equals <c>default</c>: both mean "no server".</summary>
     public bool Equals(ServerId other) => ReferenceEquals(Value, other.Value) || IsSame(Value ?? "", other.Value ?? "");
 
     /// <summary>The hash may differ between releases: use it for lookups only, never for ordering.</summary>

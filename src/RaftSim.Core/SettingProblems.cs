@@ -1,16 +1,16 @@
 namespace RaftSim;
 
 /// <summary>
-/// Collects what is wrong with a set of options. Each problem is one line with the setting, its value and the rule.
+/// Collects validation errors for a set of options. Each error is one line with the setting, its value and the rule.
 /// </summary>
 internal sealed class SettingProblems
 {
     private readonly List<(string Name, string Line)> _found = [];
 
-    /// <summary>The problems, in the order of the checks.</summary>
+    /// <summary>The errors, in the order of the checks.</summary>
     public IReadOnlyList<string> Lines => [.. _found.Select(problem => problem.Line)];
 
-    /// <summary>Adds a problem unless the rule holds. A text value is shown in quotes.</summary>
+    /// <summary>Adds an error unless the rule holds. A string value is quoted.</summary>
     public void Check(bool holds, string name, object? value, string rule)
     {
         if (!holds)
@@ -25,10 +25,10 @@ internal sealed class SettingProblems
         }
     }
 
-    /// <summary>Adds a problem unless the duration is positive.</summary>
+    /// <summary>Adds an error unless the duration is positive.</summary>
     public void CheckPositive(Duration value, string name) => Check(value > Duration.Zero, name, value, "must be positive");
 
-    /// <summary>Throws <see cref="ArgumentException"/> for the first problem, if any.</summary>
+    /// <summary>Throws <see cref="ArgumentException"/> for the first error, if any.</summary>
     public void Throw()
     {
         if (_found is [(string name, string line), ..])

@@ -1,8 +1,8 @@
 namespace RaftSim;
 
 /// <summary>
-/// A moment on the wall clock: nanoseconds since 1970-01-01T00:00:00Z. Used only at the edges (StableSince, entry
-/// timestamps), never to decide when something is due.
+/// A moment on the wall clock: nanoseconds since 1970-01-01T00:00:00Z. Used only at the edges (StableSince, entry timestamps),
+/// never for timeouts or scheduling.
 /// </summary>
 /// <param name="UnixNanos">Nanoseconds since 1970; <see cref="None"/> has the smallest value.</param>
 public readonly record struct WallTime(long UnixNanos) : IComparable<WallTime>

@@ -6,17 +6,17 @@ using RaftSim.Server;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// The consensus of a server on DotNext, for use by the server's loop: a facade over the parts that DESIGN.md lists. DotNext
-/// works on its own threads. Its results appear at the next <see cref="Tick"/> or <see cref="TryTakeReady"/>, so that nothing
-/// changes in the middle of a step.
+/// Implements <see cref="IConsensus"/> on DotNext for the server loop, as a facade over the components listed in DESIGN.md.
+/// DotNext runs on its own threads. Its results become visible only at the next <see cref="Tick"/> or
+/// <see cref="TryTakeReady"/>, so that no state changes in the middle of a step.
 /// </summary>
 internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
 {
-    // The payload of an entry that only proves that a leader has committed one.
+    // The payload of the no-op entry, which shows that a leader has committed an entry in its term.
     private static readonly byte[] _noop = [0];
     private static readonly Duration _heartbeatInterval = Duration.Milliseconds(50);
 
-    // DotNext raises no event when it has begun to use new members, and commands wait for that.
+    // DotNext raises no event when a new member list takes effect, and commands are blocked until then, so it is polled.
     private static readonly Duration _membersPollInterval = Duration.Milliseconds(2);
 
     private readonly ConsensusStart _start;
@@ -35,7 +35,7 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
     private MonoTime _now;
     private MonoTime _heartbeatAt;
 
-    /// <summary>Starts from the state that the server has on disk.</summary>
+    /// <summary>Initializes from the server's persisted state.</summary>
     public DotNextConsensus(ConsensusStart start, EngineServices services, DotNextEngine engine)
     {
         (_start, _options, _services, _level, _now) = (start, start.Options, services, engine.ProtocolLevel, start.Now);
@@ -69,7 +69,7 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
     /// <inheritdoc/>
     public LogIndex Commit => _cursor.HandedOut;
 
-    /// <summary>Always the default, because DotNext keeps the log.</summary>
+    /// <summary>Always the default, because DotNext manages the log.</summary>
     public LogPosition LogStart => default;
 
     /// <inheritdoc/>
@@ -132,16 +132,16 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
 
     private DotNextNode? Node => _bootstrap.Node;
 
-    // Until the first configuration is in the log, DotNext's leader does not lead for the server.
+    // DotNext's leader does not count as leader for the server until the initial configuration is in the replicated log.
     [MemberNotNullWhen(true, nameof(_leadership))]
     private bool Leads => _leadership is not null && _committed.IsReplicated;
 
     private bool IsChangingMembers => _leadership is { Membership.IsChangingMembers: true };
 
-    // Entries are handed out only as fast as they are applied.
+    // Can be ahead of Commit, because entries are delivered only as fast as they are applied (backpressure).
     private LogIndex LastCommitted => LogIndex.Max(Commit, Node?.Entries.HandOver.Last ?? default);
 
-    // At most half of the entries between two snapshots, because with more the log would never be shortened.
+    // Capped at half of the snapshot interval, because with more the log would never be compacted.
     private ulong Trailing => Math.Min(_options.TrailingEntries, _options.SnapshotEntries / 2);
 
     /// <inheritdoc/>
@@ -183,7 +183,7 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
     {
         ObserveNode();
 
-        // These come before the committed entries are counted, so that those include everything that they have waited for.
+        // Take the confirmed reads before reading the commit index, so that it covers every entry that they waited for.
         ulong[] reads = _leadership?.Reads.TakeConfirmed() ?? [];
         _heartbeatAt = _bootstrap.TryEndReplay() ? _now : _heartbeatAt;
         LogEntry[] entries = _cursor.Advance(Node);
@@ -193,7 +193,7 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
         _messages.Clear();
         LogBatch? write = _bootstrap.TakeWrite();
 
-        // A new leader may need this server to commit its first entry, so the snapshot cannot wait for that.
+        // A new leader may need this server to commit its first entry, so fetching the snapshot must not wait for that commit.
         SnapshotOffer? offer = _cursor.TakeOffer(Node, Leader.IsNone ? _peers.Elected : Leader);
         ready = new()
         {
@@ -223,7 +223,7 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
             : ProposeResult.NoCommitThisTerm;
         if (result == ProposeResult.TransferInProgress && !TransferLeadership(null, now).IsAccepted)
         {
-            // A successor may respond in a moment.
+            // No transfer target is available yet, but one may respond soon.
             result = ProposeResult.ChangePending;
         }
 
@@ -306,8 +306,8 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
         _ => null,
     };
 
-    // Reads the state of DotNext's node. A node that leads has committed an entry of its term, but the servers do not
-    // see DotNext's own entries. The entry appended here shows it to all of them.
+    // Polls the state of DotNext's node. A DotNext leader has committed an entry in its term, but servers never see DotNext's
+    // internal entries. The no-op appended here makes that commit visible to all of them.
     private void ObserveNode()
     {
         if (Node is not { Name: not null } node)
@@ -342,21 +342,21 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
 
         _leadership?.Membership.Advance();
 
-        // The others learn of a new leader by its heartbeats.
+        // A new leader sends heartbeats immediately, because the other servers discover it through them.
         _heartbeatAt = Leads && Leader != _start.Id ? _now : _heartbeatAt;
         _ledAt = Leads ? _now : _ledAt;
         Leader = Leads ? _start.Id : FindLeader(node);
     }
 
-    // DotNext knows its leader earlier than the leader's own server does, which would drop forwarded writes until then. The
-    // heartbeat also names a leader that was added after the configuration that this server knows.
+    // Uses the peer heartbeat, because DotNext reports a leader before that server itself knows that it leads, and it would
+    // drop forwarded writes until then. The heartbeat also identifies a leader that is not yet in this server's configuration.
     private ServerId FindLeader(DotNextNode node) => _peers.LeaderHeartbeat is var (from, term, at) && term == Term
         && (node.HasLeader || _now - at <= _options.ElectionTimeout)
             ? from
             : default;
 
-    // DotNext sends one message for each round trip, which may be longer than LastContactThreshold. So the leader's own
-    // heartbeats count too, but only while DotNext's arrive.
+    // DotNext sends one message per round trip, which may take longer than LastContactThreshold. So the leader's peer
+    // heartbeats also count as contact, but only while DotNext's messages keep arriving.
     private MonoTime? LeaderContact()
     {
         if (Leads || Node?.HeardLeaderAt is not { } heard || heard < _ledAt)
@@ -369,7 +369,7 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
             heard = at;
         }
 
-        // The node hears the leader on threads of its own, possibly later than the time of this call.
+        // The node records leader contact on DotNext's threads, possibly with a timestamp later than this call's.
         return MonoTime.Min(heard, _now);
     }
 
@@ -451,7 +451,7 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
 
         node.Connections.Routes = _committed.RoutesTo(node.MemberNames, _start.AddressOf, _services.Address);
 
-        // A server that is catching up may find its address among earlier members, where it was the name of another server.
+        // A server that is catching up may find its address in an old member list, where it named a different server.
         bool mayCampaign = !IsDisplaced && _committed.OwnName is { } name && node.Members.List.Contains(name)
             && (node.Members.Version > MemberFile.Provisional || node.Members.List.IsOnly(name));
         _bootstrap.StartIfDue(node, Commit, mayCampaign);
@@ -463,7 +463,7 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
         }
     }
 
-    // DotNext cannot name a successor, so all other servers stand by and only the target campaigns.
+    // DotNext cannot transfer leadership to a given server, so all other servers enter standby and only the target campaigns.
     private void YieldIfDue()
     {
         if (!Leads || !_leadership.TryYield(_now))

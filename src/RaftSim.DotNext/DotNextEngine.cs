@@ -16,10 +16,10 @@ public sealed class DotNextEngine : IRaftEngine
     /// <inheritdoc/>
     public string Name => "dotnext";
 
-    /// <summary>Called with the node of a server before the server takes part; for tests.</summary>
+    /// <summary>Test hook: called with a server's node before it starts to participate in the cluster.</summary>
     internal Action<DotNextNode> NodeOpened { get; init; } = static _ => { };
 
-    /// <summary>The protocol level that servers announce. Tests lower it to stand for an earlier release.</summary>
+    /// <summary>The protocol level that servers announce. Tests lower it to emulate an earlier release.</summary>
     internal ulong ProtocolLevel { get; init; } = PeerHeartbeat.NonVoterLevel;
 
     /// <inheritdoc/>
@@ -43,7 +43,10 @@ public sealed class DotNextEngine : IRaftEngine
     /// <inheritdoc/>
     public IOpenEngine Open(EngineServices services) => new OpenDotNextEngine(services, this);
 
-    /// <summary>Warns of settings that were changed but mean nothing to DotNext. Earlier releases accepted them.</summary>
+    /// <summary>
+    /// Warns about non-default settings that have no effect on DotNext. They are not errors, because earlier releases accepted
+    /// them.
+    /// </summary>
     internal static void WarnOfIgnoredSettings(ServerOptions options, EngineServices services)
     {
         ILogger logger = EngineLog.LoggerOf(services);
@@ -66,7 +69,7 @@ public sealed class DotNextEngine : IRaftEngine
     }
 }
 
-/// <summary>The engine of one server.</summary>
+/// <summary>The engine instance of one server.</summary>
 internal sealed class OpenDotNextEngine(EngineServices services, DotNextEngine engine) : IOpenEngine
 {
     private DotNextConsensus? _consensus;

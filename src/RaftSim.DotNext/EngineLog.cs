@@ -6,7 +6,7 @@ namespace RaftSim.DotNext;
 /// <summary>The log messages of the engine.</summary>
 internal static partial class EngineLog
 {
-    /// <summary>Returns the logger for them.</summary>
+    /// <summary>Creates the engine's logger.</summary>
     public static ILogger LoggerOf(EngineServices services) => services.Loggers.CreateLogger<DotNextEngine>();
 
     [LoggerMessage(1, LogLevel.Warning, "{Server}: {Setting} has no effect on the engine dotnext: {Reason}")]

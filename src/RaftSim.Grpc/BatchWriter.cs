@@ -1,14 +1,14 @@
 namespace RaftSim.Grpc;
 
 /// <summary>
-/// Writes items in batches: everything that arrives during one write goes into the next one. The first caller of an idle
-/// writer writes itself, so that a single item needs no other thread. Thread-safe.
+/// Writes items in batches: everything that arrives during one write goes into the next one. An idle writer starts the write on
+/// the calling thread, so that a single item needs no thread switch. Thread-safe.
 /// </summary>
 /// <typeparam name="T">The type of the items.</typeparam>
-/// <param name="write">Writes the items of a batch. Never called twice at a time; must not throw.</param>
+/// <param name="write">Writes the items of a batch. Never called concurrently; must not throw.</param>
 internal sealed class BatchWriter<T>(Func<IReadOnlyList<T>, Task> write)
 {
-    // A batch ends when it has this many bytes. With the largest command, it stays below gRPC's limit.
+    // A batch is closed at this size. Even with the largest command added, it stays below gRPC's message size limit.
     private const int BatchBytes = 1 << 20;
 
     private readonly Lock _gate = new();
@@ -34,7 +34,7 @@ internal sealed class BatchWriter<T>(Func<IReadOnlyList<T>, Task> write)
         _ = WriteAllAsync();
     }
 
-    /// <summary>Returns when nothing waits and no write is in progress.</summary>
+    /// <summary>Completes when the queue is empty and no write is in progress.</summary>
     public Task WhenIdleAsync()
     {
         lock (_gate)

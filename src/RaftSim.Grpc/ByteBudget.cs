@@ -1,17 +1,19 @@
 namespace RaftSim.Grpc;
 
-/// <summary>Counts the memory that all calls of a web server hold for one purpose. Thread-safe.</summary>
-/// <remarks>Not a <c>ConcurrencyLimiter</c>: its leases are released whole, and a call returns its bytes in parts.</remarks>
+/// <summary>Limits the memory that all calls of a web server hold for one purpose. Thread-safe.</summary>
+/// <remarks>
+/// Not a <c>ConcurrencyLimiter</c>: its leases are released whole, whereas a call releases its bytes incrementally.
+/// </remarks>
 /// <param name="bytesMax">The limit.</param>
-/// <param name="whole">The budget of which this one is a share.</param>
+/// <param name="whole">The parent budget, which reservations also count against.</param>
 internal sealed class ByteBudget(long bytesMax, ByteBudget? whole = null)
 {
     private long _held;
 
-    /// <summary>The number of bytes held.</summary>
+    /// <summary>The number of bytes reserved.</summary>
     public long Held => Volatile.Read(ref _held);
 
-    /// <summary>Holds bytes; false if they do not fit.</summary>
+    /// <summary>Reserves bytes; false if that would exceed the limit.</summary>
     public bool TryTake(long bytes)
     {
         if (bytes == 0 || (Interlocked.Add(ref _held, bytes) <= bytesMax && whole?.TryTake(bytes) != false))
@@ -33,6 +35,6 @@ internal sealed class ByteBudget(long bytesMax, ByteBudget? whole = null)
         }
     }
 
-    /// <summary>Creates a share that may hold half of this budget.</summary>
+    /// <summary>Creates a child budget that may use half of this budget.</summary>
     public ByteBudget Half() => new(bytesMax / 2, this);
 }

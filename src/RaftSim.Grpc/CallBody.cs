@@ -5,20 +5,20 @@ using Microsoft.AspNetCore.Http.Features;
 namespace RaftSim.Grpc;
 
 /// <summary>
-/// The body of a call, as gRPC reads it. gRPC keeps a message until it is complete, however long that takes. This counts those
-/// bytes as they arrive, and ends the call when they do not fit or when a large message pauses.
+/// Wraps a call's request body for memory accounting. gRPC buffers a message until it is complete, however long that takes.
+/// This reserves those bytes as they arrive, and aborts the call if they exceed the budget or a large message stalls.
 /// </summary>
 /// <param name="body">The body.</param>
 /// <param name="memory">Limits the memory of all calls.</param>
 /// <param name="isCompressed">Whether messages may be compressed.</param>
-/// <param name="pauseMax">The longest pause within a large message.</param>
+/// <param name="pauseMax">The idle timeout within a large message.</param>
 internal sealed class CallBody(PipeReader body, CallMemory memory, bool isCompressed, TimeSpan pauseMax)
     : PipeReader, IRequestBodyPipeFeature, IDisposable
 {
-    // The limit of gRPC, unless the program has set another one.
+    // gRPC's default message size limit, unless the application overrides it.
     private const int MessageBytesMax = 4 << 20;
 
-    // The most that DEFLATE makes of one byte.
+    // The maximum expansion ratio of DEFLATE.
     private const int Expansion = 1_032;
 
     private ReadResult _read;
@@ -29,10 +29,10 @@ internal sealed class CallBody(PipeReader body, CallMemory memory, bool isCompre
     /// <inheritdoc/>
     public PipeReader Reader => this;
 
-    /// <summary>The limits for the sender of the call.</summary>
+    /// <summary>The memory budgets of the call's client.</summary>
     public CallMemory Memory => memory;
 
-    /// <summary>What <see cref="TryHoldReply"/> has counted.</summary>
+    /// <summary>The bytes reserved by <see cref="TryHoldReply"/>.</summary>
     public long ReplyBytes { get; private set; }
 
     /// <inheritdoc/>
@@ -90,8 +90,8 @@ internal sealed class CallBody(PipeReader body, CallMemory memory, bool isCompre
     public override void Complete(Exception? exception = null) => body.Complete(exception);
 
     /// <summary>
-    /// Counts a message that was read by its true size, which is known only now if it was compressed. Throws
-    /// <see cref="RpcException"/> if it did not fit.
+    /// Adjusts the reservation to a message's actual size, which for a compressed message is known only after reading. Throws
+    /// <see cref="RpcException"/> if the message exceeded the budget.
     /// </summary>
     public void Settle(int bytes)
     {
@@ -101,14 +101,16 @@ internal sealed class CallBody(PipeReader body, CallMemory memory, bool isCompre
         _held -= excess;
     }
 
-    /// <summary>Stops counting the messages that were read.</summary>
+    /// <summary>Releases the reservation for the messages that were read.</summary>
     public void Release()
     {
         memory.Messages.Return(_held);
         (_held, _consumed) = (0, 0);
     }
 
-    /// <summary>Counts the only reply of a call until the call ends; false if it does not fit.</summary>
+    /// <summary>
+    /// Reserves memory for a unary call's response until the call ends; false if that would exceed the budget.
+    /// </summary>
     public bool TryHoldReply(int bytes)
     {
         bool fits = memory.Replies.TryTake(CallMemory.CountOf(bytes));

@@ -13,8 +13,8 @@ using RaftSim.Server;
 namespace RaftSim.Grpc;
 
 /// <summary>
-/// Admits or refuses a call by its headers, before gRPC reads a message. It applies the access control of the operator API:
-/// queries need <c>operator:read</c>, everything else <c>operator:write</c>. With
+/// Authorizes and admits a call based on its headers, before gRPC reads a message. It applies the access control of the
+/// operator API: queries need <c>operator:read</c>, everything else <c>operator:write</c>. With
 /// <see cref="IStateMachine.HasOwnAccessRules"/>, every call needs a management token.
 /// </summary>
 /// <param name="options">The settings of the operator API.</param>
@@ -22,20 +22,20 @@ namespace RaftSim.Grpc;
 /// <param name="time">The clock by which tokens expire.</param>
 internal sealed class CallGuard(IOptions<OperatorApiOptions> options, CallMemory memory, TimeProvider? time = null)
 {
-    /// <summary>The header of a call that was refused before any of its messages was read.</summary>
+    /// <summary>The header of a call that was rejected before any of its messages was read.</summary>
     public const string UnreadHeader = "raftsim-unread";
 
     private readonly AccessControl _access = new(options.Value.Checked().Access, time ?? TimeProvider.System);
     private readonly TimeSpan _pauseMax =
         options.Value.Limits.RequestTimeout.ToTimeSpan();
 
-    // The shares of client tokens. A token's entry goes with the token.
+    // Per-token memory budgets. An entry is collected together with its token.
     private readonly ConditionalWeakTable<StoredToken, CallMemory> _shares = [];
 
-    // A server that is known to have a state machine without rules of its own.
+    // Caches a server whose state machine is known to have no custom access rules.
     private volatile IOperator? _unruled;
 
-    /// <summary>Returns the rights that a call's sender has here.</summary>
+    /// <summary>Returns the client's effective permissions for this service.</summary>
     public async ValueTask<AccessRights> RightsOfAsync(
         HttpContext context, IOperator server, AccessRights needed = AccessRights.OperatorRead)
     {
@@ -55,11 +55,13 @@ internal sealed class CallGuard(IOptions<OperatorApiOptions> options, CallMemory
         return agent is AgentReply ? AccessRights.Valid : AccessRights.NotKnown;
     }
 
-    /// <summary>Returns the reply to a request that its sender may not make; <see langword="null"/> if it may continue.</summary>
+    /// <summary>
+    /// Returns the error reply if the client lacks permission for the request; otherwise <see langword="null"/>.
+    /// </summary>
     public static ErrorReply? Denial(ServerRequest request, AccessRights rights) =>
         AccessControl.Denial(rights, request.IsWrite ? AccessRights.OperatorWrite : AccessRights.OperatorRead);
 
-    /// <summary>Logs a denial that is because of the token.</summary>
+    /// <summary>Logs a denial that was caused by the token's permissions.</summary>
     public void LogDenial(HttpContext context, ErrorReply? denial)
     {
         if (denial?.Reason == ReasonCode.NotPermitted)
@@ -68,7 +70,7 @@ internal sealed class CallGuard(IOptions<OperatorApiOptions> options, CallMemory
         }
     }
 
-    /// <summary>Passes a call on to gRPC, if there is room for it and its sender has the right.</summary>
+    /// <summary>Passes a call on to gRPC if it fits the memory budget and the client has the required permission.</summary>
     public async Task ServeAsync(HttpContext context, AccessRights needed, RequestDelegate grpc)
     {
         IHeaderDictionary headers = context.Request.Headers;
@@ -95,13 +97,13 @@ internal sealed class CallGuard(IOptions<OperatorApiOptions> options, CallMemory
             await grpc(context).ConfigureAwait(false);
             if (body.ReplyBytes > 0)
             {
-                // Otherwise the web server would hold the reply after the end of the call.
+                // Otherwise the web server would keep the response buffered after the end of the call.
                 await context.Response.BodyWriter.FlushAsync(context.RequestAborted).ConfigureAwait(false);
             }
         }
         catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
         {
-            // The caller has disconnected, so there is no one to reply to.
+            // The client has disconnected, so no response can be sent.
         }
         finally
         {
@@ -114,7 +116,7 @@ internal sealed class CallGuard(IOptions<OperatorApiOptions> options, CallMemory
             ? _shares.GetValue(token, _ => memory.Share())
             : memory;
 
-    // A reply that consists of its status. Source: "gRPC over HTTP2", Trailers-Only.
+    // A status-only response. Source: "gRPC over HTTP2", Trailers-Only.
     private static void Refuse(HttpResponse response, ErrorReply error)
     {
         Status status = ProtocolMap.ToException(error).Status;

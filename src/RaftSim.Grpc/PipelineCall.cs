@@ -11,16 +11,16 @@ namespace RaftSim.Grpc;
 /// <summary>The requests and replies of one <c>Pipeline</c> call.</summary>
 internal sealed class PipelineCall
 {
-    /// <summary>The maximum number of requests in progress. Further ones stay unread until replies have been sent.</summary>
+    /// <summary>The maximum number of requests in flight. Further ones stay unread until replies have been sent.</summary>
     public const int RequestsMax = 1_024;
 
     // A larger result could not be sent between servers either.
     private const int ReplyBytesMax = Limits.MessageBytesMax;
 
-    // What a request in progress counts as besides its own bytes, with a reply of up to this size.
+    // The reservation per in-flight request in addition to its own bytes. It also covers a reply of up to this size.
     private const int OverheadBytes = 1 << 10;
 
-    // The share of one call in the memory for requests.
+    // The most that one call may reserve from the request budget.
     private const int RequestBytesMax = 16 << 20;
 
     private static readonly MessageParser<RequestBatch> _parser = RequestBatch.Parser.WithDiscardUnknownFields(true);
@@ -31,17 +31,19 @@ internal sealed class PipelineCall
     private readonly CancellationToken _cancellation;
     private readonly BatchWriter<Answered> _replies;
 
-    // Gets an item when requests have ended.
+    // Signaled when requests complete.
     private readonly Channel<bool> _progress = Channel.CreateBounded<bool>(1);
     private int _busy;
     private int _busyBytes;
     private ErrorReply? _denial;
 
-    /// <summary>Begins without requests.</summary>
+    /// <summary>Creates a call with no requests in flight.</summary>
     /// <param name="server">The server to query.</param>
-    /// <param name="writer">Sends replies to the caller.</param>
+    /// <param name="writer">Sends replies to the client.</param>
     /// <param name="memory">Limits the memory of all calls.</param>
-    /// <param name="ending">Is cancelled when the call ends. This cancels it, too, when no reply can be sent any longer.</param>
+    /// <param name="ending">
+    /// Cancelled when the call ends. This class also cancels it when replies can no longer be sent.
+    /// </param>
     public PipelineCall(
         IOperator server, IServerStreamWriter<ReplyBatch> writer, CallMemory memory, CancellationTokenSource ending)
     {
@@ -53,8 +55,8 @@ internal sealed class PipelineCall
     }
 
     /// <summary>
-    /// Parses and starts the requests of a <see cref="RequestBatch"/>, one after another as there is room. Returns when the
-    /// next batch may be read, with the reply to a request that was denied, if any.
+    /// Parses and starts the requests of a <see cref="RequestBatch"/>, in order, as the budget allows. Completes when the next
+    /// batch may be read, with the reply to a request that was denied, if any.
     /// </summary>
     public async Task<ErrorReply?> StartBatchAsync(byte[] batch, AccessRights rights)
     {
@@ -62,7 +64,7 @@ internal sealed class PipelineCall
         using CodedInputStream input = new(batch);
         for (int start = 0; input.ReadTag() != 0; start = (int)input.Position)
         {
-            // Each field is a batch of its own: with one request, or without any if the field is unknown.
+            // Each field is parsed as a separate batch: it has one request, or none if the field is unknown.
             input.SkipLastField();
             int bytes = (int)input.Position - start;
             if (_parser.ParseFrom(batch.AsSpan(start, bytes)).Requests is [Request request])
@@ -74,7 +76,7 @@ internal sealed class PipelineCall
         return _denial;
     }
 
-    /// <summary>Returns when every request has ended: its reply was sent, or the call was cancelled.</summary>
+    /// <summary>Completes when every request has finished: its reply was sent, or the call was cancelled.</summary>
     public async Task WhenAnsweredAsync()
     {
         while (Volatile.Read(ref _busy) > 0)
@@ -99,7 +101,8 @@ internal sealed class PipelineCall
         _ = AnswerAsync(request, rights, isCounted ? bytes : 0);
         if (!isCounted)
         {
-            // Other calls hold all the room. This one goes on with one request at a time, which counts as a part of its batch.
+            // Other calls have exhausted the budget. This one continues one request at a time, covered by its batch's
+            // reservation.
             await WhenAnsweredAsync().ConfigureAwait(false);
         }
     }
@@ -142,7 +145,7 @@ internal sealed class PipelineCall
             bool isWrite = message.KindCase == Request.KindOneofCase.Apply;
             ErrorReply error = bytes <= ReplyBytesMax ? CallMemory.NoRoomFor(bytes, isWrite) : new(
                 isWrite ? ServerErrorKind.OutcomeUnknown : ServerErrorKind.Refused,
-                $"an answer of {bytes} bytes: at most {ReplyBytesMax} can be sent");
+                $"a response of {bytes} bytes: at most {ReplyBytesMax} can be sent");
             answer = ProtocolMap.ToMessage(message, error);
             (bytes, replyBytes) = (0, 0);
         }
@@ -162,7 +165,7 @@ internal sealed class PipelineCall
         }
         catch (Exception)
         {
-            // The caller has disconnected, so there is no one to reply to.
+            // The client has disconnected, so no response can be sent.
             await _ending.CancelAsync().ConfigureAwait(false);
         }
         finally
@@ -180,6 +183,6 @@ internal sealed class PipelineCall
         _progress.Writer.TryWrite(true);
     }
 
-    // A reply, and what it and its request count as.
+    // A reply, with the bytes reserved for it and for its request.
     private readonly record struct Answered(Reply Reply, int RequestBytes, int ReplyBytes);
 }

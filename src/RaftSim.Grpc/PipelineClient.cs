@@ -5,7 +5,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Grpc;
 
-/// <summary>One <c>Pipeline</c> call with the requests that wait for their replies.</summary>
+/// <summary>The client side of one <c>Pipeline</c> call, with its outstanding requests.</summary>
 internal sealed class PipelineClient : IAsyncDisposable
 {
     private readonly AsyncDuplexStreamingCall<RequestBatch, ReplyBatch> _call;
@@ -50,12 +50,12 @@ internal sealed class PipelineClient : IAsyncDisposable
                 return Task.FromResult<ServerReply>(end);
             }
 
-            // Without a leader, the requests would only get more.
+            // Without a leader, outstanding requests would grow without bound.
             if (_waiting.Count >= Limits.PendingRequestsMax)
             {
                 return Task.FromResult<ServerReply>(new ErrorReply(
                     ServerErrorKind.Busy,
-                        $"{Limits.PendingRequestsMax} requests are already waiting for an answer from {_server}"));
+                        $"{Limits.PendingRequestsMax} requests are already waiting for a response from {_server}"));
             }
 
             _waiting.Add(question.Message.Id, question);
@@ -75,7 +75,8 @@ internal sealed class PipelineClient : IAsyncDisposable
     {
         try
         {
-            // Until the server has accepted the call, nothing can have been done, and every failure is a refusal.
+            // Until the server has accepted the call, no request can have been executed, so every failure is a definite
+            // rejection.
             if (await IsUnreadAsync().ConfigureAwait(false))
             {
                 return;
@@ -83,7 +84,7 @@ internal sealed class PipelineClient : IAsyncDisposable
 
             RequestBatch batch = new();
 
-            // After the end of the call, callers have their replies: nothing was done.
+            // Skip requests that were already failed as not executed when the call ended.
             foreach (Question question in questions.Where(static question => !question.Answered.Task.IsCompleted))
             {
                 question.IsSent = true;
@@ -134,10 +135,10 @@ internal sealed class PipelineClient : IAsyncDisposable
     private async Task<bool> IsUnreadAsync() =>
         (await _call.ResponseHeadersAsync.ConfigureAwait(false)).Get(CallGuard.UnreadHeader) is not null;
 
-    // Answers all waiting requests. A write that was sent may have been carried out.
+    // Fails all outstanding requests. A write that was sent may have been executed.
     private void End(string reason, ErrorReply? refusal = null)
     {
-        // Nothing can be sent from here on, so what was not sent has not been done.
+        // Nothing can be sent after this point, so unsent requests were definitely not executed.
         _call.Dispose();
         Question[] left;
         lock (_gate)

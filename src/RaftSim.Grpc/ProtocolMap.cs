@@ -5,12 +5,12 @@ using RaftSim.Server;
 
 namespace RaftSim.Grpc;
 
-/// <summary>Translates requests and replies of servers to messages of gRPC, and back.</summary>
+/// <summary>Converts server requests and replies to and from gRPC messages.</summary>
 internal static class ProtocolMap
 {
     /// <summary>
-    /// Returns why a request cannot be sent; <see langword="null"/> if it can. One that is too large would end the call that all
-    /// requests share.
+    /// Returns why a request cannot be sent; <see langword="null"/> if it can. An oversized request would abort the pipeline
+    /// call that all requests share.
     /// </summary>
     public static string? Problem(ServerRequest request) => request switch
     {
@@ -100,7 +100,7 @@ internal static class ProtocolMap
                 CommandSkipped = error.Reason == ReasonCode.CommandSkipped,
             },
         },
-        _ => throw new InvariantException($"{request.KindCase} is not answered by {reply.GetType().Name}"),
+        _ => throw new InvariantException($"{request.KindCase} has an unexpected reply type: {reply.GetType().Name}"),
     };
 
     public static ServerReply FromMessage(Reply message) => message.KindCase switch
@@ -123,7 +123,7 @@ internal static class ProtocolMap
         _ => new ErrorReply(ServerErrorKind.OutcomeUnknown, "the server sent a reply that this release does not know"),
     };
 
-    /// <summary>The status of a call that failed. Each code says whether anything may have been done.</summary>
+    /// <summary>The status of a call that failed. Each code indicates whether the request may have been executed.</summary>
     public static RpcException ToException(ErrorReply error) => new(new Status(
         KindOf(error) switch
         {
@@ -141,7 +141,7 @@ internal static class ProtocolMap
     public static RpcException ToException(InvalidProtocolBufferException fault) =>
         new(new Status(StatusCode.InvalidArgument, $"a message cannot be read: {fault.Message}"));
 
-    /// <summary>Returns the reply to all requests of a call that was refused by its headers.</summary>
+    /// <summary>Returns the reply to all requests of a call that was rejected based on its headers.</summary>
     public static ErrorReply FromRefusal(Status status) => status.StatusCode switch
     {
         StatusCode.PermissionDenied => new(ServerErrorKind.Refused, status.Detail) { Reason = ReasonCode.NotPermitted },
@@ -151,8 +151,8 @@ internal static class ProtocolMap
 
     private static bool IsDenied(ErrorReply error) => error.Reason == ReasonCode.NotPermitted;
 
-    // A server that is asked by a program answers "not the leader" only if it found none. For a caller, a server that has stopped
-    // is the same: nothing was done, and another attempt may succeed.
+    // A server replies NotLeader to a client only if it found no leader. To the client, a stopped server is equivalent: the
+    // request was not executed, and a retry may succeed.
     private static ServerErrorKind KindOf(ErrorReply error) =>
         error.Kind == ServerErrorKind.NotLeader || error.Reason == ReasonCode.Unavailable ? ServerErrorKind.NoLeader : error.Kind;
 }

@@ -8,13 +8,13 @@ using RaftSim.Server;
 namespace RaftSim.Grpc;
 
 /// <summary>
-/// A server in another process, with the state machine that it serves over gRPC. Commands, queries, watches and client
-/// sessions work as with a server in this process; other requests are refused. Requests that are made at the same time travel
-/// together. After a lost connection, the next request opens a new one. Thread-safe.
+/// A client for a server in another process that serves its state machine over gRPC. Commands, queries, watches and client
+/// sessions work as with an in-process server; other requests are rejected. Concurrent requests are batched. After a lost
+/// connection, the next request reconnects. Thread-safe.
 /// </summary>
 public sealed class RemoteServer : IOperator, IAsyncDisposable
 {
-    // A server that does not answer for this long is treated as gone.
+    // A server that does not respond for this long is considered unreachable.
     private static readonly TimeSpan _pingInterval = TimeSpan.FromSeconds(5);
 
     private readonly GrpcChannel _channel;
@@ -25,16 +25,16 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
 
     /// <summary>Prepares a connection. Nothing is sent before the first request.</summary>
     /// <param name="address">The address of the server's gRPC port, such as <c>http://10.0.0.1:4650</c>.</param>
-    /// <exception cref="ArgumentException">The address has another form.</exception>
+    /// <exception cref="ArgumentException">The address is not an absolute http or https URL.</exception>
     public RemoteServer(string address)
         : this(address, new SslClientAuthenticationOptions())
     {
     }
 
-    /// <summary>Prepares a connection with TLS settings, such as a certificate of the client or a private authority.</summary>
+    /// <summary>Prepares a connection with TLS settings, such as a client certificate (mTLS) or a private CA.</summary>
     /// <param name="address">The address of the server's gRPC port, such as <c>https://10.0.0.1:4650</c>.</param>
     /// <param name="tls">The settings.</param>
-    /// <exception cref="ArgumentException">The address has another form.</exception>
+    /// <exception cref="ArgumentException">The address is not an absolute http or https URL.</exception>
     public RemoteServer(string address, SslClientAuthenticationOptions tls)
         : this(ChannelTo(address, tls ?? throw new ArgumentNullException(nameof(tls))), address)
     {
@@ -42,10 +42,10 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
     }
 
     /// <summary>
-    /// Uses a channel with settings of the program's own. The caller disposes it. Set
-    /// <see cref="SocketsHttpHandler.KeepAlivePingDelay"/> in its handler: without it, calls wait for minutes when the server's
-    /// machine is lost. Set <see cref="GrpcChannelOptions.MaxReceiveMessageSize"/> to 32 MiB: a larger answer than that ends the
-    /// connection for all callers. For many watches, set <see cref="SocketsHttpHandler.EnableMultipleHttp2Connections"/>.
+    /// Uses a custom channel. The caller disposes it. Set <see cref="SocketsHttpHandler.KeepAlivePingDelay"/> in its handler:
+    /// without it, calls hang for minutes when the server's machine fails. Set
+    /// <see cref="GrpcChannelOptions.MaxReceiveMessageSize"/> to 32 MiB: a response above that limit closes the connection for
+    /// all requests. For many watches, set <see cref="SocketsHttpHandler.EnableMultipleHttp2Connections"/>.
     /// </summary>
     /// <param name="channel">The channel to the server.</param>
     public RemoteServer(GrpcChannel channel)
@@ -86,7 +86,7 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
         return await Current().AskAsync(request).WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Closes the connection. Requests in progress end as after a lost connection.</summary>
+    /// <summary>Closes the connection. In-flight requests fail as after a lost connection.</summary>
     public async ValueTask DisposeAsync()
     {
         PipelineClient? last;
@@ -122,11 +122,12 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
             ConnectTimeout = _pingInterval,
             SslOptions = tls,
 
-            // Each watch takes one of the streams that the server allows in a connection.
+            // Each watch uses one of the concurrent HTTP/2 streams that the server allows per connection.
             EnableMultipleHttp2Connections = true,
         };
 
-        // With the handler itself, the channel would refuse calls for up to two minutes after the server is back.
+        // Wrapped in an HttpClient: given the handler directly, the channel would reject calls for up to two minutes after the
+        // server is back.
         HttpClient client = new(handler) { Timeout = Timeout.InfiniteTimeSpan };
         return GrpcChannel.ForAddress(uri, new GrpcChannelOptions
         {
@@ -134,7 +135,7 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
         });
     }
 
-    // Each wait is a call of its own. In the pipeline, it would take the place of a command, even after it was cancelled.
+    // Each blocking query is a separate call. In the pipeline, it would occupy a command's slot, even after it was cancelled.
     private async Task<ServerReply> WaitAsync(WaitRequest request, CancellationToken cancellationToken)
     {
         ObjectDisposedException.ThrowIf(_closed.Task.IsCompleted, this);

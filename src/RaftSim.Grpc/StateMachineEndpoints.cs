@@ -8,22 +8,22 @@ using RaftSim.Http.Access;
 
 namespace RaftSim.Grpc;
 
-/// <summary>Adds the state machine of a server to an ASP.NET program, for callers of gRPC.</summary>
+/// <summary>Exposes a server's state machine to gRPC clients in an ASP.NET Core application.</summary>
 public static class StateMachineEndpoints
 {
     private static readonly TimeSpan _pingDelay = TimeSpan.FromMinutes(2);
 
     /// <summary>
-    /// Adds the services that <see cref="MapStateMachine"/> needs, gRPC included. Unless the program has set
+    /// Adds the services that <see cref="MapStateMachine"/> needs, gRPC included. Unless the application has set
     /// <see cref="Http2Limits.KeepAlivePingDelay"/>, connections over HTTP/2 are pinged every 2 min.
     /// </summary>
-    /// <param name="services">The services of the program.</param>
+    /// <param name="services">The application's services.</param>
     public static IServiceCollection AddStateMachineEndpoints(this IServiceCollection services)
     {
         ArgumentNullException.ThrowIfNull(services);
         services.AddGrpc();
 
-        // A call of a client stays open. Without pings, so would those of machines that are gone.
+        // Client calls are long-lived. Without keep-alive pings, calls from failed machines would stay open too.
         services.PostConfigure<KestrelServerOptions>(static kestrel =>
         {
             Http2Limits limits = kestrel.Limits.Http2;
@@ -37,12 +37,12 @@ public static class StateMachineEndpoints
     }
 
     /// <summary>
-    /// Adds the calls of <c>state_machine.proto</c>, which apply commands and answer queries through the program's
-    /// server. The listening port must speak HTTP/2: without TLS, only a port of its own can. Access control follows the
-    /// settings of the operator API: queries need <c>operator:read</c>, everything else <c>operator:write</c>.
+    /// Maps the RPCs of <c>state_machine.proto</c>, which apply commands and run queries through the application's server. The
+    /// listening port must speak HTTP/2: without TLS, that requires a dedicated port. Access control follows the settings of
+    /// the operator API: queries need <c>operator:read</c>, everything else <c>operator:write</c>.
     /// </summary>
-    /// <param name="endpoints">The program, or one of its route groups.</param>
-    /// <returns>All calls together, so that the caller can require authorization or a host name for them.</returns>
+    /// <param name="endpoints">The application, or one of its route groups.</param>
+    /// <returns>A builder for all RPCs, so that the caller can require authorization or a host name for them.</returns>
     public static IEndpointConventionBuilder MapStateMachine(this IEndpointRouteBuilder endpoints)
     {
         ArgumentNullException.ThrowIfNull(endpoints);
@@ -50,7 +50,7 @@ public static class StateMachineEndpoints
         CallGuard guard = endpoints.ServiceProvider.GetRequiredService<CallGuard>();
         calls.Add(call =>
         {
-            // The other endpoints answer calls that do not exist, and read nothing.
+            // The other endpoints only handle unimplemented methods, and read no request body.
             if (call.Metadata.FirstOrDefault(static item => item is AccessRights) is AccessRights needed
                 && call.RequestDelegate is { } grpc)
             {

@@ -8,8 +8,8 @@ using RaftSim.Http.Access;
 namespace RaftSim.Grpc;
 
 /// <summary>
-/// Declares the calls of <c>state_machine.proto</c> and <c>watches.proto</c>, each with the right that it needs. The generated
-/// declarations would keep unknown fields and parse a batch at once, which can take forty times the size of a message.
+/// Declares the RPCs of <c>state_machine.proto</c> and <c>watches.proto</c>, each with its required permission. The generated
+/// bindings would keep unknown fields and parse a whole batch eagerly, which can take forty times the message size in memory.
 /// </summary>
 internal sealed class StateMachineMethods : IServiceMethodProvider<StateMachineService>
 {
@@ -31,7 +31,7 @@ internal sealed class StateMachineMethods : IServiceMethodProvider<StateMachineS
         Add("WaitForIndex", Read, WaitForIndexRequest.Parser,
             static (service, request, call) => service.WaitForIndexAsync(request, call), Watches);
 
-        // Each request in a pipeline needs its own right as well.
+        // Each request in a pipeline is also authorized individually.
         context.AddDuplexStreamingMethod(
             new Method<byte[], ReplyBatch>(
                 MethodType.DuplexStreaming, Service, "Pipeline", Reading(static bytes => bytes.ToArray()), Writing<ReplyBatch>()),

@@ -10,9 +10,9 @@ using RaftSim.Server;
 
 namespace RaftSim.Grpc;
 
-/// <summary>Answers the calls that <see cref="CallGuard"/> has admitted.</summary>
+/// <summary>Handles the calls that <see cref="CallGuard"/> has admitted.</summary>
 /// <param name="server">The server to query.</param>
-/// <param name="guard">Determines the rights of a call's sender.</param>
+/// <param name="guard">Determines the client's permissions.</param>
 /// <param name="host">Reports when the web server stops.</param>
 internal sealed class StateMachineService(IOperator server, CallGuard guard, IHostApplicationLifetime host)
 {
@@ -43,7 +43,7 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, IHo
     public async Task PipelineAsync(
         IAsyncStreamReader<byte[]> batches, IServerStreamWriter<ReplyBatch> replies, ServerCallContext context)
     {
-        // The caller waits for the headers, so that it knows whether its first requests can have been received.
+        // The client waits for the headers, so that it knows whether its first requests can have been received.
         await context.WriteResponseHeadersAsync(Metadata.Empty).ConfigureAwait(false);
         using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
         using CancellationTokenSource reading =
@@ -59,13 +59,13 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, IHo
         }
         catch (Exception e) when (e is OperationCanceledException or IOException)
         {
-            // The caller has disconnected, so there is no one to reply to.
+            // The client has disconnected, so no response can be sent.
             await ending.CancelAsync().ConfigureAwait(false);
             await call.WhenAnsweredAsync().ConfigureAwait(false);
         }
     }
 
-    // Returns why a batch was refused. The requests before it still get their replies.
+    // Returns why a batch was rejected. The requests before it still get their replies.
     private async Task<RpcException?> ReadBatchesAsync(
         IAsyncStreamReader<byte[]> batches, PipelineCall call, HttpContext http, CancellationToken reading)
     {
@@ -76,7 +76,7 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, IHo
             {
                 body.Settle(batches.Current.Length);
 
-                // Tokens expire, so the rights are determined again for each batch.
+                // Tokens expire, so permissions are re-evaluated for each batch.
                 AccessRights rights = await guard.RightsOfAsync(http, server).ConfigureAwait(false);
                 guard.LogDenial(http, await call.StartBatchAsync(batches.Current, rights).ConfigureAwait(false));
                 body.Release();
@@ -107,7 +107,7 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, IHo
         }
     }
 
-    // A caller that only waits must not keep the web server from stopping either.
+    // A blocking query must not keep the web server from stopping either.
     private async Task<TMessage> WaitAsync<TMessage>(
         WaitRequest request, Func<Server.WatchReply, TMessage> toMessage, ServerCallContext context)
         where TMessage : IMessage
@@ -141,7 +141,7 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, IHo
             TReply reply => toMessage(reply),
             ErrorReply error => throw ProtocolMap.ToException(error),
             ServerReply other =>
-                throw new InvariantException($"{request.GetType().Name} is not answered by {other.GetType().Name}"),
+                throw new InvariantException($"{request.GetType().Name} has an unexpected reply type: {other.GetType().Name}"),
         };
         int bytes = message.CalculateSize();
         return body.TryHoldReply(bytes) ? message : throw ProtocolMap.ToException(CallMemory.NoRoomFor(bytes, request.IsWrite));

@@ -10,7 +10,7 @@ namespace RaftSim.Grpc;
 /// <summary>Creates web servers that only serve the state machine of one server, over gRPC without TLS.</summary>
 public static class StateMachineWebHost
 {
-    // What a connection may send ahead. With half of this, callers with large commands wait for the window most of the time.
+    // The HTTP/2 flow-control window. At half this size, clients with large commands are blocked on it most of the time.
     private const int WindowBytes = 256 << 10;
 
     /// <summary>
@@ -29,10 +29,10 @@ public static class StateMachineWebHost
         builder.Services.AddSingleton(server);
         builder.Services.AddStateMachineEndpoints();
 
-        // The server is the same for all calls here. In a program's own web server, it may differ from one to the next.
+        // The server is the same for all calls here. In an application's own web server, it may differ per call.
         builder.Services.AddSingleton<StateMachineService>();
 
-        // Clients of gRPC keep few and busy connections. Each saves a system call for each read, and a queue for each write.
+        // gRPC clients keep few, busy connections. These settings save a system call per read and a queue hop per write.
         builder.WebHost.UseSockets(static sockets =>
         {
             sockets.WaitForDataBeforeAllocatingBuffer = false;

@@ -4,7 +4,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Grpc;
 
-/// <summary>Translates the replies of <c>watches.proto</c>.</summary>
+/// <summary>Converts the replies of <c>watches.proto</c>.</summary>
 internal static class WaitMap
 {
     public static Protocol.WatchReply ToMessage(WatchReply reply) => new()
@@ -26,7 +26,9 @@ internal static class WaitMap
 
     public static WatchReply FromMessage(Protocol.WaitForIndexReply message) => new(new(message.Applied), []);
 
-    /// <summary>Returns the reply to a call that has failed. Waiting changes nothing, so no outcome is unknown.</summary>
+    /// <summary>
+    /// Returns the reply to a call that has failed. Blocking queries have no side effects, so the outcome is never unknown.
+    /// </summary>
     public static ErrorReply FromFailure(Status status, string server) => status.StatusCode switch
     {
         StatusCode.PermissionDenied or StatusCode.ResourceExhausted => ProtocolMap.FromRefusal(status),

@@ -3,15 +3,15 @@ using RaftSim.Http.Access;
 namespace RaftSim.Http;
 
 /// <summary>
-/// Controls access to the operator API. Unless <see cref="Enabled"/> is set, every caller that reaches the port may do
-/// everything.
+/// ACL settings of the operator API. Unless <see cref="Enabled"/> is set, every client that can reach the port has all
+/// permissions.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AccessOptions
 {
     private volatile AccessSettings? _replaced;
 
-    /// <summary>Whether requests need a token. Default: no.</summary>
+    /// <summary>Whether requests require an ACL token. Default: false.</summary>
     public bool Enabled { get; set; }
 
     /// <summary>
@@ -23,13 +23,15 @@ public sealed class AccessOptions
     /// <summary>Tokens that this server accepts in addition to those of the cluster.</summary>
     public IList<AccessToken> Tokens { get; } = [];
 
-    /// <summary>Returns the problems of the settings, each in one line that names the value and the rule.</summary>
+    /// <summary>Validates the settings. Returns one line per error, naming the value and the violated rule.</summary>
     public IReadOnlyList<string> Problems() => new AccessSettings(this).Problems;
 
-    /// <summary>The settings that <see cref="Replace"/> last got; <see langword="null"/> before its first call.</summary>
+    /// <summary>The settings last passed to <see cref="Replace"/>; <see langword="null"/> before its first call.</summary>
     internal AccessSettings? Replaced => _replaced;
 
-    /// <summary>Makes running servers use the tokens and policies of other, valid settings from now on. Thread-safe.</summary>
+    /// <summary>
+    /// Hot-reloads the tokens and policies of running servers from other settings, which must be valid. Thread-safe.
+    /// </summary>
     internal void Replace(AccessOptions other) => _replaced = new(other);
 }
 
@@ -39,13 +41,13 @@ public sealed class AccessToken
     /// <summary>A name that describes the user of the token.</summary>
     public string Name { get; set; } = "";
 
-    /// <summary>The secret that callers send as <c>X-Nomad-Token</c>, with at least 16 characters.</summary>
+    /// <summary>The secret that clients send as <c>X-Nomad-Token</c>; at least 16 characters.</summary>
     public string Secret { get; set; } = "";
 
     /// <summary>The SHA-256 of the secret in hexadecimal digits, as an alternative to <see cref="Secret"/>.</summary>
     public string SecretSha256 { get; set; } = "";
 
-    /// <summary>Whether the token allows everything.</summary>
+    /// <summary>Whether this is a management token, which has all permissions.</summary>
     public bool IsManagement { get; set; }
 
     /// <summary>The names of the token's policies.</summary>

@@ -1,18 +1,17 @@
 namespace RaftSim.Http;
 
 /// <summary>
-/// Limits how much callers of the HTTP API may use of a server. A program that maps the endpoints itself has the limits
-/// of its own web server. Of these limits, only <see cref="BodyBytesMax"/> and <see cref="RequestTimeout"/> apply
-/// there, and only to bodies.
+/// Resource limits for clients of the HTTP API. An application that maps the endpoints itself uses its own web server's limits;
+/// there, only <see cref="BodyBytesMax"/> and <see cref="RequestTimeout"/> apply, and only to request bodies.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HttpLimits
 {
     /// <summary>
-    /// The maximum number of simultaneous connections; a further one waits until one ends or is idle for 1 s. Waiting reads
-    /// may use seven eighths of them. The limit is lower if the process may open only a few files. Default: 1024.
+    /// The maximum number of concurrent connections. At the limit, a new connection waits until one closes or has been idle for
+    /// 1 s. Blocking queries may use 7/8 of them. A low open-file limit of the process reduces the value. Default: 1024.
     /// </summary>
-    [Description("Maximum number of connections; a further one replaces an idle one. Reduced if the limit of open files is low")]
+    [Description("Maximum number of connections; a new one evicts an idle one. Reduced if the open-file limit is low")]
     public int ConnectionsMax { get; set; } = 1_024;
 
     /// <summary>The maximum size of a request's header lines in bytes. At least 1 KiB; default: 32 KiB.</summary>
@@ -25,8 +24,8 @@ public sealed class HttpLimits
     [Description("Maximum size of a request's body in bytes")]
     public int BodyBytesMax { get; set; } = 1 << 20;
 
-    /// <summary>The time limit for receiving the header lines of a request, and again for its body. Default: 10 s.</summary>
-    [Description("Time limit for receiving a request's headers, and again for its body")]
+    /// <summary>The timeout for receiving a request's headers, and separately its body. Default: 10 s.</summary>
+    [Description("Timeout for receiving a request's headers, and again for its body")]
     public Duration RequestTimeout { get; set; } = Duration.Seconds(10);
 
     /// <summary>The time after which an idle connection is closed. Default: 2 min.</summary>
@@ -34,14 +33,14 @@ public sealed class HttpLimits
     public Duration IdleTimeout { get; set; } = Duration.Seconds(120);
 
     /// <summary>
-    /// The minimum rate, in bytes per second, at which a caller must send a body and receive a reply, after the first 5
-    /// s. A value of 0 sets no minimum. Default: 240.
+    /// The minimum rate, in bytes per second, at which a client must send a request body and read a response, after a grace
+    /// period of 5 s. 0 disables the minimum. Default: 240.
     /// </summary>
     [Description(
-        "Minimum bytes per second at which a caller must send a body and read a reply, after the first 5s; 0 for no minimum")]
+        "Minimum bytes per second at which a client must send a body and read a response, after the first 5s; 0 for no minimum")]
     public int BytesPerSecondMin { get; set; } = 240;
 
-    /// <summary>Returns the problems of the limits, each in one line that names the value and the rule.</summary>
+    /// <summary>Validates the limits. Returns one line per error, naming the value and the violated rule.</summary>
     public IReadOnlyList<string> Problems()
     {
         SettingProblems problems = new();

@@ -7,29 +7,29 @@ namespace RaftSim.Http;
 public sealed class OperatorApiOptions
 {
     /// <summary>
-    /// Other origins with web pages that may call the API and read its replies, in the form that browsers send:
-    /// <c>https://ops.example</c> or <c>http://10.0.0.5:8080</c>. Their hosts also count as names of this server, so
-    /// that it can be reached through a proxy. <c>*</c> allows every origin and every host name.
+    /// The CORS origins that may call the API and read its responses, in the form that browsers send:
+    /// <c>https://ops.example</c> or <c>http://10.0.0.5:8080</c>. Their hosts are also accepted as host names of this server,
+    /// so that it can be reached through a proxy. <c>*</c> allows every origin and every host name.
     /// </summary>
     public IList<string> AllowedOrigins { get; } = [];
 
-    /// <summary>Whether the server answers <c>/v1/metrics?format=prometheus</c>. Default: yes.</summary>
+    /// <summary>Whether <c>/v1/metrics?format=prometheus</c> is enabled. Default: true.</summary>
     public bool ServesPrometheus { get; set; } = true;
 
-    /// <summary>Limits how much callers may use of the server.</summary>
+    /// <summary>The resource limits for clients.</summary>
     public HttpLimits Limits { get; } = new();
 
-    /// <summary>Controls access to the API. By default, every caller may do everything.</summary>
+    /// <summary>The ACL settings. By default, every client has all permissions.</summary>
     public AccessOptions Access { get; } = new();
 
     /// <summary>
-    /// The certificates for HTTPS, if <see cref="TlsOptions.Http"/> is on; <see langword="null"/> for HTTP. They apply to the web
-    /// servers that this library creates. A program that maps the endpoints itself has the certificates of its own web server.
-    /// The caller disposes them.
+    /// The certificates for HTTPS, if <see cref="TlsOptions.Http"/> is on; <see langword="null"/> for HTTP. They apply to the
+    /// web servers that this library creates. An application that maps the endpoints itself has the certificates of its own web
+    /// server. The caller disposes them.
     /// </summary>
     public TlsCertificates? Certificates { get; set; }
 
-    /// <summary>Returns the problems of the settings, each in one line that names the value and the rule.</summary>
+    /// <summary>Validates the settings. Returns one line per error, naming the value and the violated rule.</summary>
     public IReadOnlyList<string> Problems() =>
     [
         .. AllowedOrigins.Where(origin => !IsOrigin(origin)).Select(origin =>
@@ -38,7 +38,7 @@ public sealed class OperatorApiOptions
         .. Access.Problems().Select(static problem => $"Access: {problem}"),
     ];
 
-    /// <summary>Returns these options; throws <see cref="OptionsValidationException"/> if they have a problem.</summary>
+    /// <summary>Returns these options; throws <see cref="OptionsValidationException"/> if they are invalid.</summary>
     internal OperatorApiOptions Checked() => Problems() is { Count: > 0 } problems
         ? throw new OptionsValidationException(Options.DefaultName, typeof(OperatorApiOptions), problems)
         : this;

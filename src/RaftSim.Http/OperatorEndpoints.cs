@@ -9,18 +9,18 @@ using RaftSim.Runtime;
 
 namespace RaftSim.Http;
 
-/// <summary>Adds Nomad's operator API to an ASP.NET program. Source: Nomad HTTP API, "Operator".</summary>
+/// <summary>Adds Nomad's operator API to an ASP.NET application. Source: Nomad HTTP API, "Operator".</summary>
 public static class OperatorEndpoints
 {
     /// <summary>
-    /// Adds the operator endpoints: those below <c>/v1/operator/raft/</c>, the autopilot endpoints below
-    /// <c>/v1/operator/</c> and <c>/operator/</c>, and <c>/v1/operator/snapshot</c>. Also adds the endpoints that
-    /// clients query first: <c>/v1/status/</c>, <c>/v1/agent/</c>, <c>/v1/regions</c>, <c>/v1/nodes</c> and
-    /// <c>/v1/metrics</c>. The rest of the program does not change: headers, compression and the replies to wrong
-    /// methods follow Nomad only on these paths, and an endpoint that the program itself maps on one of them has
-    /// priority. Web pages of other origins are rejected, except those in <see cref="OperatorApiOptions"/>.
+    /// Adds the operator endpoints: those below <c>/v1/operator/raft/</c>, the autopilot endpoints below <c>/v1/operator/</c>
+    /// and <c>/operator/</c>, and <c>/v1/operator/snapshot</c>. Also adds the endpoints that clients query first:
+    /// <c>/v1/status/</c>, <c>/v1/agent/</c>, <c>/v1/regions</c>, <c>/v1/nodes</c> and <c>/v1/metrics</c>. The rest of the
+    /// application does not change: headers, compression and the responses to wrong methods follow Nomad only on these paths,
+    /// and an endpoint that the application itself maps on one of them has priority. Cross-origin browser requests are
+    /// rejected, except for the origins in <see cref="OperatorApiOptions"/>.
     /// </summary>
-    /// <param name="endpoints">The program, or one of its route groups.</param>
+    /// <param name="endpoints">The application, or one of its route groups.</param>
     /// <param name="server">
     /// The server to query, or <see langword="null"/> to use the <see cref="IOperator"/> from each request's services.
     /// </param>
@@ -49,10 +49,10 @@ public static class OperatorEndpoints
     }
 
     /// <summary>
-    /// Adds paths of the program's own that behave like those of the operator API. They have its guard against web pages, its
-    /// limits, tokens and policies, and Nomad's parameters, headers and error texts.
+    /// Adds custom endpoints that behave like those of the operator API. They share its origin check, limits, tokens and
+    /// policies, and use Nomad's parameters, headers and error messages.
     /// </summary>
-    /// <param name="endpoints">The program, or one of its route groups.</param>
+    /// <param name="endpoints">The application, or one of its route groups.</param>
     /// <param name="paths">
     /// Each path, with the handler for all its methods. A path that ends with a slash includes everything below it.
     /// </param>
@@ -78,7 +78,7 @@ public static class OperatorEndpoints
         return group;
     }
 
-    /// <summary>Creates the parts that all endpoints of one mapping share. Throws if there is no server to query.</summary>
+    /// <summary>Creates the pipeline shared by all endpoints of one mapping. Throws if no server is available.</summary>
     internal static ApiCalls CallsOf(IEndpointRouteBuilder endpoints, IOperator? server, string caller)
     {
         if (server is null
@@ -96,11 +96,11 @@ public static class OperatorEndpoints
         endpoints.ServiceProvider.GetService<IOptions<OperatorApiOptions>>()?.Value.Checked() ?? new OperatorApiOptions();
 
     /// <summary>
-    /// Makes a program that serves nothing else answer like Nomad on all paths. <c>/</c> redirects to <c>/ui/</c> with
-    /// its query. Every unmapped path gets status 404 without a body, with the same compression and headers as all
-    /// other replies.
+    /// Applies Nomad's conventions to all paths of an application that serves nothing else. <c>/</c> redirects to <c>/ui/</c>,
+    /// keeping the query string. Every unmapped path returns 404 without a body, with the same compression and headers as all
+    /// other responses.
     /// </summary>
-    /// <param name="endpoints">The program.</param>
+    /// <param name="endpoints">The application.</param>
     public static IEndpointConventionBuilder MapNomadConventions(this IEndpointRouteBuilder endpoints)
     {
         ArgumentNullException.ThrowIfNull(endpoints);

@@ -9,23 +9,21 @@ using RaftSim.Runtime;
 
 namespace RaftSim.Http;
 
-/// <summary>Adds the live page of a server to an ASP.NET program.</summary>
+/// <summary>Adds the web UI of a server to an ASP.NET application.</summary>
 public static class OperatorPage
 {
     /// <summary>
-    /// Adds the page at <c>/ui/</c>. It shows the leader, the voters and their health, what autopilot does and why, its
-    /// settings, and how many failures the cluster survives, now and in the last hour. The page sends its requests to
-    /// the operator API, so call <see cref="OperatorEndpoints.MapOperatorApi"/> for the same program or group, too. The
-    /// same web pages and tokens are allowed. Once the program has started, it queries the server for the state of the
-    /// cluster every 5 s. If the same program or group serves variables, the page shows and edits them.
+    /// Adds the web UI at <c>/ui/</c>. It shows the leader, the voters and their health, autopilot's actions, reasons and
+    /// settings, and the cluster's failure tolerance, now and over the last hour. The UI calls the operator API, so also call
+    /// <see cref="OperatorEndpoints.MapOperatorApi"/> on the same application or group. The same origins and tokens are
+    /// allowed. Once the application has started, it polls the server for the cluster state every 5 s. If the same application
+    /// or group serves variables, the UI shows and edits them.
     /// </summary>
-    /// <param name="endpoints">The program, or one of its route groups.</param>
+    /// <param name="endpoints">The application, or one of its route groups.</param>
     /// <param name="server">
-    /// The server to query, or <see langword="null"/> to use the <see cref="IOperator"/> from the program's services.
+    /// The server to query, or <see langword="null"/> to use the <see cref="IOperator"/> from the application's services.
     /// </param>
-    /// <returns>
-    /// All endpoints of the page together, so that the caller can require authorization or a host name for them.
-    /// </returns>
+    /// <returns>All endpoints of the web UI, so that the caller can require authorization or a host name for them.</returns>
     /// <exception cref="InvalidOperationException">No server is given, and none is registered.</exception>
     public static IEndpointConventionBuilder MapOperatorPage(this IEndpointRouteBuilder endpoints, IOperator? server = null)
     {
@@ -34,7 +32,7 @@ public static class OperatorPage
         ApiCalls calls = OperatorEndpoints.CallsOf(endpoints, server, nameof(MapOperatorPage));
         IHostApplicationLifetime lifetime = services.GetRequiredService<IHostApplicationLifetime>();
 
-        // The server is not created here, so that a problem with its settings is reported when the program starts.
+        // The server is not created here, so that a problem with its settings is reported when the application starts.
         Lazy<IOperator> found = new(() => server ?? services.GetRequiredService<IOperator>());
         ClusterWatch watch = new(found, services.GetService<TimeProvider>() ?? TimeProvider.System);
         lifetime.ApplicationStarted.Register(() => _ = watch.RunAsync(lifetime.ApplicationStopping));

@@ -7,7 +7,7 @@ using RaftSim.Runtime;
 
 namespace RaftSim.Http;
 
-/// <summary>Creates web servers that only serve the operator API and the live page of one server.</summary>
+/// <summary>Creates web servers that only serve the operator API and the web UI of one server.</summary>
 public static class OperatorWebHost
 {
     /// <summary>
@@ -35,9 +35,9 @@ public static class OperatorWebHost
     }
 
     /// <summary>
-    /// Reads <c>IP:port</c>. Throws <see cref="ArgumentException"/> for any other text, including one without a port.
+    /// Parses <c>IP:port</c>. Throws <see cref="ArgumentException"/> for anything else, including a missing port.
     /// </summary>
-    /// <param name="text">The text, with IPv6 in brackets.</param>
+    /// <param name="text">The address, with IPv6 in brackets.</param>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static IPEndPoint ParseAddress(string text)
     {

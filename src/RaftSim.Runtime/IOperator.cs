@@ -2,7 +2,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Runtime;
 
-/// <summary>A server as its callers see it: the HTTP API, the command line and programs.</summary>
+/// <summary>The client-facing interface of a server, used by the HTTP API, the CLI and applications.</summary>
 public interface IOperator
 {
     /// <summary>The server's name, without region.</summary>
@@ -12,8 +12,8 @@ public interface IOperator
     string Region { get; }
 
     /// <summary>
-    /// Sends a request through this server, wherever the leader is. There is exactly one answer: a result or an
-    /// <see cref="ErrorReply"/>. Cancelling ends the wait but not the request, so a write may still happen.
+    /// Sends a request through this server, which forwards it to the leader if necessary. There is exactly one reply: a result or
+    /// an <see cref="ErrorReply"/>. Cancellation ends the wait but not the request, so a write may still be applied.
     /// </summary>
     Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default);
 }

@@ -10,19 +10,19 @@ namespace RaftSim.Runtime;
 public interface IRaftEngine
 {
     /// <summary>
-    /// The engine's name: one word in lower case. A data folder records it, and opens only with the same engine.
+    /// The engine's name: one word in lower case. A data directory records it, and opens only with the same engine.
     /// </summary>
     string Name { get; }
 
     /// <summary>
-    /// Returns the settings that the engine does not support, one line each with the setting and the engine; empty if
-    /// there is no problem. Settings with their default value are never a problem.
+    /// Validates the options. Returns one line per unsupported setting, naming the setting and the engine; empty if there is
+    /// none. Default values are always supported.
     /// </summary>
     IReadOnlyList<string> Problems(RaftServerOptions options);
 
     /// <summary>
     /// Opens the engine for one server. Nothing starts before <see cref="IConsensusEngine.Start"/>. Throws
-    /// <see cref="ServerFailedException"/> when the folder cannot be used.
+    /// <see cref="ServerFailedException"/> when the directory cannot be used.
     /// </summary>
     IOpenEngine Open(EngineServices services);
 }
@@ -40,21 +40,21 @@ public sealed record EngineServices
     public required ServerAddress Address { get; init; }
 
     /// <summary>
-    /// A folder for the engine's own files, inside the data folder and locked with it. It does not exist before the
-    /// first start. For a server without a data folder it is temporary.
+    /// A directory for the engine's files, inside the data directory and covered by its lock. It does not exist before the first
+    /// start. For a server without a data directory it is temporary.
     /// </summary>
     public required string Folder { get; init; }
 
-    /// <summary>Carries the engine's protocol.</summary>
+    /// <summary>The transport for the engine's protocol.</summary>
     public required IStreamTransport Transport { get; init; }
 
-    /// <summary>The server's clock. Any thread may use it.</summary>
+    /// <summary>The server's monotonic clock. Thread-safe.</summary>
     public required Func<MonoTime> Clock { get; init; }
 
-    /// <summary>Makes the server call its engine soon. Any thread may call this.</summary>
+    /// <summary>Signals the server to call its engine soon. Thread-safe.</summary>
     public required Action Wake { get; init; }
 
-    /// <summary>Stops the server with a reason, because it cannot continue. Any thread may call this.</summary>
+    /// <summary>Stops the server with a fatal error. Thread-safe.</summary>
     public required Action<Exception> Fail { get; init; }
 
     /// <summary>Creates loggers.</summary>

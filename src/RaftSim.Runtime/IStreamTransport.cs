@@ -3,15 +3,14 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// A transport that also carries streams of bytes between servers: in order, without loss, in both directions. Engines
-/// with their own protocol need it; the built-in one does not. <see cref="TcpTransport"/> and
-/// <see cref="LoopbackTransport"/> are such transports.
+/// A transport that also provides reliable, ordered, bidirectional byte streams between servers. Engines with their own protocol
+/// need it; the built-in one does not. Implemented by <see cref="TcpTransport"/> and <see cref="LoopbackTransport"/>.
 /// </summary>
 public interface IStreamTransport : ITransport
 {
     /// <summary>
-    /// Passes every stream that another server opens from now on to a callback, which owns the stream and must be
-    /// quick. With <see langword="null"/> streams are refused, as they are initially.
+    /// Sets the callback that accepts incoming streams. It owns each stream and must not block. With <see langword="null"/>, the
+    /// initial value, incoming streams are rejected.
     /// </summary>
     void TakeStreams(Action<Stream>? opened);
 

@@ -1,6 +1,6 @@
 namespace RaftSim.Simulation;
 
-/// <summary>Checks arguments. The exception for a broken rule contains the name, the value and the rule.</summary>
+/// <summary>Argument validation. The exception for an invalid argument contains the name, the value and the rule.</summary>
 internal static class Rule
 {
     public static void Require(bool holds, string name, object value, string rule)

@@ -6,7 +6,7 @@ using RaftSim.Simulation.Timing;
 
 namespace RaftSim.Simulation;
 
-/// <summary>What a seed runs, in order: <see cref="Run"/>.</summary>
+/// <summary>The phases of a simulation run for one seed; see <see cref="Run"/> for their order.</summary>
 internal sealed class SeedRun(SimWorld world)
 {
     private const int LullPerMille = 800;
@@ -26,22 +26,22 @@ internal sealed class SeedRun(SimWorld world)
 
     public Duration? Planned { get; private set; }
 
-    /// <summary>The world as the stage of its scenario; null if it has no scenario.</summary>
+    /// <summary>The adapter through which a scenario drives this world; null if there is no scenario.</summary>
     public WorldStage? Stage { get; private set; }
 
-    /// <summary>Strikes the world; <see langword="null"/> before the run.</summary>
+    /// <summary>Injects the faults; <see langword="null"/> before the run.</summary>
     public FaultInjector? Injector { get; private set; }
 
-    /// <summary>Makes the requests; <see langword="null"/> before the run.</summary>
+    /// <summary>Generates the client workload; <see langword="null"/> before the run.</summary>
     public WorkloadDriver? Driver { get; private set; }
 
-    /// <summary>Judges progress until the faults end.</summary>
+    /// <summary>Checks liveness until the faults end.</summary>
     public LivenessUnderFaults? UnderFaults { get; private set; }
 
-    /// <summary>Whether enough disks were left at the end of the faults.</summary>
+    /// <summary>Whether enough disks were intact at the end of the faults.</summary>
     public bool IsRecoverable { get; private set; } = true;
 
-    /// <summary>The kinds of faults that can strike in this world.</summary>
+    /// <summary>The kinds of faults that can be injected in this world.</summary>
     public IReadOnlyList<FaultKind> AskedKinds => world.Membership.IsShaped || !Plan.IsSwarm
         ? Plan.KindsOf(world.Seed)
         : [.. Plan.KindsOf(world.Seed).Where(kind => !FaultPlan.IsAboutPolicy(kind))];
@@ -106,7 +106,7 @@ internal sealed class SeedRun(SimWorld world)
         return world.Result;
     }
 
-    /// <summary>Returns for each checker whether it had anything to judge.</summary>
+    /// <summary>Returns per-checker coverage: whether each checker had anything to check.</summary>
     public SortedDictionary<string, bool> Judged()
     {
         SortedDictionary<string, bool> judged = new(StringComparer.Ordinal)
@@ -168,7 +168,7 @@ internal sealed class SeedRun(SimWorld world)
         return world;
     }
 
-    /// <summary>Calls <see cref="Run"/> for a caller that needs nothing more of the state machines.</summary>
+    /// <summary>Calls <see cref="Run"/> and then closes the state machines.</summary>
     public SimulationResult RunAndClose(Duration duration)
     {
         try
@@ -181,7 +181,7 @@ internal sealed class SeedRun(SimWorld world)
         }
     }
 
-    /// <summary>Applies everything in a scenario except the make-up of the world.</summary>
+    /// <summary>Applies everything in a scenario except the world's topology and setup.</summary>
     public SimWorld WithScenario(SimScenario scenario)
     {
         Stage = new WorldStage(world, scenario);
@@ -214,7 +214,7 @@ internal sealed class SeedRun(SimWorld world)
     /// <summary>Schedules an action of a scenario.</summary>
     public void Later(Duration span, Action action) => Injector!.Later(span, action);
 
-    // Faults and work from now on.
+    // Starts fault injection and the workload.
     private void Begin(Duration duration)
     {
         if (Stage is { Scenario.StartsSettled: true })
@@ -255,7 +255,7 @@ internal sealed class SeedRun(SimWorld world)
         UnderFaults = null;
     }
 
-    // The cluster must heal, and all that it offers must work again.
+    // The cluster must recover, and all of its features must work again.
     private void RequireRecovery()
     {
         _liveness = new Liveness(world);
@@ -292,8 +292,8 @@ internal sealed class SeedRun(SimWorld world)
         RequireTimes();
     }
 
-    // No fault excuses a late or wrong outcome now. These steps stop servers, and the last one leaves the cluster unhealthy. A
-    // world has the checks of the services that it has drawn.
+    // No faults are active now, so any late or wrong outcome is a violation. These steps stop servers, and the last one leaves
+    // the cluster unhealthy. A world has only the checks for the services that it has drawn.
     private void UseCalmCluster()
     {
         world.Checkers.Find<CalmAnswers>()!.Check();
@@ -303,14 +303,14 @@ internal sealed class SeedRun(SimWorld world)
         world.Checkers.Find<DivergenceCheck>()?.Run();
     }
 
-    // Faults seldom leave a majority undisturbed for as long as the checkers of liveness under faults need. The 12 s are time for
-    // an election, and for an upgrade to move leadership.
+    // A period without new faults, because faults seldom leave a majority undisturbed for as long as the liveness-under-faults
+    // checkers need. The 12 s allow for an election, and for an upgrade to transfer leadership.
     private Duration LullOf() =>
         Plan.IsSwarm && SwarmWorlds.DrawOf(world.Seed).PerMille(SwarmKey.HasLull, LullPerMille)
             ? (world.Servers[0].Options.ElectionTimeout * LivenessUnderFaults.ElectionTimeouts) + Duration.Seconds(12)
             : Duration.Zero;
 
-    // What was asked for by name and never came about has shown nothing.
+    // A fault that was requested by name but never injected would make the run pass vacuously.
     private void RequireStrikes()
     {
         foreach (FaultKind kind in Plan.IsSwarm || world.Filter.IsSelective ? [] : Plan.Kinds)
@@ -322,7 +322,7 @@ internal sealed class SeedRun(SimWorld world)
         }
     }
 
-    // Servers are compared when they have applied everything. One that takes too long is left out.
+    // Servers are compared when they have applied everything. One that takes too long to catch up is excluded.
     private void RequireSameAnswers()
     {
         if (world.Checkers.Answers is not null && world.Commands.HasOwnCommands)
@@ -333,7 +333,7 @@ internal sealed class SeedRun(SimWorld world)
         }
     }
 
-    // A run with only some of its decisions may have nothing to measure. That alone is no failure.
+    // A run with only some of its decisions may have nothing to measure. That alone is not a failure.
     private void RequireTimes()
     {
         foreach (Requirement requirement in Requirements)

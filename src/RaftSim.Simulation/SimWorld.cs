@@ -8,9 +8,9 @@ namespace RaftSim.Simulation;
 
 /// <summary>
 /// A complete cluster in virtual time: real servers on a simulated network, disks and clocks, with checkers that watch
-/// every step. Everything depends on the seed. Control it yourself with <see cref="RunFor"/> and the other methods, or
-/// let <see cref="Run"/> cause faults and requests. If a rule is violated, <see cref="SimulationFailedException"/> is
-/// thrown.
+/// every step. Everything depends on the seed. Control it yourself with <see cref="RunFor"/> and the other methods, or let
+/// <see cref="Run"/> inject faults and generate requests. If an invariant is violated,
+/// <see cref="SimulationFailedException"/> is thrown.
 /// </summary>
 /// <remarks>This class is a facade. Its parts own their state, and reach each other through it.</remarks>
 public sealed class SimWorld
@@ -48,7 +48,7 @@ public sealed class SimWorld
     /// <summary>Creates a world and starts all of its servers, with empty disks.</summary>
     /// <param name="seed">The seed, which decides everything.</param>
     /// <param name="servers">The number of servers, from 1 to <see cref="ServersMax"/>; default 3.</param>
-    /// <param name="options">The configuration of the world. Default: a calm world.</param>
+    /// <param name="options">The configuration of the world. Default: a fault-free world.</param>
     public SimWorld(ulong seed, int servers = 3, SimOptions? options = null)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(servers, 1);
@@ -104,7 +104,7 @@ public sealed class SimWorld
     public LogIndex Committed => Checkers.History.Last;
 
     /// <summary>
-    /// The running server that leads the highest term; <see langword="null"/> if no running server leads.
+    /// The running server that is leader in the highest term; <see langword="null"/> if no running server leads.
     /// </summary>
     public int? Leader
     {
@@ -168,7 +168,7 @@ public sealed class SimWorld
     public Func<bool>? IsCancelled { get => Loop.IsCancelled; set => Loop.IsCancelled = value; }
 
     /// <summary>
-    /// Records what happens from now on, for a page that shows it. A record belongs to one world; otherwise
+    /// Records what happens from now on, for the timeline page. A record belongs to one world; otherwise
     /// <see cref="InvalidOperationException"/> is thrown. Default: no record. The run is the same with and without it.
     /// </summary>
     public RunRecord? Record { get => Tracer.Record; set => Tracer.Record = value; }
@@ -187,28 +187,26 @@ public sealed class SimWorld
     /// <summary>All requests made so far.</summary>
     public IReadOnlyList<SimRequest> Requests => Calls.Requests;
 
-    /// <summary>Whether leaders answer reads by lease.</summary>
+    /// <summary>Whether leaders serve lease-based reads.</summary>
     internal bool HasLeases => Servers[0].Options.ReadLease;
 
     internal Timeline Timeline { get; }
 
     internal SimServer[] Servers { get; }
 
-    /// <summary>How the world was drawn; <see langword="null"/> if a program has made it.</summary>
+    /// <summary>How the world was drawn; <see langword="null"/> if it was constructed directly.</summary>
     internal SwarmOrigin? Origin { get; set; }
 
     /// <summary>Lets all servers share the configurations that they decode.</summary>
     internal ConfigurationCodec Configurations { get; } = new SharedConfigurations().Codec;
 
-    /// <summary>Whether the state machine is the user's, so that its answers can be compared but not calculated.</summary>
+    /// <summary>Whether the state machine is the user's, so that its results can be compared but not calculated.</summary>
     internal bool HasUserMachine => Versions.Validator is not (TallyMachine or DiskTallyMachine);
 
-    /// <summary>The clock and the timers of callers.</summary>
+    /// <summary>The clock and the timers of simulated clients.</summary>
     internal SimCallers Callers => field ??= new SimCallers(Timeline);
 
-    /// <summary>
-    /// The number of servers that have a number: those of the cluster, then the copies, including those that are gone.
-    /// </summary>
+    /// <summary>The number of server slots: the cluster's servers, then the disk copies, including removed ones.</summary>
     internal int PlaceCount => Servers.Length + Copies.Made.Count;
 
     internal SeedRun Course { get; }
@@ -267,12 +265,15 @@ public sealed class SimWorld
         ServerOf(server).Apply?.Machine ?? throw new InvalidOperationException($"server {server} is down");
 
     /// <summary>
-    /// Returns the last known identity of a server's data folder; none after a wipe, until the server has started.
+    /// Returns the last known identity of a server's data directory; none after a wipe, until the server has started.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public DiskId DiskOf(int server) => ServerOf(server).DiskId;
 
-    /// <summary>Records that a state of your own was reached: <see cref="SimulationResult.Sometimes"/> lists it.</summary>
+    /// <summary>
+    /// Records that a custom state was reached (a "sometimes" assertion): <see cref="SimulationResult.Sometimes"/> lists
+    /// it.
+    /// </summary>
     public void Sometimes(string name)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
@@ -288,7 +289,7 @@ public sealed class SimWorld
     /// <param name="faults">The faults during <see cref="Run"/>. Default: <see cref="FaultPlan.All"/>.</param>
     /// <param name="calm">The traits that keep their defaults instead of being drawn. Default: none.</param>
     /// <param name="zones">
-    /// The number of redundancy zones, 0 to <see cref="ZonesMax"/>. With 0 there are no read replicas and newcomers,
+    /// The number of redundancy zones, 0 to <see cref="ZonesMax"/>. With 0 there are no read replicas or joining servers
     /// either. <see langword="null"/> lets the seed choose.
     /// </param>
     public static SimWorld Swarm(
@@ -296,8 +297,8 @@ public sealed class SimWorld
         SwarmWorlds.MakeSwarm(seed, servers, zones, faults ?? FaultPlan.All, calm, options => options);
 
     /// <summary>
-    /// Creates a world in which every trait depends on the seed, for a state machine, a workload or checkers of your
-    /// own. All faults are possible in <see cref="Run"/>, unless <see cref="WithFaults"/> says otherwise.
+    /// Creates a world in which every trait depends on the seed, for a custom state machine, workload or checkers. All
+    /// faults are possible in <see cref="Run"/>, unless <see cref="WithFaults"/> says otherwise.
     /// </summary>
     /// <param name="seed">The seed, which decides everything.</param>
     /// <param name="adjust">Changes the options that the seed has drawn.</param>
@@ -310,18 +311,18 @@ public sealed class SimWorld
     /// <summary>Chooses the faults of <see cref="Run"/>. Default: none.</summary>
     public SimWorld WithFaults(FaultPlan plan) => Course.WithFaults(plan);
 
-    /// <summary>Chooses the work of <see cref="Run"/>. Default: about 20 requests a second.</summary>
+    /// <summary>Chooses the workload of <see cref="Run"/>. Default: about 20 requests a second.</summary>
     public SimWorld WithWorkload(Workload workload) => Course.WithWorkload(workload);
 
     /// <summary>
-    /// Chooses how long things may take in the course of <see cref="Run"/>: if one of these is not met, the run fails
-    /// (<c>required</c>). Default: as long as they like.
+    /// Sets latency requirements for <see cref="Run"/>: if one is not met, the run fails (<c>required</c>). Default: none.
     /// </summary>
     public SimWorld WithRequirements(params IEnumerable<Requirement> requirements) => Course.WithRequirements(requirements);
 
     /// <summary>
-    /// Throws faults and work at the world for a while, then ends all faults and requires that it recovers. Never throws
-    /// for a broken promise: that is in the result. Throws <see cref="InvalidOperationException"/> the second time.
+    /// Injects faults and runs the workload for the given duration, then ends all faults and requires the cluster to
+    /// recover. An invariant violation is returned in the result, never thrown. Throws
+    /// <see cref="InvalidOperationException"/> on a second call.
     /// </summary>
     /// <param name="duration">How long. Above 0 and at most <see cref="DurationMax"/>.</param>
     public SimulationResult Run(Duration duration) => Course.Run(duration);
@@ -333,34 +334,34 @@ public sealed class SimWorld
     public void Settle() => Course.Settle();
 
     /// <summary>
-    /// Sets the length of the run for which the seed plans the arrival of newcomers and the faults. A shorter
-    /// <see cref="Run"/> is then the same up to its end. Above 0 and at most <see cref="DurationMax"/>; default: the
-    /// length of the run itself.
+    /// Sets the length of the run for which the seed plans the arrival of joining servers and the faults. A shorter
+    /// <see cref="Run"/> is then the same up to its end. Above 0 and at most <see cref="DurationMax"/>; default: the length
+    /// of the run itself.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public SimWorld WithPlanned(Duration length) => Course.WithPlanned(length);
 
     /// <summary>
-    /// Runs the world for a period of time; throws <see cref="SimulationFailedException"/> if a rule is violated.
+    /// Runs the world for a period of time; throws <see cref="SimulationFailedException"/> if an invariant is violated.
     /// </summary>
     public void RunFor(Duration span) => Loop.RunFor(span);
 
     /// <summary>
     /// Runs the world until a condition is true, which is checked after every event. Returns false if this takes longer
-    /// than <paramref name="limit"/>. Throws <see cref="SimulationFailedException"/> if a rule is violated.
+    /// than <paramref name="limit"/>. Throws <see cref="SimulationFailedException"/> if an invariant is violated.
     /// </summary>
     public bool RunUntil(Func<bool> condition, Duration limit) => Loop.RunUntil(condition, limit);
 
     /// <summary>
-    /// Compares the whole log of every server that is up with what was seen of it, and lets the checkers judge it.
+    /// Compares the whole log of every server that is up with what was observed of it, and runs the checkers on it.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void RequireLogs() => Observer.RequireLogs();
 
     /// <summary>
-    /// Leaves out every decision of <see cref="Run"/> except these, which have the same effects as before. What follows
-    /// from a decision, such as the end of a fault, belongs to it. A kind that was requested by name may then never
-    /// strike.
+    /// Suppresses every decision of <see cref="Run"/> except these, which have the same effects as before. What follows
+    /// from a decision, such as the end of a fault, belongs to it. A fault kind that was requested by name may then never
+    /// be injected.
     /// </summary>
     public SimWorld WithOnly(params IEnumerable<Decision> decisions) => Filter.WithOnly(decisions);
 
@@ -372,8 +373,8 @@ public sealed class SimWorld
     public void Crash(int server, SimDiskCrash loss = SimDiskCrash.Any) => Processes.Crash(server, loss);
 
     /// <summary>
-    /// Starts a server that is down, with the data on its disk. Does nothing if the server is up, has not come yet or
-    /// is gone for good.
+    /// Starts a server that is down, with the data on its disk. Does nothing if the server is up, has not joined yet or was
+    /// removed permanently.
     /// </summary>
     public void Restart(int server) => Processes.Restart(server);
 
@@ -389,8 +390,8 @@ public sealed class SimWorld
     public void Kill(int server) => Processes.Kill(server);
 
     /// <summary>
-    /// Asks a server to shut down in an orderly way, as SIGTERM does. If it leads, it transfers leadership first. It is
-    /// down within an election timeout. Does nothing if the server is down.
+    /// Shuts a server down gracefully, as SIGTERM does. A leader transfers leadership first. It is down within an election
+    /// timeout. Does nothing if the server is down.
     /// </summary>
     public void Shutdown(int server) => Processes.Shutdown(server);
 
@@ -405,14 +406,13 @@ public sealed class SimWorld
     /// </summary>
     /// <param name="point">The server, the operation, and how the server crashes.</param>
     /// <param name="downtime">
-    /// How long the server is down, also if it gives up later. Zero: until a script restarts it.
+    /// How long the server is down, also if it later stops on its own. Zero: until a script restarts it.
     /// </param>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void CrashAt(CrashPoint point, Duration downtime) => Disks.CrashAt(point, downtime);
 
     /// <summary>
-    /// Sets how many times as long as usual every operation of a disk takes. The fault is counted when an operation
-    /// first takes longer.
+    /// Sets the latency multiplier for every operation of a disk. The fault is counted when an operation first takes longer.
     /// </summary>
     /// <param name="server">The number of the server that the disk belongs to.</param>
     /// <param name="times">
@@ -429,8 +429,8 @@ public sealed class SimWorld
     public void FillDisk(int server, bool isFull) => Disks.FillDisk(server, isFull);
 
     /// <summary>
-    /// Lets the next operation of a disk take longer, and with it all that are waiting. The fault is counted when that
-    /// operation begins. A second stall replaces one that has not begun.
+    /// Delays the next operation of a disk, and with it all queued ones. The fault is counted when that operation begins. A
+    /// second stall replaces one that has not begun.
     /// </summary>
     /// <param name="server">The number of the server that the disk belongs to.</param>
     /// <param name="span">
@@ -439,10 +439,10 @@ public sealed class SimWorld
     public void StallDisk(int server, Duration span) => Disks.StallDisk(server, span);
 
     /// <summary>
-    /// Requests a fault for the next disk operation that it can affect, and counts it then. After a failure the server
-    /// must stop. After a sync that lies or a misdirected write, the disk is replaced at the next crash, which the
-    /// cluster survives for a minority of the disks. Does nothing if the server is down, or if its disk has rotted or
-    /// is to be replaced.
+    /// Requests a fault for the next disk operation that it can affect, and counts it then. After a failure the server must
+    /// stop. After a sync that falsely reports success or a misdirected write, the disk is replaced at the next crash, which
+    /// the cluster survives for a minority of the disks. Does nothing if the server is down, or if its disk has bit rot or is
+    /// to be replaced.
     /// </summary>
     /// <param name="server">The number of the server that the disk belongs to.</param>
     /// <param name="fault">
@@ -453,9 +453,9 @@ public sealed class SimWorld
     public void FailNext(int server, SimDiskFault fault) => Disks.FailNext(server, fault);
 
     /// <summary>
-    /// Flips a bit on a disk, where a server that reads all of it must notice it, if it matters. The server then
-    /// refuses the disk at its next start and gets an empty one, which the cluster survives for a minority of the
-    /// disks. Does nothing if the disk has no durable data, or has rotted before, or is to be replaced.
+    /// Injects bit rot: flips a bit that a server must detect on a full read of the disk, if the bit matters. The server then
+    /// rejects the disk at its next start and gets an empty one, which the cluster survives for a minority of the disks. Does
+    /// nothing if the disk has no durable data, or already has bit rot, or is to be replaced.
     /// </summary>
     /// <param name="server">
     /// The number of the server that the disk belongs to. The seed and the number of disk operations so far decide
@@ -464,12 +464,12 @@ public sealed class SimWorld
     public void Rot(int server) => Disks.Rot(server);
 
     /// <summary>
-    /// Disposes every <see cref="IDiskStateMachine"/> of the world, and deletes their temporary folders. The world must not run
-    /// after that. Without this call, the folders are deleted when the program ends.
+    /// Disposes every <see cref="IDiskStateMachine"/> of the world, and deletes their temporary directories. The world must
+    /// not run after that. Without this call, the directories are deleted when the program ends.
     /// </summary>
     public void CloseStateMachines() => StateFolders.CloseStateMachines();
 
-    /// <summary>Sets how many times as long as usual messages on a link take.</summary>
+    /// <summary>Sets the latency multiplier for messages on a link.</summary>
     /// <param name="from">The number of the sending server.</param>
     /// <param name="to">
     /// The number of the receiving server. If it is the same, <see cref="ArgumentException"/> is thrown.
@@ -508,40 +508,41 @@ public sealed class SimWorld
     /// </param>
     public void CutLink(int one, int other) => Links.CutLink(one, other);
 
-    /// <summary>Ends <see cref="CutLink"/>, and <see cref="Block"/> in both directions.</summary>
+    /// <summary>Heals a link: undoes <see cref="CutLink"/>, and <see cref="Block"/> in both directions.</summary>
     /// <param name="one">The number of one server.</param>
     /// <param name="other">
     /// The number of the other server. If it is the same, <see cref="ArgumentException"/> is thrown.
     /// </param>
     public void MendLink(int one, int other) => Links.MendLink(one, other);
 
-    /// <summary>
-    /// Breaks the connection between two servers. Nothing that is under way on it, in either direction, arrives.
-    /// </summary>
+    /// <summary>Resets the connection between two servers. In-flight messages in both directions are lost.</summary>
     /// <param name="one">The number of one server.</param>
     /// <param name="other">
     /// The number of the other server. If it is the same, <see cref="ArgumentException"/> is thrown.
     /// </param>
     public void ResetLink(int one, int other) => Links.ResetLink(one, other);
 
-    /// <summary>Splits the network: the given servers on one side, all others on the other. It ends an earlier split.</summary>
+    /// <summary>
+    /// Partitions the network: the given servers on one side, all others on the other. Replaces an earlier partition.
+    /// </summary>
     public void Partition(params ReadOnlySpan<int> side) => Links.Partition(side);
 
     /// <summary>Stops all messages from <paramref name="from"/> to <paramref name="to"/>.</summary>
     public void Block(int from, int to) => Links.Block(from, to);
 
     /// <summary>
-    /// Cuts one server off from all others. This ends an earlier split or isolation; use <see cref="CutLink"/> to add them up.
+    /// Isolates one server from all others. Replaces an earlier partition or isolation; use <see cref="CutLink"/> to
+    /// combine them.
     /// </summary>
     public void Isolate(int server) => Links.Isolate(server);
 
-    /// <summary>Ends every split, block and slowdown of the network.</summary>
+    /// <summary>Heals every partition, blocked link and slowdown of the network.</summary>
     public void Heal() => Links.Heal();
 
     /// <summary>
-    /// Moves servers to new addresses, with their data. All of them stop, and start again with an up-to-date list of
-    /// servers. Their old addresses are dead from then on. The other servers keep running with the lists that they
-    /// have; <see cref="UpdatePeers"/> changes that.
+    /// Moves servers to new addresses, with their data. All of them stop, and start again with an up-to-date peer list.
+    /// Their old addresses are dead from then on. The other servers keep running with the lists that they have;
+    /// <see cref="UpdatePeers"/> changes that.
     /// </summary>
     /// <param name="servers">The servers to move. Those that are down start, too.</param>
     public void Readdress(params ReadOnlySpan<int> servers) => Addresses.Readdress(servers);
@@ -553,20 +554,19 @@ public sealed class SimWorld
     /// </param>
     public void SwapAddresses(int one, int other) => Addresses.SwapAddresses(one, other);
 
-    /// <summary>Restarts a server with an up-to-date list of servers; starts it if it is down.</summary>
+    /// <summary>Restarts a server with an up-to-date peer list; starts it if it is down.</summary>
     public void UpdatePeers(int server) => Addresses.UpdatePeers(server);
 
     /// <summary>
-    /// Copies a server's disk, as a copy of a running machine would, and starts the copy as an additional server at an
-    /// address of its own, while the original keeps running. The copy has the server's id and the identity of its disk.
-    /// It runs until <see cref="EndCopy"/> or <see cref="Settle"/>. If the original is silent for too long, a leader
-    /// may accept the copy in its place; then the operator takes the copy away. Throws
-    /// <see cref="InvalidOperationException"/> for the ninth copy of a world.
+    /// Copies a server's disk, as a copy of a running machine would, and starts the copy as an additional server at a new
+    /// address, while the original keeps running. The copy has the server's id and the identity of its disk. It runs until
+    /// <see cref="EndCopy"/> or <see cref="Settle"/>. If the original is silent for too long, a leader may accept the copy
+    /// in its place; then the operator removes the copy. Throws <see cref="InvalidOperationException"/> for the ninth copy
+    /// of a world.
     /// </summary>
     /// <param name="server">The original, up or down.</param>
     /// <param name="isInPlace">
-    /// Whether the copy's address replaces that of the original in the copy's list of servers. Default: the list has
-    /// both.
+    /// Whether the copy's address replaces that of the original in the copy's peer list. Default: the list has both.
     /// </param>
     /// <returns>
     /// The copy's number, from <see cref="ServerCount"/> on, for <see cref="Crash"/>, <see cref="Request"/> and other
@@ -574,15 +574,15 @@ public sealed class SimWorld
     /// </returns>
     public int CopyDisk(int server, bool isInPlace = false) => Copies.CopyDisk(server, isInPlace);
 
-    /// <summary>Takes a copy away for good. Does nothing if it is gone already.</summary>
+    /// <summary>Removes a copy permanently. Does nothing if it is already removed.</summary>
     /// <param name="copy">
     /// The number that <see cref="CopyDisk"/> returned. For others, <see cref="ArgumentException"/> is thrown.
     /// </param>
     public void EndCopy(int copy) => Copies.EndCopy(copy);
 
     /// <summary>
-    /// Lets all newcomers in. They join by request (<see cref="SimOptions.NewcomersJoin"/>), or every present server
-    /// restarts with the longer list of servers and the newcomers start. Does nothing if there are no newcomers.
+    /// Adds all joining servers to the cluster. They join by request (<see cref="SimOptions.NewcomersJoin"/>), or every
+    /// present server restarts with the longer peer list and the joining servers start. Does nothing if there are none.
     /// </summary>
     public void Admit() => Membership.Admit();
 
@@ -602,7 +602,7 @@ public sealed class SimWorld
     /// </summary>
     public SimRequest Request(int server, ServerRequest request) => Calls.Request(server, request);
 
-    /// <summary>Asks a server to append a command.</summary>
+    /// <summary>Proposes a command to a server.</summary>
     public SimRequest Propose(int server, ReadOnlyMemory<byte> payload) => Calls.Propose(server, payload);
 
     /// <summary>Returns whether the world has a profile, or one that includes it.</summary>
@@ -615,7 +615,7 @@ public sealed class SimWorld
     internal bool IsCopy(int number) => number >= Servers.Length;
 
     /// <summary>
-    /// Returns whether a server is part of the world, up or down. One that comes later or is gone for good is not.
+    /// Returns whether a server is part of the world, up or down. One that joins later or was removed permanently is not.
     /// </summary>
     internal bool IsHere(int server) => At(server).Presence == Presence.Here;
 
@@ -627,7 +627,7 @@ public sealed class SimWorld
 
     internal void Count(FaultKind kind) => Faults.Fired(kind);
 
-    /// <summary>What counts a kind of fault, once, however often it is called.</summary>
+    /// <summary>Returns an action that counts a fault kind on its first call only.</summary>
     internal Action Once(FaultKind kind)
     {
         bool hasFired = false;
@@ -641,7 +641,7 @@ public sealed class SimWorld
         };
     }
 
-    /// <summary>Names the option of the command line that adjusts a world like this one, so that it can be replayed.</summary>
+    /// <summary>Names the command-line option that adjusts a world like this one, so that it can be replayed.</summary>
     internal SimWorld AdjustedBy(string option)
     {
         Origin = Origin! with { IsAdjusted = false, Option = option };

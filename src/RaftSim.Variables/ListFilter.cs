@@ -2,7 +2,9 @@ using System.IO.Enumeration;
 
 namespace RaftSim.Variables;
 
-/// <summary>Applies the rules of a list. It finds where hidden paths end, so that a list need not visit them.</summary>
+/// <summary>
+/// Applies the visibility rules of a list query. Finds the end of each hidden range, so that a scan can skip it.
+/// </summary>
 /// <param name="rules">The rules; <see langword="null"/> to show every path.</param>
 internal sealed class ListFilter(ListRule[]? rules)
 {
@@ -13,7 +15,7 @@ internal sealed class ListFilter(ListRule[]? rules)
             .Select(static rule => (rule.Pattern, rule.Pattern.Split('*')[0], rule.IsShown)),
     ];
 
-    /// <summary>Whether a path is shown.</summary>
+    /// <summary>Whether a path is visible.</summary>
     public bool Shows(string path)
     {
         foreach ((string pattern, _, bool isShown) in _rules)
@@ -28,8 +30,8 @@ internal sealed class ListFilter(ListRule[]? rules)
     }
 
     /// <summary>
-    /// Returns where the next path after a hidden one may be shown: that path itself if any later one may be, and
-    /// <see langword="null"/> if none is.
+    /// Returns a lower bound for the next visible path after a hidden one: the hidden path itself if nothing can be skipped, and
+    /// <see langword="null"/> if no later path is visible.
     /// </summary>
     public string? NextAfter(string hidden)
     {

@@ -13,34 +13,36 @@ internal abstract record VariableCommand(string Path);
 /// <summary>Creates a variable, or replaces its items.</summary>
 /// <param name="Path">The variable.</param>
 /// <param name="Items">At least one key and value.</param>
-/// <param name="Cas">The index that its last change must have; 0 if it must not exist.</param>
-/// <param name="LockId">The caller's lock. As in Nomad, a variable without a lock gets this one, on the default terms.</param>
+/// <param name="Cas">Check-and-set: the expected modify index; 0 if it must not exist.</param>
+/// <param name="LockId">
+/// The client's lock ID. As in Nomad, an unlocked variable gets this lock, with the default TTL and delay.
+/// </param>
 internal sealed record SetVariable(
     string Path, IReadOnlyDictionary<string, string> Items, ulong? Cas = null, string? LockId = null) : VariableCommand(Path);
 
 /// <summary>Deletes a variable, unless it is locked.</summary>
 /// <param name="Path">The variable.</param>
-/// <param name="Cas">The index that its last change must have; 0 if it must not exist.</param>
+/// <param name="Cas">Check-and-set: the expected modify index; 0 if it must not exist.</param>
 internal sealed record DeleteVariable(string Path, ulong? Cas = null) : VariableCommand(Path);
 
-/// <summary>Locks a variable and replaces its items. It succeeds again with the same id, so it is safe to repeat.</summary>
+/// <summary>Locks a variable and replaces its items. It succeeds again with the same id, so it is idempotent.</summary>
 /// <param name="Path">The variable, which need not exist.</param>
 /// <param name="Items">Any number of keys and values.</param>
-/// <param name="Terms">The lock.</param>
+/// <param name="Terms">The lock's ID, TTL and delay.</param>
 internal sealed record AcquireLock(string Path, IReadOnlyDictionary<string, string> Items, LockTerms Terms)
     : VariableCommand(Path);
 
-/// <summary>Starts the TTL of a lock again, unless it has expired.</summary>
+/// <summary>Resets the TTL of a lock, unless it has expired.</summary>
 /// <param name="Path">The variable.</param>
-/// <param name="LockId">The caller's lock.</param>
+/// <param name="LockId">The client's lock ID.</param>
 internal sealed record RenewLock(string Path, string LockId) : VariableCommand(Path);
 
-/// <summary>Removes a lock at once, and keeps the items.</summary>
+/// <summary>Removes a lock immediately, and keeps the items.</summary>
 /// <param name="Path">The variable.</param>
-/// <param name="LockId">The caller's lock.</param>
+/// <param name="LockId">The client's lock ID.</param>
 internal sealed record ReleaseLock(string Path, string LockId) : VariableCommand(Path);
 
-/// <summary>What a command has done. Only <see cref="Done"/> changes anything.</summary>
+/// <summary>The outcome of a command. Only <see cref="Done"/> changes anything.</summary>
 internal enum Outcome
 {
     /// <summary>The command has succeeded.</summary>
@@ -59,25 +61,25 @@ internal enum Outcome
     NotFound = 4,
 }
 
-/// <summary>The answer to a command.</summary>
-/// <param name="Outcome">What it has done.</param>
+/// <summary>The result of a command.</summary>
+/// <param name="Outcome">The outcome.</param>
 /// <param name="Variable">After a success the variable without its items, and after a conflict all of it, if it exists.</param>
 internal sealed record VariableAnswer(Outcome Outcome, Variable? Variable = null);
 
-/// <summary>A question about variables.</summary>
+/// <summary>A query for variables.</summary>
 [JsonDerivedType(typeof(ReadVariable), "read"), JsonDerivedType(typeof(ListVariables), "list")]
 internal abstract record VariableQuery;
 
-/// <summary>Asks for one variable with its items.</summary>
+/// <summary>Reads one variable with its items.</summary>
 /// <param name="Path">The variable.</param>
 internal sealed record ReadVariable(string Path) : VariableQuery;
 
-/// <summary>Asks for variables without their items, in the order of their paths.</summary>
-/// <param name="Prefix">What the paths start with.</param>
+/// <summary>Lists variables without their items, in the order of their paths.</summary>
+/// <param name="Prefix">The path prefix.</param>
 /// <param name="From">The lowest path.</param>
 /// <param name="Limit">The maximum number of variables.</param>
-/// <param name="Skip">The number of variables to leave out first.</param>
-/// <param name="Rules">Which paths count; <see langword="null"/> for all.</param>
+/// <param name="Skip">The number of variables to skip.</param>
+/// <param name="Rules">Which paths are visible; <see langword="null"/> for all.</param>
 internal sealed record ListVariables(
     string Prefix,
     string From = "",
@@ -86,16 +88,16 @@ internal sealed record ListVariables(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] ListRule[]? Rules = null) : VariableQuery;
 
 /// <summary>Shows or hides paths in a list. The first rule that matches a path decides, and without one it is hidden.</summary>
-/// <param name="Pattern">The paths. A <c>*</c> matches any text.</param>
+/// <param name="Pattern">A glob for paths. A <c>*</c> matches any string.</param>
 /// <param name="IsShown">Whether they are shown.</param>
 internal sealed record ListRule(string Pattern, bool IsShown);
 
-/// <summary>The answer to a query.</summary>
+/// <summary>The result of a query.</summary>
 /// <param name="Variables">The variables that were found.</param>
 /// <param name="Index">The index of the last change of any variable; 0 before the first.</param>
 internal sealed record FoundVariables(IReadOnlyList<Variable> Variables, ulong Index);
 
-/// <summary>The JSON of commands, queries, answers and snapshots. It refuses whatever the types do not declare.</summary>
+/// <summary>The JSON context for commands, queries, results and snapshots. It rejects undeclared members.</summary>
 [JsonSourceGenerationOptions(
     UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow, AllowDuplicateProperties = false,
     RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]

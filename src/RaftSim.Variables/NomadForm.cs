@@ -4,13 +4,15 @@ using RaftSim.Http;
 
 namespace RaftSim.Variables;
 
-/// <summary>Shows variables as Nomad does. Nomad keeps them in namespaces, of which only <c>default</c> exists here.</summary>
+/// <summary>
+/// Writes variables in Nomad's JSON format. Nomad keeps them in namespaces, of which only <c>default</c> exists here.
+/// </summary>
 internal static class NomadForm
 {
     /// <summary>The namespace of all variables.</summary>
     public const string Default = "default";
 
-    /// <summary>Returns the namespace that the query of a call names.</summary>
+    /// <summary>Returns the namespace from the query string of a call.</summary>
     public static string NamespaceOf(ApiCall call) => call.Parameter("namespace") is { Length: > 0 } space ? space : Default;
 
     /// <summary>Returns the JSON of a variable. The caller removes the items and the lock if they must stay secret.</summary>

@@ -6,8 +6,8 @@ using System.Text.Json;
 namespace RaftSim.Variables;
 
 /// <summary>
-/// The queries for one variable or a short page, which the state machine answers with the body of the HTTP reply. That saves
-/// writing and reading each variable once more. They are never stored, and their first byte distinguishes them from JSON.
+/// Queries for one variable or a short page, for which the state machine renders the HTTP response body directly. That saves a
+/// serialization round trip per variable. They are never stored, and their first byte distinguishes them from JSON queries.
 /// </summary>
 internal static class ReplyQuery
 {
@@ -20,17 +20,17 @@ internal static class ReplyQuery
         WithRules = 4,
     }
 
-    /// <summary>Asks for a variable.</summary>
+    /// <summary>Encodes a query for one variable.</summary>
     public static byte[] Read(byte[] path, bool withLocks) => [(byte)(withLocks ? Kinds.WithLocks : Kinds.None), .. path];
 
-    /// <summary>Asks for a page. Only callers without rules, which have a management token, see locks.</summary>
+    /// <summary>Encodes a query for a page. Only clients without rules, which have a management token, see locks.</summary>
     public static byte[] Page(ListVariables list) =>
         [(byte)(Kinds.Page | (list.Rules is null ? Kinds.WithLocks : Kinds.WithRules)), .. VariableJson.Serializer.ToBytes(list)];
 
     /// <summary>Whether a query is one of these.</summary>
     public static bool Is(ReadOnlyMemory<byte> query) => query.Span is [< 8, ..];
 
-    /// <summary>Whether it may have to look at many paths.</summary>
+    /// <summary>Whether it may have to scan many paths.</summary>
     public static bool IsSlow(ReadOnlyMemory<byte> query) => ((Kinds)query.Span[0]).HasFlag(Kinds.WithRules);
 
     /// <summary>Writes the index, the length of the next page's first path, that path, and the body.</summary>
@@ -66,7 +66,7 @@ internal static class ReplyQuery
         }
     }
 
-    /// <summary>Reads an answer. The body of a missing variable is empty.</summary>
+    /// <summary>Parses a result. The body of a missing variable is empty.</summary>
     public static (LogIndex Index, string? Next, ReadOnlyMemory<byte> Body) Parse(ReadOnlyMemory<byte> answer)
     {
         ReadOnlySpan<byte> next = answer.Span.Slice(sizeof(ulong) + 1, answer.Span[sizeof(ulong)]);

@@ -1,10 +1,10 @@
 namespace RaftSim.Variables;
 
-/// <summary>A variable as the cluster keeps it.</summary>
+/// <summary>A variable as stored in the state machine.</summary>
 /// <param name="Path">Its name.</param>
-/// <param name="Items">Its keys and values; <see langword="null"/> in an answer that leaves them out.</param>
+/// <param name="Items">Its keys and values; <see langword="null"/> in a result that omits them.</param>
 /// <param name="Created">The command that created it.</param>
-/// <param name="Modified">The last change. The end of a lock changes only the index, and a renewal changes nothing.</param>
+/// <param name="Modified">The last change. Unlocking changes only the index, and a renewal changes nothing.</param>
 /// <param name="Lock">Its lock, if it has one.</param>
 internal sealed record Variable(
     string Path, IReadOnlyDictionary<string, string>? Items, Stamp Created, Stamp Modified, HeldLock? Lock)
@@ -13,19 +13,19 @@ internal sealed record Variable(
     public static Variable Named(string path) => new(path, Items: null, default, default, Lock: null);
 }
 
-/// <summary>When something happened.</summary>
-/// <param name="Index">The index of the command. It only grows, so it can serve as a fencing number.</param>
+/// <summary>The log index and the time of a change.</summary>
+/// <param name="Index">The index of the command. It is monotonic, so it can serve as a fencing token.</param>
 /// <param name="Time">The leader's wall clock, in nanoseconds since 1970.</param>
 internal readonly record struct Stamp(ulong Index, long Time);
 
-/// <summary>A lock as its caller asks for it.</summary>
-/// <param name="Id">The holder's secret. The caller chooses it, because a state machine has no random numbers.</param>
+/// <summary>The parameters of a lock, as requested by the client.</summary>
+/// <param name="Id">The holder's secret. The proposer chooses it, because a state machine must be deterministic.</param>
 /// <param name="Ttl">The time within which the holder must renew the lock.</param>
 /// <param name="Delay">How long the variable stays locked after the lock has expired.</param>
 internal sealed record LockTerms(string Id, Duration Ttl, Duration Delay);
 
 /// <summary>A lock that was granted.</summary>
-/// <param name="Terms">What the holder has asked for.</param>
+/// <param name="Terms">The parameters that the holder requested.</param>
 /// <param name="ExpiresAt">The cluster time from which it cannot be renewed.</param>
 internal sealed record HeldLock(LockTerms Terms, TimeSpan ExpiresAt)
 {

@@ -7,13 +7,15 @@ using static RaftSim.Variables.NomadForm;
 
 namespace RaftSim.Variables;
 
-/// <summary>Answers the reads. Each can wait for a change, and is woken only by a path that it shows.</summary>
+/// <summary>
+/// Serves the read endpoints. Each supports blocking queries, which only a change to a path in its result wakes.
+/// </summary>
 internal static class VariableReads
 {
     // A next_token is the namespace and the path of the next page's first variable.
     private const string TokenStart = Default + ".";
 
-    // Any number of lists of the first length are answered at a time. Longer ones take turns, and are read in parts.
+    // Lists up to ShortListMax are served with unlimited concurrency. Longer ones are queued, and read in chunks.
     private const int ShortMax = 100;
     private const int PartMax = 1_000;
 
@@ -35,7 +37,7 @@ internal static class VariableReads
             isRelevant: changed => space is Default && changed.Span.SequenceEqual(path));
     }
 
-    /// <summary><c>GET /v1/vars</c>. Every caller may ask, and gets the variables that it may list.</summary>
+    /// <summary><c>GET /v1/vars</c>. Any client may call it, and gets the variables that it may list.</summary>
     public static Task<IResult> ListAsync(ApiCall call)
     {
         if (call.Parameter("filter") is { Length: > 0 })
@@ -79,7 +81,8 @@ internal static class VariableReads
         return (call.WrittenJson(body), index);
     }
 
-    // Each part shows one moment. The header has the index of the first, so a caller that waits from there misses no change.
+    // Each chunk is consistent on its own. The header has the first chunk's index, so a blocking query from there misses no
+    // change.
     private static async IAsyncEnumerable<IEnumerable<JsonNode>> PartsAsync(
         ApiCall call, ApiCaller caller, ListVariables query, int size)
     {

@@ -2,16 +2,18 @@ using System.Text;
 
 namespace RaftSim.Variables;
 
-/// <summary>Nomad's limits for variables, with the texts that its clients know. No text contains a value.</summary>
+/// <summary>
+/// Nomad's validation rules for variables, with the error messages that its clients expect. No message contains a value.
+/// </summary>
 internal static class VariableRules
 {
-    /// <summary>The most bytes of a variable's keys and values together.</summary>
+    /// <summary>The maximum total size in bytes of a variable's keys and values.</summary>
     public const int ItemBytesMax = 64 << 10;
 
     private const int PathLengthMax = 128;
     private const int LockIdLengthMax = 1_024;
 
-    /// <summary>Returns the terms of a lock whose caller names no times.</summary>
+    /// <summary>Returns the lock parameters for a client that specifies no TTL or delay.</summary>
     public static LockTerms DefaultTerms(string id) => new(id, Ttl: Duration.Seconds(15), Delay: Duration.Seconds(15));
 
     /// <summary>Returns why a command is invalid in every state, or <see langword="null"/> if it is valid.</summary>
@@ -28,7 +30,9 @@ internal static class VariableRules
         _ => "the command is unknown",
     };
 
-    /// <summary>Returns why no commands can have made this variable, or <see langword="null"/> if they can.</summary>
+    /// <summary>
+    /// Returns why no valid commands could have produced this variable, or <see langword="null"/> if it is valid.
+    /// </summary>
     public static string? ProblemOf(Variable? variable) => variable switch
     {
         null or { Items: null } => "a variable has no items",
@@ -36,7 +40,7 @@ internal static class VariableRules
         _ => ProblemOf(variable.Items) ?? ProblemOfPath(variable.Path) ?? ProblemOf(variable.Lock?.Terms),
     };
 
-    /// <summary>Puts a text in quotes, for a message.</summary>
+    /// <summary>Quotes a string for an error message.</summary>
     public static string Quoted(string text) =>
         $"\"{text.Replace(@"\", @"\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
 

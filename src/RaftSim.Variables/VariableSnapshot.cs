@@ -4,12 +4,12 @@ using RaftSim.Server;
 namespace RaftSim.Variables;
 
 /// <summary>The first line of a snapshot.</summary>
-/// <param name="Format">The number of the format.</param>
+/// <param name="Format">The format version.</param>
 /// <param name="Index">The index of the last change.</param>
 /// <param name="Count">The number of variables that follow.</param>
 internal sealed record SnapshotHeader(int Format, ulong Index, int Count);
 
-/// <summary>Saves and loads a table as lines of JSON: a header, and then the variables. It holds one line at a time.</summary>
+/// <summary>Saves and loads a table as lines of JSON: a header, and then the variables. It buffers one line at a time.</summary>
 internal static class VariableSnapshot
 {
     private const int Format = 1;
@@ -18,7 +18,7 @@ internal static class VariableSnapshot
     /// <summary>Returns a source that writes the table while it is read.</summary>
     public static ISnapshotSource Save(VariableTable table) => new Source(LinesOf(table).GetEnumerator());
 
-    /// <summary>Returns a sink that builds a table, and hands it over when it is committed.</summary>
+    /// <summary>Returns a sink that builds a table, and passes it to the callback on commit.</summary>
     public static ISnapshotSink Load(Action<VariableTable> commit) => new Sink(commit);
 
     private static IEnumerable<byte[]> LinesOf(VariableTable table) =>
@@ -88,7 +88,7 @@ internal static class VariableSnapshot
 
             Variable variable = VariableJson.Serializer.Read<Variable>(line);
             _table = VariableRules.ProblemOf(variable) is { } problem
-                ? throw new InvalidDataException($"the saved variables are damaged: {problem}")
+                ? throw new InvalidDataException($"the saved variables are corrupt: {problem}")
                 : _table.With(variable.Path, variable);
         }
     }

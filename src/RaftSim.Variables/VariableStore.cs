@@ -48,7 +48,7 @@ public sealed class VariableStore : IStateMachine
 
     void IStateMachine.Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) => Answer(_table, query, result);
 
-    // A list may be long, so it is written beside the commands.
+    // A list may be long, so it is written concurrently with commands.
     Action<IBufferWriter<byte>>? IStateMachine.BeginQuery(ReadOnlyMemory<byte> query)
     {
         VariableTable table = _table;
@@ -127,7 +127,7 @@ public sealed class VariableStore : IStateMachine
                 break;
             case RenewLock:
 
-                // Callers cannot see when a lock expires, so no index changes, and no reader is woken.
+                // Clients cannot see when a lock expires, so no index changes, and no blocking query is woken.
                 _table = _table.With(command.Path, old! with { Lock = HeldLock.From(now, old.Lock!.Terms) });
                 break;
             case ReleaseLock:

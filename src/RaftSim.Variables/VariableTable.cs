@@ -7,7 +7,7 @@ namespace RaftSim.Variables;
 /// <summary>All variables at one moment. It is immutable, so snapshots and lists read it while commands continue.</summary>
 /// <param name="All">The variables, in the order of their paths.</param>
 /// <param name="Locked">Those with a lock, in the order in which the locks end.</param>
-/// <param name="Index">The index of the last change that callers can see; 0 before the first.</param>
+/// <param name="Index">The index of the last change that clients can see; 0 before the first.</param>
 /// <param name="Checksum">The sum of the variables' hashes, which a change updates without reading the others.</param>
 internal sealed record VariableTable(
     ImmutableList<Variable> All, ImmutableSortedSet<Variable> Locked, ulong Index, ulong Checksum)
@@ -42,7 +42,7 @@ internal sealed record VariableTable(
         }
     }
 
-    /// <summary>Returns the table in which a path has another variable, or none.</summary>
+    /// <summary>Returns a copy in which the variable at a path is set, or removed if the new one is null.</summary>
     public VariableTable With(string path, Variable? next)
     {
         int place = Search(path);

@@ -9,7 +9,7 @@ using static RaftSim.Variables.NomadForm;
 
 namespace RaftSim.Variables;
 
-/// <summary>Turns a request into a command, and its answer into Nomad's reply.</summary>
+/// <summary>Turns a request into a command, and its result into Nomad's HTTP response.</summary>
 internal static class VariableWrites
 {
     private const string Acquire = "lock-acquire";
@@ -40,7 +40,7 @@ internal static class VariableWrites
         return await ApplyAsync(call, caller, NamespaceOf(call), command).ConfigureAwait(false);
     }
 
-    // The body is not read yet, and may name the default namespace in place of the query's.
+    // The body is not read yet, and may name the default namespace instead of the one in the query string.
     private static async Task<ApiCaller> AuthorizeAsync(ApiCall call, PathCapabilities needed)
     {
         try
@@ -65,7 +65,7 @@ internal static class VariableWrites
 
     private static VariableCommand CommandOf(ApiCall call, string? operation, RequestFields body)
     {
-        // A body may be an earlier reply. Its other members have no effect, but must have the right types.
+        // A body may be an earlier response. Its other members have no effect, but must have the right types.
         body.Text("Path");
         Array.ForEach(["CreateIndex", "ModifyIndex"], name => CheckNumber<ulong>(body, name, "uint64"));
         Array.ForEach(["CreateTime", "ModifyTime"], name => CheckNumber<long>(body, name, "int64"));
@@ -112,7 +112,7 @@ internal static class VariableWrites
             + (text.All(char.IsAsciiDigit) ? "value out of range" : "invalid syntax")),
     };
 
-    // Nomad puts the status before the text of these errors.
+    // Nomad puts the status before the message of these errors.
     private static FormatException Invalid(ApiCall call, string problem)
     {
         call.SetIndex(LogIndex.Zero);
@@ -143,8 +143,9 @@ internal static class VariableWrites
         return (VariableJson.Serializer.Read<VariableAnswer>(reply.Result), reply.Index);
     }
 
-    // AcquireLock has no check-and-set, and would undo a write since the items were read. A write with an id has one, and also
-    // locks. A conflict returns the current variable. The response has only the request's items, so it needs no right to read.
+    // AcquireLock has no check-and-set, and would undo a write since the items were read. A write with a lock ID has one, and
+    // also locks. A conflict returns the current variable. The response has only the request's items, so it needs no read
+    // permission.
     private static async Task<(VariableAnswer Answer, LogIndex Index)> AcquireKeepingItemsAsync(ApiCall call, AcquireLock acquire)
     {
         byte[] query = VariableJson.Serializer.ToBytes<VariableQuery>(new ReadVariable(acquire.Path));
@@ -166,7 +167,7 @@ internal static class VariableWrites
         }
         catch (BadHttpRequestException e) when (current?.Lock is not null)
         {
-            // The second command's error may say that nothing was done, and the caller would not release the lock.
+            // The second command's error may say that nothing was done, and the client would not release the lock.
             throw new BadHttpRequestException("outcome unknown: the lock may have been taken", e.StatusCode, e);
         }
     }
@@ -205,7 +206,7 @@ internal static class VariableWrites
             ApiCall.Error(command is RenewLock ? status : StatusCodes.Status500InternalServerError, text);
     }
 
-    // The id of a lock would let the caller act as its holder. Nomad labels this JSON as text.
+    // The lock ID is redacted, because it would let the client act as the holder. Nomad sends this JSON as text/plain.
     private static IResult Conflict(ApiCall call, ApiCaller caller, string space, Variable current)
     {
         Variable shown = current with

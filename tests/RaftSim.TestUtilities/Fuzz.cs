@@ -2,7 +2,7 @@ using System.Text;
 
 namespace RaftSim.TestUtilities;
 
-/// <summary>Gives a parser inputs that <see cref="Mutator"/> has made, and checks what every parser promises.</summary>
+/// <summary>Fuzzes a parser with inputs from <see cref="Mutator"/>, and checks the guarantees that all parsers share.</summary>
 /// <param name="BytesPerByte">The bytes that the parser may allocate for each byte or character of its input.</param>
 /// <param name="FixedBytes">The bytes that it may allocate for any input.</param>
 internal sealed record Fuzz(long BytesPerByte, long FixedBytes)
@@ -17,13 +17,15 @@ internal sealed record Fuzz(long BytesPerByte, long FixedBytes)
     /// <summary>Determines the inputs.</summary>
     public ulong Seed { get; init; } = 1;
 
-    /// <summary>The length of the longest refusal.</summary>
+    /// <summary>The maximum length of an error message.</summary>
     public int LineMax { get; init; } = 1_000;
 
     /// <summary>Checks a parser of bytes.</summary>
     /// <param name="samples">Inputs that it accepts.</param>
-    /// <param name="parse">Returns the line of a refusal, or <see langword="null"/> for a result. It must not throw, and
-    /// must do its work on the calling thread.</param>
+    /// <param name="parse">
+    /// Returns a one-line error message, or <see langword="null"/> on success. It must not throw, and must do its work on the
+    /// calling thread.
+    /// </param>
     public void Bytes(IReadOnlyList<byte[]> samples, Func<byte[], string?> parse) => Run(
         samples, new Mutator(Seed).Bytes(samples).Take(Count), parse, static input => input.Length, Convert.ToHexString);
 
@@ -31,7 +33,9 @@ internal sealed record Fuzz(long BytesPerByte, long FixedBytes)
     public void Texts(IReadOnlyList<string> samples, Func<string, string?> parse) => Run(
         samples, new Mutator(Seed).Texts(samples).Take(Count), parse, static input => input.Length, Visible);
 
-    /// <summary>Checks a parser of JSON, as <see cref="Texts"/> does and with other values in each place of a sample.</summary>
+    /// <summary>
+    /// Checks a parser of JSON, as <see cref="Texts"/> does and with each value of a sample replaced by others.
+    /// </summary>
     public void Json(IReadOnlyList<string> samples, Func<string, string?> parse)
     {
         Run(samples, Mutator.JsonValues(samples.MaxBy(static one => one.Length)!), parse, static input => input.Length, Visible);
@@ -63,7 +67,7 @@ internal sealed record Fuzz(long BytesPerByte, long FixedBytes)
                         Interlocked.Increment(ref started);
                         return Check(input, parse, lengthOf(input));
                     });
-                    Assert.True(refused > 0, "no input was refused");
+                    Assert.True(refused > 0, "no input was rejected");
                 }
                 catch (Exception e)
                 {
@@ -87,7 +91,7 @@ internal sealed record Fuzz(long BytesPerByte, long FixedBytes)
         }
     }
 
-    // Returns whether the input was refused.
+    // Returns whether the input was rejected.
     private bool Check<T>(T input, Func<T, string?> parse, int length)
     {
         long bound = FixedBytes + (BytesPerByte * length);
@@ -101,7 +105,7 @@ internal sealed record Fuzz(long BytesPerByte, long FixedBytes)
         Assert.True(allocated <= bound, $"{allocated} bytes were allocated, but at most {bound} are allowed");
         if (line is not null && (line.Length == 0 || line.Length > LineMax || line.Any(char.IsControl)))
         {
-            Assert.Fail($"the refusal of {line.Length} characters is not one clear line: {Cut(Visible(line))}");
+            Assert.Fail($"the error message of {line.Length} characters is not one clear line: {Cut(Visible(line))}");
         }
 
         return line is not null;

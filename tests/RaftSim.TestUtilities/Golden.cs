@@ -28,7 +28,7 @@ internal static class Golden
     /// <summary>Returns the content of a file.</summary>
     public static string Read(string name) => File.ReadAllText(Path.Combine(SourceTree.Root, name), Utf8);
 
-    /// <summary>Returns the files below a folder, without build output, as sorted paths relative to that folder.</summary>
+    /// <summary>Returns the files below a directory, without build output, as sorted paths relative to it.</summary>
     public static IReadOnlyList<string> Find(string folder, string pattern)
     {
         string root = Path.GetFullPath(Path.Combine(SourceTree.Root, folder));

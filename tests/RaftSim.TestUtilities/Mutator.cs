@@ -3,13 +3,14 @@ using System.Text.Json;
 
 namespace RaftSim.TestUtilities;
 
-/// <summary>Makes damaged variants of valid inputs, without end. The seed determines them.</summary>
+/// <summary>Generates an infinite sequence of mutations of valid inputs. The seed determines them.</summary>
 internal sealed class Mutator(ulong seed)
 {
     // One input in some hundred repeats a short piece up to this length, which finds deep nesting and quadratic work.
     private const int RepeatedMax = 40_000;
 
-    // Sizes that an input may claim: as words in both byte orders, as varints, and as the octal numbers of tar.
+    // Boundary values for length fields: as fixed-width integers in both byte orders, as varints, and as the octal numbers of
+    // tar.
     private static readonly byte[][] ByteWords =
     [
         .. "00 01 7F 80 FF 00000000 FFFFFFFF FFFFFF7F 7FFFFFFF 00000080 FFFF3F00 00001000 FFFFFFFFFFFFFF7F FFFFFFFFFFFFFFFF"
@@ -37,7 +38,7 @@ internal sealed class Mutator(ulong seed)
     public IEnumerable<byte[]> Bytes(IReadOnlyList<byte[]> samples) =>
         Variants(samples, ByteWords, () => (byte)Below(256), static _ => false);
 
-    /// <summary>Returns variants of texts.</summary>
+    /// <summary>Returns variants of strings.</summary>
     public IEnumerable<string> Texts(IReadOnlyList<string> samples)
     {
         char[][] texts = [.. samples.Select(static sample => sample.ToCharArray())];

@@ -1,6 +1,6 @@
 namespace RaftSim.TestUtilities;
 
-/// <summary>How often a test repeats its case. The environment variable LONG_TESTS=1 selects the full counts.</summary>
+/// <summary>Iteration counts for tests. The environment variable LONG_TESTS=1 selects the full counts.</summary>
 internal static class Repeats
 {
     /// <summary>Whether tests run with their full counts.</summary>

@@ -7,7 +7,7 @@ using System.Reflection;
 namespace RaftSim.TestUtilities;
 
 /// <summary>
-/// House rules over compiled types. The banned-symbol analyzer finds uses, and these rules find declarations: fields,
+/// Coding rules that are checked by reflection. The banned-symbol analyzer finds uses, and these rules find declarations: fields,
 /// parameters, return types, and the local variables that a <c>foreach</c> creates.
 /// </summary>
 internal static class SignatureRules
@@ -15,7 +15,7 @@ internal static class SignatureRules
     private const BindingFlags Declared = BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Static
         | BindingFlags.Instance | BindingFlags.DeclaredOnly;
 
-    // Types that behave differently in each run: hash order, randomness, the wall clock, rounding.
+    // Nondeterministic types: hash order, randomness, the wall clock, rounding.
     private static readonly Type[] _undetermined =
     [
         typeof(Dictionary<,>), typeof(HashSet<>), typeof(Hashtable), typeof(ImmutableDictionary<,>),
@@ -37,13 +37,11 @@ internal static class SignatureRules
     public static IEnumerable<Type> HandWritten(Assembly assembly) =>
         WithClosures(assembly).Where(type => !IsMade(type) && !IsMade(type.DeclaringType));
 
-    /// <summary>Returns the hand-written types and the hidden ones that hold the variables of their lambdas.</summary>
+    /// <summary>Returns the hand-written types and the closure classes of their lambdas.</summary>
     public static IEnumerable<Type> WithClosures(Assembly assembly) => assembly.GetTypes().Where(type =>
         type.Namespace?.StartsWith("RaftSim", StringComparison.Ordinal) == true && type.Namespace != "RaftSim.Wire.Proto");
 
-    /// <summary>
-    /// Finds members that hold, accept, return or enumerate something that behaves differently in each run; sorted.
-    /// </summary>
+    /// <summary>Finds members that hold, accept, return or enumerate a nondeterministic type; sorted.</summary>
     public static IReadOnlyList<string> Undetermined(IEnumerable<Type> types, bool mayUseFiles)
     {
         SortedSet<string> found = new(StringComparer.Ordinal);
@@ -61,7 +59,7 @@ internal static class SignatureRules
         return [.. found];
     }
 
-    /// <summary>Finds static fields that can be assigned, or have content that can be changed; sorted.</summary>
+    /// <summary>Finds static fields that can be assigned, or are mutable inside; sorted.</summary>
     public static IReadOnlyList<string> ChangingStatics(IEnumerable<Type> types)
     {
         SortedSet<string> found = new(StringComparer.Ordinal);
@@ -145,7 +143,7 @@ internal static class SignatureRules
 
     private static bool IsFrozen(FieldInfo field, Type type, HashSet<Type> seen)
     {
-        // A private array counts as a table, because only the class that holds it could write to it.
+        // A private array counts as a constant lookup table, because only the class that holds it could write to it.
         if (type.IsArray)
         {
             return field.IsPrivate && IsFrozen(field, type.GetElementType()!, seen);

@@ -3,15 +3,15 @@ namespace RaftSim.TestUtilities;
 /// <summary>The source files of the solution.</summary>
 internal static class SourceTree
 {
-    /// <summary>The folder that contains RaftSim.sln.</summary>
+    /// <summary>The directory that contains RaftSim.sln.</summary>
     public static string Root { get; } = FindRoot();
 
     /// <summary>
-    /// Lists all hand-written C# files below the given folders of the root, by relative path in ordinal order.
+    /// Lists all hand-written C# files below the given directories of the root, by relative path in ordinal order.
     /// </summary>
     public static IReadOnlyList<string> Files(params string[] folders) => Find("*.cs", folders);
 
-    /// <summary>Lists all files below the given folders that match a pattern, without the output of builds.</summary>
+    /// <summary>Lists all files below the given directories that match a pattern, without the output of builds.</summary>
     public static IReadOnlyList<string> Find(string pattern, params string[] folders)
     {
         string[] files =
@@ -34,6 +34,6 @@ internal static class SourceTree
             folder = folder.Parent;
         }
 
-        return folder?.FullName ?? throw new InvalidOperationException("RaftSim.sln was not found above the test's folder");
+        return folder?.FullName ?? throw new InvalidOperationException("RaftSim.sln was not found above the test's directory");
     }
 }

@@ -3,7 +3,7 @@ namespace RaftSim.TestUtilities;
 /// <summary>The operating systems that have what a test needs.</summary>
 internal enum Systems
 {
-    /// <summary>All but Windows: for signals, a POSIX shell and the modes of files.</summary>
+    /// <summary>All but Windows: for signals, a POSIX shell and file modes.</summary>
     Unix,
 
     /// <summary>For /proc, /dev/full, inotify, OpenSSL, and loopback addresses other than 127.0.0.1.</summary>

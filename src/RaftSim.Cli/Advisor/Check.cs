@@ -3,15 +3,15 @@ using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Cli.Advisor;
 
-/// <summary>One question of a check-up.</summary>
-/// <param name="Name">The kind of question, for programs.</param>
-/// <param name="Title">The question in a few words.</param>
+/// <summary>One scenario of a check-up.</summary>
+/// <param name="Name">The machine-readable kind of scenario.</param>
+/// <param name="Title">A short description.</param>
 internal sealed record Check(string Name, string Title)
 {
-    /// <summary>The result of a question that the cluster should have passed, and did not.</summary>
+    /// <summary>The result of a scenario that the cluster should have passed, and did not.</summary>
     public const string Failed = "failed";
 
-    /// <summary>The command line that asks it; null if it is skipped.</summary>
+    /// <summary>The command line that runs it; null if it is skipped.</summary>
     public WhatIfArguments? Arguments { get; init; }
 
     /// <summary>Why it is skipped; null if it is not.</summary>
@@ -20,10 +20,10 @@ internal sealed record Check(string Name, string Title)
     /// <summary>Whether the cluster may be lost without failing the check-up.</summary>
     public bool MayBeLost { get; init; }
 
-    /// <summary>The answer; null if it was not run.</summary>
+    /// <summary>The outcome; null if it was not run.</summary>
     public WhatIfOutcome? Outcome { get; init; }
 
-    /// <summary>The result in a word.</summary>
+    /// <summary>The status: passed, failed, expected, partial, skipped or not run.</summary>
     public string Result => Outcome switch
     {
         null => Reason is null ? "not run" : "skipped",
@@ -54,12 +54,12 @@ internal sealed record Check(string Name, string Title)
         _ => Verdict,
     };
 
-    /// <summary>How long writes stop, from the best run to the worst.</summary>
+    /// <summary>The duration of write unavailability, from the best run to the worst.</summary>
     public string WritesStop => Outcome switch
     {
         null => "-",
-        { Answer.Standstills: null } => "for good",
-        { Survives: false, Answer.Standstills: { } times } => $"for good, or {times}",
+        { Answer.Standstills: null } => "permanently",
+        { Survives: false, Answer.Standstills: { } times } => $"permanently, or {times}",
         { Answer.Standstills: { } times } => times.ToString(),
     };
 }

@@ -4,23 +4,23 @@ using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Cli.Advisor;
 
-/// <summary>The answers to the usual questions about one cluster.</summary>
-/// <param name="Cluster">The question in which nothing happens.</param>
-/// <param name="Tolerance">The failure tolerance that the cluster reports when the questions begin.</param>
-/// <param name="Checks">The questions, in the order of the table.</param>
+/// <summary>The results of the standard failure scenarios for one cluster.</summary>
+/// <param name="Cluster">The base scenario, without any steps.</param>
+/// <param name="Tolerance">The failure tolerance that the cluster reports when the scenarios begin.</param>
+/// <param name="Checks">The scenarios, in the order of the table.</param>
 /// <param name="IsPartial">Whether it was interrupted.</param>
 internal sealed record CheckUp(AskedQuestion Cluster, int Tolerance, IReadOnlyList<Check> Checks, bool IsPartial)
 {
     /// <summary>The titles of the table's columns.</summary>
-    public static string[] Titles => ["Question", "Result", "Verdict", "Writes stop"];
+    public static string[] Titles => ["Scenario", "Result", "Verdict", "Writes stop"];
 
     /// <summary>The runbook; empty if it was not searched for.</summary>
     public IReadOnlyList<RunbookWait> Waits { get; init; } = [];
 
-    /// <summary>Lines about settings that buy nothing, or are dangerous.</summary>
+    /// <summary>Warnings about useless or dangerous settings.</summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 
-    /// <summary>What follows the table, under headings.</summary>
+    /// <summary>The titled sections after the table.</summary>
     public IEnumerable<(string Heading, IReadOnlyList<string> Sentences)> Lists => new (string, IReadOnlyList<string>)[]
     {
         ("Uncertain", [.. Checks.Where(static one => one.Outcome?.Caveat is not null)
@@ -30,49 +30,49 @@ internal sealed record CheckUp(AskedQuestion Cluster, int Tolerance, IReadOnlyLi
             [.. Waits.Select(static wait => wait.Text)]),
     }.Where(static list => list.Item2.Count > 0);
 
-    /// <summary>How the table's rolling plans have run.</summary>
+    /// <summary>A note on how the table's rolling plans were paced.</summary>
     public static string Pace => "The rolling plans let autopilot finish each step, as the runbook does.";
 
-    /// <summary>The number of runs of each question.</summary>
+    /// <summary>The number of runs of each scenario.</summary>
     public int Runs => SeedList.Of(Cluster.Arguments).Length;
 
-    /// <summary>The questions that the cluster should have passed, and did not.</summary>
+    /// <summary>The scenarios that the cluster should have passed, and did not.</summary>
     public IReadOnlyList<Check> Failures => [.. Checks.Where(static check => check.Result is Check.Failed)];
 
-    /// <summary>Whether all questions were run, and none has failed.</summary>
+    /// <summary>Whether all scenarios were run, and none has failed.</summary>
     public bool Passes => !IsPartial && Failures.Count == 0;
 
-    /// <summary>What was checked, in a line.</summary>
+    /// <summary>A one-line description of the check-up.</summary>
     public string Title => $"Check-up of {Cluster.Founders} {Cluster.Product.Title()} "
         + $"{(Cluster.Founders == 1 ? "server" : "servers")} with a failure tolerance of {Tolerance}, "
-        + $"{(Runs == 1 ? "1 run" : $"{Runs} runs")} for each question";
+        + $"{(Runs == 1 ? "1 run" : $"{Runs} runs")} for each scenario";
 
-    /// <summary>The line that says what the file and the options describe or change; none if there are neither.</summary>
+    /// <summary>The line that describes the customizations from the file and the options; empty if there are none.</summary>
     public IEnumerable<string> Changes => Cluster.Title.Length > 0 ? [$"With: {Cluster.Title}"] : [];
 
-    /// <summary>The result in a line.</summary>
+    /// <summary>A one-line summary of the result.</summary>
     public string Verdict => (IsPartial ? "Partial check-up: it was interrupted. " : "") + (Failures.Count, IsPartial) switch
     {
         (0, false) when Checks.Any(static check => check.Outcome is { IsUncertain: true }) =>
-            "The cluster passes only if all its servers are up. Its health report does not show that: ask again.",
+            "The cluster passes only if all its servers are up. Its health report does not show that: try again.",
         (0, false) => "The cluster passes: it survives everything that it should.",
-        (0, true) => "No question has failed so far.",
-        _ => $"The cluster fails {Failures.Count} of {Checks.Count(static check => check.Outcome is not null)} questions.",
+        (0, true) => "No scenario has failed so far.",
+        _ => $"The cluster fails {Failures.Count} of {Checks.Count(static check => check.Outcome is not null)} scenarios.",
     };
 
-    /// <summary>Runs the questions, the remedies for those that fail, and the search for a runbook.</summary>
+    /// <summary>Runs the scenarios, the remedies for those that fail, and the search for a runbook.</summary>
     public static CheckUp Run(WhatIfSubject subject, AskedQuestion cluster, WhatIfRuns runs)
     {
         ulong[] seed = SeedList.Of(cluster.Arguments)[..1];
         if (runs.Run(_ => cluster.Scenario with { Duration = WhatIfSubject.Start }, seed, "tolerance") is not [RunStory idle])
         {
-            throw new UsageException("interrupted before the first question");
+            throw new UsageException("interrupted before the first scenario");
         }
 
         int tolerance = Math.Min(idle.Lines[^1].FailureTolerance, idle.After.Tolerance);
         Check[] checks = [.. Plan(cluster, tolerance, idle.Voters.Count)];
 
-        // Every question is parsed before the first one runs, so that an error comes at once.
+        // Every scenario is parsed before the first one runs, so that errors are reported immediately.
         AskedQuestion?[] questions = Array.ConvertAll(checks, check => check.Arguments is { } asked ? subject.Ask(asked) : null);
         checks = [.. checks.Zip(questions, (check, question) =>
             question is null ? check : check with { Outcome = WhatIfOutcome.Of(subject, question, runs, check.Title) })];
@@ -106,7 +106,7 @@ internal sealed record CheckUp(AskedQuestion Cluster, int Tolerance, IReadOnlyLi
         yield return Roll("replace-all", "Replace all servers", RollingPlan.Replace);
         yield return voters < 2
             ? new("partition", "A partition") { Reason = "there is only one voter" }
-            : new("partition", $"A partition cuts off {voters / 2} of {voters} voters")
+            : new("partition", $"A partition isolates {voters / 2} of {voters} voters")
             {
                 Arguments = plain.With(WhatIfOptions.Isolate, $"any {voters / 2} voters"),
                 MayBeLost = voters / 2 > tolerance,

@@ -5,13 +5,13 @@ using RaftSim.Simulation.Scenarios;
 
 namespace RaftSim.Cli.Advisor;
 
-/// <summary><c>--more-servers</c>: the same question about a larger cluster.</summary>
+/// <summary><c>--more-servers</c>: runs the same scenario on a larger cluster.</summary>
 internal static class Enlargement
 {
     /// <summary>The number of zones that a cluster needs to survive the loss of any one.</summary>
     public const int ZonesMin = 3;
 
-    /// <summary>Returns the question with more servers at the start. Its lines still mean the same servers.</summary>
+    /// <summary>Returns the scenario with more initial servers. Its lines still refer to the same servers.</summary>
     public static AskedQuestion Apply(AskedQuestion question, string number)
     {
         SimScenario scenario = question.Scenario;
@@ -34,7 +34,7 @@ internal static class Enlargement
             cluster = cluster.With(server, _ => next);
         }
 
-        // The servers that lines add come after the new ones now.
+        // Servers that timed lines add are renumbered to follow the extra initial servers.
         Dictionary<string, string> moved = new(StringComparer.OrdinalIgnoreCase);
         for (int server = founders; server < scenario.ServerCount; server++)
         {
@@ -52,7 +52,7 @@ internal static class Enlargement
             WhatIfOptions.MoreServers, $"with {more} more {(more == 1 ? "server" : "servers")}", frame,
             question.Lines.Select(line => line with { Text = Adapt(line.Text) }));
 
-        // An exact number of voters or servers grows with the cluster.
+        // Exact voter or server counts in expectations grow with the cluster.
         string Adapt(string text)
         {
             string[] words = [.. TimedLine.WordsOf(text).Select(word => moved.GetValueOrDefault(word, word))];

@@ -4,14 +4,14 @@ using RaftSim.Simulation.Scenarios;
 
 namespace RaftSim.Cli.Advisor;
 
-/// <summary><c>--spacing</c>, <c>--one-at-a-time</c> and <c>--remove-dead</c>: the same steps, taken with more care.</summary>
+/// <summary><c>--spacing</c>, <c>--one-at-a-time</c> and <c>--remove-dead</c>: make a scenario's steps more cautious.</summary>
 internal static class Pacing
 {
     private static readonly Duration _removalLead = Duration.Seconds(2);
 
     /// <summary>
-    /// Postpones each outage until a time after the previous action. All later lines and the end move with it, so no outage gets
-    /// shorter and no expectation gets more time.
+    /// Postpones each outage until the given spacing after the previous action. All later lines and the end move with it, so no
+    /// outage gets shorter and no expectation gets more time.
     /// </summary>
     public static AskedQuestion Space(AskedQuestion question, Duration spacing, bool isSplit)
     {
@@ -61,7 +61,7 @@ internal static class Pacing
         return [.. groups.Select((lines, i) => new Moment(lines[0].At - (i == 0 ? default : groups[i - 1][0].At), lines))];
     }
 
-    // If the servers return with the next action, each one returns before the next goes.
+    // Splits simultaneous planned outages. If the next action restarts the servers, each one restarts before the next stops.
     private static IEnumerable<Moment> Split(AskedQuestion question, Moment[] moments)
     {
         foreach ((int place, Moment moment) in moments.Index())
@@ -117,7 +117,7 @@ internal static class Pacing
     private static bool IsServer(AskedQuestion question, string word) => Enumerable.Range(0, question.Scenario.ServerCount)
         .Select(question.Scenario.Cluster.NameOf).Contains(word, StringComparer.OrdinalIgnoreCase);
 
-    // The lines of one time, and the time since the previous lines.
+    // The lines with the same timestamp, and the gap since the previous group.
     private sealed record Moment(Duration Gap, TimedLine[] Lines)
     {
         public bool HasAction => Array.Exists(Lines, static line => line.IsAction);

@@ -8,12 +8,12 @@ using RaftSim.Simulation.Scenarios;
 namespace RaftSim.Cli.Advisor;
 
 /// <summary>
-/// The obvious remedies for a question. None of them leaves out a failure, shortens one, or relaxes an expectation.
+/// The obvious remedies for a scenario. None of them omits a failure, shortens one, or relaxes an expectation.
 /// </summary>
-/// <param name="question">The question that went wrong.</param>
+/// <param name="question">The scenario that failed.</param>
 internal sealed class Remedies(AskedQuestion question)
 {
-    /// <summary>In a cost, the place of the time that a remedy adds.</summary>
+    /// <summary>The placeholder in a cost description for the time that a remedy adds.</summary>
     public const string Time = "{time}";
 
     // Longer runs would keep the user waiting for advice that no operator follows.
@@ -35,7 +35,7 @@ internal sealed class Remedies(AskedQuestion question)
     private string Condition => (new WaitConditions(_cluster), Has("add", "restart", "upgrade", "wipe")) switch
     {
         (var until, true) =>
-            $"{until.Started("each server that has started")}, and autopilot has removed any that are gone for good",
+            $"{until.Started("each server that has started")}, and autopilot has removed any that are permanently down",
         (var until, false) => until.Removed("the servers that are down"),
     };
 
@@ -140,7 +140,7 @@ internal sealed class Remedies(AskedQuestion question)
         }
     }
 
-    // Further servers would be spared by a question that replaces all servers, or takes them all out at once, by their names.
+    // A scenario that replaces all servers by name, or stops them all simultaneously by name, would not affect added servers.
     private bool IsAboutAllServers()
     {
         IEnumerable<IEnumerable<TimedLine>> outages = question.Lines.Where(static line => line.IsOutage)

@@ -4,8 +4,8 @@ namespace RaftSim.Cli.Advisor;
 
 /// <summary>A change that may save a cluster.</summary>
 /// <param name="Text">What the operator would do, starting in lower case.</param>
-/// <param name="Cost">What the operator would give up for it, in the same form.</param>
-/// <param name="Apply">Returns the command line that asks the question with this change.</param>
+/// <param name="Cost">The trade-off, in the same form.</param>
+/// <param name="Apply">Returns the command line that runs the scenario with this change.</param>
 internal sealed record Remedy(string Text, string Cost, Func<WhatIfArguments, WhatIfArguments> Apply)
 {
     /// <summary>Returns a remedy that makes both changes.</summary>

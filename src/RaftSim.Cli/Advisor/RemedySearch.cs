@@ -6,8 +6,8 @@ namespace RaftSim.Cli.Advisor;
 
 /// <summary>
 /// Finds the remedies that work, by running them. A remedy works if the cluster survives and meets all expectations under every
-/// seed of the question, and in 100 more runs with <see cref="Adversity"/>. The seeds that have failed run first, so a useless
-/// remedy usually costs one run.
+/// seed of the scenario, and in 100 more runs with timing jitter (<see cref="Adversity"/>). The seeds that have failed run first,
+/// so a useless remedy usually costs one run.
 /// </summary>
 internal sealed class RemedySearch(WhatIfSubject subject, WhatIfOutcome failed, WhatIfRuns runs)
 {
@@ -70,7 +70,7 @@ internal sealed class RemedySearch(WhatIfSubject subject, WhatIfOutcome failed, 
         return true;
     }
 
-    // Whether a remedy that works already changes only things that this one changes, too.
+    // Whether this remedy's changes are a superset of those of a remedy that already works.
     private bool OnlyAddsEffort(AskedQuestion question) =>
         _working.Exists(known => ChangesOf(known.Outcome.Question).IsSubsetOf(ChangesOf(question)));
 
@@ -78,7 +78,7 @@ internal sealed class RemedySearch(WhatIfSubject subject, WhatIfOutcome failed, 
         .Select(static given => given.Value?.Split('=') is [string setting, _] ? setting : given.Option)
         .ToHashSet(StringComparer.Ordinal);
 
-    // Not every question allows every remedy: with swarm, for example, the seed defines the servers.
+    // Not every scenario allows every remedy: with swarm, for example, the seed defines the servers.
     private AskedQuestion? Ask(Remedy remedy)
     {
         try

@@ -5,19 +5,19 @@ using RaftSim.Simulation.Scenarios;
 namespace RaftSim.Cli.Advisor;
 
 /// <summary>
-/// <c>--rolling</c>: reboots or replaces all servers that are up, one after the other. Like a patient operator, it leaves
-/// autopilot the time that the cluster's settings require.
+/// <c>--rolling</c>: reboots or replaces all servers that are up, one after the other. Between steps, it gives autopilot the time
+/// that the cluster's settings require.
 /// </summary>
 internal static class RollingPlan
 {
     /// <summary>Each server stops and starts again.</summary>
     public const string Reboot = "reboot";
 
-    /// <summary>A new server joins, and then an old one stops for good.</summary>
+    /// <summary>A new server joins, and then an old one stops permanently.</summary>
     public const string Replace = "replace";
 
-    /// <summary>Returns the question with the steps of the plan. It lasts at least until they are done.</summary>
-    /// <param name="question">The question.</param>
+    /// <summary>Returns the scenario with the steps of the plan. It lasts at least until they are done.</summary>
+    /// <param name="question">The base scenario.</param>
     /// <param name="plan">The value of the option.</param>
     /// <param name="away">How long a reboot takes; by default so long that autopilot removes the server.</param>
     public static AskedQuestion Apply(AskedQuestion question, string plan, Duration? away)
@@ -66,13 +66,17 @@ internal static class RollingPlan
         }
     }
 
-    /// <summary>A time within which autopilot removes a dead server, if it may: 30s for RaftSim's defaults.</summary>
+    /// <summary>
+    /// An upper bound on the time that autopilot needs to remove a dead server, if allowed: 30s for RaftSim's defaults.
+    /// </summary>
     public static Duration TimeToRemove(ScenarioCluster cluster) => cluster.Product == Product.RaftSim
         ? (cluster.Timing.FailureTimeout ?? Duration.Seconds(5)) + ((cluster.Timing.ElectionTimeout ?? Duration.Seconds(1)) * 5)
             + TwoRounds(cluster)
         : Duration.Seconds(90);
 
-    /// <summary>A time within which autopilot promotes a new server, if it may: 30s for RaftSim's defaults.</summary>
+    /// <summary>
+    /// An upper bound on the time that autopilot needs to promote a new server, if allowed: 30s for RaftSim's defaults.
+    /// </summary>
     public static Duration TimeToPromote(ScenarioCluster cluster) => TimedLine.Bounded(cluster.Config.ServerStabilizationTime)
         + (cluster.Product == Product.RaftSim ? TwoRounds(cluster) : Duration.Seconds(50));
 

@@ -7,7 +7,7 @@ using RaftSim.Simulation.Stories;
 namespace RaftSim.Cli.Advisor;
 
 /// <summary>One wait of a runbook.</summary>
-/// <param name="Name">Its name, for programs.</param>
+/// <param name="Name">The machine-readable name.</param>
 /// <param name="Title">Between which steps to wait.</param>
 /// <param name="Condition">What ends the wait.</param>
 /// <param name="Needed">The shortest wait that was enough in all runs; null if none was.</param>
@@ -17,7 +17,7 @@ internal sealed record RunbookWait(string Name, string Title, string Condition, 
     /// <summary>The wait with its margin.</summary>
     public Duration? Advised => Needed is { } needed ? WithMargin(needed) : null;
 
-    /// <summary>The whole in a sentence.</summary>
+    /// <summary>The runbook entry as a sentence.</summary>
     public string Text => Needed is null
         ? $"{Title}: no wait is enough. {Otherwise}"
         : $"{Title}: wait until {Condition}. Estimate: {Advised}{Basis}.";
@@ -25,7 +25,7 @@ internal sealed record RunbookWait(string Name, string Title, string Condition, 
     /// <summary>What the estimate assumes, to follow it in the sentence.</summary>
     public string Basis { get; init; } = "";
 
-    /// <summary>Adds a quarter and 10 s.</summary>
+    /// <summary>Adds a safety margin of 25 % plus 10 s.</summary>
     public static Duration WithMargin(Duration needed) => RoundUp(needed + (needed / 4) + Duration.Seconds(10), 5);
 
     /// <summary>Rounds a time up to a multiple of some seconds.</summary>
@@ -34,9 +34,9 @@ internal sealed record RunbookWait(string Name, string Title, string Condition, 
 }
 
 /// <summary>Searches for the times that an operator must leave between two steps, whichever servers they concern.</summary>
-/// <param name="cluster">The question in which nothing happens.</param>
+/// <param name="cluster">The base scenario, without any steps.</param>
 /// <param name="tolerance">The cluster's failure tolerance.</param>
-/// <param name="runs">Runs questions.</param>
+/// <param name="runs">The scenario runner.</param>
 internal sealed class Runbook(AskedQuestion cluster, int tolerance, WhatIfRuns runs)
 {
     private const string Label = "runbook";
@@ -112,9 +112,9 @@ internal sealed class Runbook(AskedQuestion cluster, int tolerance, WhatIfRuns r
         Duration? needed = Enumerable.Range(1, tolerance > 0 && IsSurvived(step * 54) ? 54 : 0).Select(steps => step * steps)
             .Where(pause => IsSurvived(pause) && IsSurvived(RunbookWait.WithMargin(pause))).Cast<Duration?>().FirstOrDefault();
         string title = tolerance > 1
-            ? $"A second failure is survived at once. From {tolerance} failures until one more is survived"
+            ? $"A second failure is survived immediately. From {tolerance} failures until one more is survived"
             : "From one failure until a second is survived";
-        string otherwise = tolerance == 0 ? Grow : "Replace a dead server at once.";
+        string otherwise = tolerance == 0 ? Grow : "Replace a dead server immediately.";
         return new("next-failure", title, _until.Removed("the dead servers"), needed, otherwise);
 
         bool IsSurvived(Duration pause)
@@ -130,7 +130,8 @@ internal sealed class Runbook(AskedQuestion cluster, int tolerance, WhatIfRuns r
             ? RunbookWait.RoundUp(stories.Max(measure)!.Value, 1)
             : null;
 
-    // For how long after a step the servers' roles and troubles go on changing. A next step would find the cluster weaker.
+    // How long after a step the servers' roles and fault states keep changing. Until then, a next step would hit a degraded
+    // cluster.
     private static Duration Unrest(RunStory story, Duration from, Duration? until = null) => story.Lanes
         .GroupBy(static change => change.Server)
         .SelectMany(static lane => lane.Prepend(default).Zip(lane))

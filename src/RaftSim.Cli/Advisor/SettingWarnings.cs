@@ -4,7 +4,7 @@ using RaftSim.Simulation.Scenarios;
 namespace RaftSim.Cli.Advisor;
 
 /// <summary>
-/// Points out settings that buy nothing, or are dangerous. Three or five servers with the defaults get no warning.
+/// Warns about useless or dangerous settings. Three or five servers with the defaults get no warning.
 /// </summary>
 internal static class SettingWarnings
 {
@@ -17,7 +17,7 @@ internal static class SettingWarnings
         [
             (voters == 1, "A single voter tolerates no failure. Run 3."),
             (voters % 2 == 0,
-                $"{voters} voters tolerate only as many failures at once as {voters - 1}, and a split in halves stops them. "
+                $"{voters} voters tolerate only as many concurrent failures as {voters - 1}, and a split in halves stops them. "
                     + $"Run {(voters > 2 ? $"{voters - 1} or " : "")}{voters + 1}."),
             (voters > 7, "More than 7 voters slow every write down, and are rarely needed."),
             (!config.CleanupDeadServers, "CleanupDeadServers is off, so each dead server counts as a voter until you remove it."),
@@ -26,7 +26,7 @@ internal static class SettingWarnings
             (config.ServerStabilizationTime < Duration.Seconds(5),
                 $"ServerStabilizationTime {config.ServerStabilizationTime} gives a vote to a server that has barely started."),
             (config.LastContactThreshold < heartbeat,
-                $"LastContactThreshold {config.LastContactThreshold} is less than the {heartbeat} between heartbeats, so sound "
+                $"LastContactThreshold {config.LastContactThreshold} is less than the {heartbeat} between heartbeats, so healthy "
                     + "servers are reported as unhealthy."),
             (timing.LeaveOnTerminate == true,
                 "With leave_on_terminate, each restart takes a server's vote. Quick restarts can leave a single voter."),

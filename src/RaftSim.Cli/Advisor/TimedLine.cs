@@ -3,18 +3,18 @@ using RaftSim.Simulation.Scenarios;
 
 namespace RaftSim.Cli.Advisor;
 
-/// <summary>A timed line of a question, in a form that can be edited.</summary>
+/// <summary>A timed line of a scenario, in editable form.</summary>
 /// <param name="At">Its time.</param>
 /// <param name="Text">The line after the time.</param>
 internal sealed record TimedLine(Duration At, string Text)
 {
-    /// <summary>The words of the text, with keywords in lower case.</summary>
+    /// <summary>The tokens of the line, with keywords in lower case.</summary>
     public string[] Words => WordsOf(Text);
 
-    /// <summary>The first word.</summary>
+    /// <summary>The first token.</summary>
     public string Verb => Words[0];
 
-    /// <summary>Whether it does something, unlike an expectation.</summary>
+    /// <summary>Whether it is an action rather than an expectation.</summary>
     public bool IsAction => Verb is not "expect";
 
     /// <summary>Whether it takes servers out of service.</summary>
@@ -24,7 +24,7 @@ internal sealed record TimedLine(Duration At, string Text)
     /// <summary>Keeps sums of times from overflowing. A time that is too long for the parser stays too long.</summary>
     public static Duration Bounded(Duration time) => new(Math.Clamp(time.Nanos, 0, SimWorld.DurationMax.Nanos * 2));
 
-    /// <summary>Splits any line of the language.</summary>
+    /// <summary>Tokenizes any line of the scenario language.</summary>
     public static string[] WordsOf(string text) => ScenarioLine.ReadAll(text).Single().Words;
 
     /// <summary>Returns the line as the parser accepts it.</summary>

@@ -6,11 +6,13 @@ namespace RaftSim.Cli.Advisor;
 /// <param name="cluster">The cluster.</param>
 internal sealed class WaitConditions(ScenarioCluster cluster)
 {
-    /// <summary>After a server has started. Others may list a server that does not run, so it is asked itself.</summary>
-    public string Started(string server) => $"{ListPeers}, asked at {server}, shows it as a voter"
+    /// <summary>
+    /// The condition after a server has started. Other servers may list one that is not running, so it is queried directly.
+    /// </summary>
+    public string Started(string server) => $"{ListPeers}, sent to {server}, shows it as a voter"
         + (cluster.Config.EnableRedundancyZones && cluster.Product != Product.Nomad ? ", or as its zone's standby" : "");
 
-    /// <summary>After a server has gone for good.</summary>
+    /// <summary>The condition after a server has stopped permanently.</summary>
     public string Removed(string server) => $"{ListPeers} no longer lists {server}";
 
     private string ListPeers => $"'{(cluster.Product == Product.RaftSim ? "raftsim" : "nomad")} operator raft list-peers'";

@@ -4,27 +4,29 @@ using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Cli.Advisor;
 
-/// <summary>A question with its answer.</summary>
-/// <param name="Question">The question.</param>
+/// <summary>A what-if scenario with its result.</summary>
+/// <param name="Question">The scenario.</param>
 /// <param name="Answer">The runs that were completed.</param>
-/// <param name="Planned">The number of runs that were asked for.</param>
+/// <param name="Planned">The number of runs that were requested.</param>
 internal sealed record WhatIfOutcome(AskedQuestion Question, WhatIfAnswer Answer, int Planned)
 {
     /// <summary>The remedies; null if none were tried.</summary>
     public Advice? Advice { get; init; }
 
-    /// <summary>What an unnoticed death would change; null if the cluster has ruled that out, or is lost anyway.</summary>
+    /// <summary>
+    /// What an undetected server failure would change; null if the cluster has ruled that out, or is lost anyway.
+    /// </summary>
     public string? Caveat { get; init; }
 
-    /// <summary>Whether the runs survive, but an unnoticed death could lose the cluster.</summary>
+    /// <summary>Whether the runs survive, but an undetected server failure could lose the cluster.</summary>
     public bool IsUncertain { get; init; }
 
-    /// <summary>The grade, which is never reassuring if the cluster's report is incomplete where it matters.</summary>
+    /// <summary>The grade, which is "may be lost" if a gap in the cluster's health report could change the verdict.</summary>
     public GradeLevel Level => IsUncertain ? GradeLevel.MayBeLost : Answer.Grade.Level;
 
     /// <summary>The grade with its reason.</summary>
     public string Headline => IsUncertain
-        ? "May be lost. The cluster's health report is incomplete: ask again, or check that all servers are up."
+        ? "May be lost. The cluster's health report is incomplete: try again, or check that all servers are up."
         : Answer.Grade.Headline;
 
     /// <summary>Whether some runs are missing because of an interruption.</summary>
@@ -36,15 +38,15 @@ internal sealed record WhatIfOutcome(AskedQuestion Question, WhatIfAnswer Answer
     /// <summary>Whether it also meets every expectation.</summary>
     public bool Passes => !Answer.FromBest.Any(Fails);
 
-    /// <summary>The sentence that marks a partial answer; null for a whole one.</summary>
-    public string? Interruption => IsPartial ? $"Partial answer: interrupted after {Answer.Count} of {Planned} runs." : null;
+    /// <summary>The notice for a partial result; null for a complete one.</summary>
+    public string? Interruption => IsPartial ? $"Partial result: interrupted after {Answer.Count} of {Planned} runs." : null;
 
     /// <summary>The sentence about failed expectations; null if there are none.</summary>
     public string? Unexpected => Answer.FromBest.LastOrDefault(static story => story.Broken.Count > 0) is { } worst
         ? $"Not as expected in {Answer.BrokenCount} of {Answer.Count} runs: {worst.Broken[0]}."
         : null;
 
-    /// <summary>The stories to show: the only one, or the most common one and the worst, if that differs.</summary>
+    /// <summary>The run reports to show: the only one, or the most common one and the worst, if that differs.</summary>
     public IEnumerable<ShownStory> Stories
     {
         get
@@ -68,7 +70,7 @@ internal sealed record WhatIfOutcome(AskedQuestion Question, WhatIfAnswer Answer
     /// <summary>Returns whether a run loses the cluster or fails an expectation.</summary>
     public static bool Fails(RunStory story) => !story.Survives || story.Broken.Count > 0;
 
-    /// <summary>Runs a question; returns null if it is interrupted before any run is complete.</summary>
+    /// <summary>Runs a scenario; returns null if it is interrupted before any run is complete.</summary>
     public static WhatIfOutcome? Of(WhatIfSubject subject, AskedQuestion question, WhatIfRuns runs, string label)
     {
         ulong[] seeds = SeedList.Of(question.Arguments);
@@ -82,7 +84,7 @@ internal sealed record WhatIfOutcome(AskedQuestion Question, WhatIfAnswer Answer
         return isUnsure ? outcome.TryDeaths(runs) : outcome;
     }
 
-    /// <summary>Returns the outcome with advice, if it needs any. A loss that the question expects needs none.</summary>
+    /// <summary>Returns the outcome with advice, if it needs any. A loss that the scenario expects needs none.</summary>
     public WhatIfOutcome Advised(WhatIfSubject subject, WhatIfRuns runs)
     {
         bool isAsExpected = Answer.BrokenCount == 0 && Question.Lines.Any(line => line.At == Question.Scenario.Duration
@@ -92,7 +94,7 @@ internal sealed record WhatIfOutcome(AskedQuestion Question, WhatIfAnswer Answer
             : this with { Advice = new RemedySearch(subject, this, runs).Run() };
     }
 
-    // Asks the question again for each follower, as if that one had just died.
+    // Reruns the scenario once per follower, assuming that this follower has just failed.
     private WhatIfOutcome TryDeaths(WhatIfRuns runs)
     {
         ScenarioCluster cluster = Question.Scenario.Cluster;

@@ -4,7 +4,7 @@ using RaftSim.Simulation.Scenarios;
 
 namespace RaftSim.Cli.Advisor;
 
-/// <summary>A question as the lines of a scenario: those of a file, then those that options add or replace.</summary>
+/// <summary>The source lines of a what-if scenario: those of a file, then those that options add or replace.</summary>
 internal sealed class WhatIfQuestion
 {
     private readonly string _source;
@@ -12,8 +12,8 @@ internal sealed class WhatIfQuestion
     private readonly int _written;
     private readonly List<(string Option, string Value)> _options = [];
 
-    /// <summary>Begins with a text.</summary>
-    /// <param name="source">Where it is from, for errors.</param>
+    /// <summary>Starts from a scenario's source text.</summary>
+    /// <param name="source">The origin of the text, for error messages.</param>
     /// <param name="text">The text; empty for none.</param>
     public WhatIfQuestion(string source, string text)
     {
@@ -22,7 +22,7 @@ internal sealed class WhatIfQuestion
         _written = _lines.Count;
     }
 
-    /// <summary>The question in a line: the first comment of the text, or else its lines; then the options.</summary>
+    /// <summary>A one-line description: the first comment of the text, or else its lines; then the options.</summary>
     public string Title
     {
         get
@@ -43,7 +43,7 @@ internal sealed class WhatIfQuestion
     /// <param name="option">The option.</param>
     /// <param name="value">Its value; null when it was not given.</param>
     /// <param name="line">The line.</param>
-    /// <param name="replaces">The word with which lines begin that it replaces.</param>
+    /// <param name="replaces">The leading keyword of the file's lines that it replaces.</param>
     public void Add(string option, string? value, string line, string? replaces = null)
     {
         if (value is null)
@@ -66,8 +66,8 @@ internal sealed class WhatIfQuestion
         _options.Add((option, value));
     }
 
-    /// <summary>Reads it; an error names the place in the text, or the option.</summary>
-    /// <param name="cluster">The cluster that it is about; null: the one in the text.</param>
+    /// <summary>Parses the scenario. An error names the position in the text, or the option.</summary>
+    /// <param name="cluster">The target cluster; null to use the one in the text.</param>
     public SimScenario Read(SimScenario? cluster)
     {
         if (SimScenario.TryRead(string.Join('\n', _lines), cluster, out SimScenario scenario, out ScenarioMistake? mistake))
@@ -84,7 +84,7 @@ internal sealed class WhatIfQuestion
         throw new UsageException($"{_source}: {Describe(mistake)}");
     }
 
-    /// <summary>The place and the rule, or a suggestion for a mistyped word.</summary>
+    /// <summary>Formats a parse error: the position and the violated rule, or a suggestion for a mistyped word.</summary>
     public static string Describe(ScenarioMistake mistake) => Mistakes.Nearest(mistake.Word, mistake.Choices) is { } meant
         ? $"{mistake.Place}: \"{mistake.Word}\": did you mean \"{meant}\"?"
         : mistake.ToString();

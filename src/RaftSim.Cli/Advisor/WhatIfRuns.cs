@@ -4,7 +4,7 @@ using Spectre.Console;
 
 namespace RaftSim.Cli.Advisor;
 
-/// <summary>Runs questions under many seeds, on every core, and reports the progress. It catches Ctrl+C.</summary>
+/// <summary>Runs scenarios under many seeds, on every core, and reports the progress. It catches Ctrl+C.</summary>
 internal sealed class WhatIfRuns(Terminal terminal)
 {
     private static readonly TimeSpan _lookEvery = TimeSpan.FromMilliseconds(100);
@@ -16,11 +16,11 @@ internal sealed class WhatIfRuns(Terminal terminal)
     /// <summary>Whether Ctrl+C has prevented a run, or ended one.</summary>
     public bool IsInterrupted { get; private set; }
 
-    /// <summary>Returns the stories of the runs that were completed, in the order of the seeds.</summary>
-    /// <param name="questionOf">Returns the question for a seed.</param>
+    /// <summary>Returns the reports of the runs that were completed, in the order of the seeds.</summary>
+    /// <param name="questionOf">Returns the scenario for a seed.</param>
     /// <param name="seeds">The seeds. They are started in this order.</param>
-    /// <param name="label">What is being run; empty for the question itself.</param>
-    /// <param name="endsAtFailure">Whether the first run that fails ends the others.</param>
+    /// <param name="label">The progress label; empty for the main scenario.</param>
+    /// <param name="endsAtFailure">Whether the first run that fails cancels the others.</param>
     public RunStory[] Run(
         Func<ulong, SimScenario> questionOf, IReadOnlyList<ulong> seeds, string label, bool endsAtFailure = false)
     {
@@ -54,7 +54,7 @@ internal sealed class WhatIfRuns(Terminal terminal)
             }
             catch (OperationCanceledException) when (end.IsCancellationRequested)
             {
-                // A run that was cut short has no story.
+                // A cancelled run has no report.
             }
         }
     }

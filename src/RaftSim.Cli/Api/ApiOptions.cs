@@ -6,7 +6,7 @@ namespace RaftSim.Cli.Api;
 
 /// <summary>
 /// The general options of Nomad's commands, for every command that connects to a running cluster. If an option is missing or
-/// empty, Nomad's environment variable counts.
+/// empty, Nomad's environment variable is used.
 /// </summary>
 internal static class ApiOptions
 {
@@ -32,7 +32,7 @@ internal static class ApiOptions
 
     private static readonly General _caPath = new(
         "--ca-path", NomadVariable.CaPath, "DIR",
-            "A folder of PEM files with certificate authorities, used if --ca-cert is not given.");
+            "A directory of PEM files with certificate authorities, used if --ca-cert is not given.");
 
     private static readonly General _clientCert = new(
         "--client-cert", NomadVariable.ClientCert, "FILE", "A PEM file with the client certificate.");
@@ -57,8 +57,8 @@ internal static class ApiOptions
 
     /// <summary>Adds the options to a command, and returns the command.</summary>
     /// <remarks>
-    /// Each command gets options of its own: an option keeps all commands to which it was ever added, and a process may
-    /// run thousands of command lines.
+    /// Each command gets new option instances: an option retains every command to which it was ever added, and a process may run
+    /// thousands of command lines.
     /// </remarks>
     public static Command AddTo(Command command)
     {
@@ -79,12 +79,12 @@ internal static class ApiOptions
     /// <summary>Creates a client for the server and with the credentials that the options name.</summary>
     public static OperatorClient Connect(ParseResult parsed, Terminal terminal) => new(Read(parsed, terminal));
 
-    /// <summary>Does the same for an address that another option contains.</summary>
+    /// <summary>Creates a client for an address that is given by another option.</summary>
     public static OperatorClient Connect(ParseResult parsed, Terminal terminal, string option, string address) =>
         new(Read(parsed, terminal, new(option, address)));
 
     /// <summary>
-    /// Does the same for a command that acts on the asked server itself, so that no other one can take its place.
+    /// Creates a client for a command that acts on the addressed server itself, and so must not fail over to another.
     /// </summary>
     public static OperatorClient ConnectToOne(ParseResult parsed, Terminal terminal, string action) =>
         _address.Read(parsed, terminal) is { } given && ApiAddress.ParseAll(given).Length > 1
@@ -118,15 +118,15 @@ internal static class ApiOptions
         new[] { _caCert, _caPath, _clientCert, _serverName }.Any(general => general.Read(parsed, terminal) is not null)
         || _skipVerify.Read(parsed, terminal)?.ToFlag() == true;
 
-    /// <summary>Reads a variable that is true or false, in the spellings of Go. Without it, the result is false.</summary>
+    /// <summary>Reads a boolean environment variable in Go's syntax. Returns false if it is not set.</summary>
     public static bool Switch(Terminal terminal, string variable) =>
         terminal.Variable(variable) is { } value && new GivenValue(variable, value).ToFlag();
 
-    /// <summary>Returns the terminal for the answer, with plain text if the user wants no colour.</summary>
+    /// <summary>Returns the terminal for the command's output, with plain text if the user wants no colour.</summary>
     public static Terminal Show(ParseResult parsed, Terminal terminal) =>
         IsOn(_noColor, parsed, terminal) ? terminal with { Display = null, Screen = null } : terminal;
 
-    /// <summary>Does the same for an answer that has colours, which the user may also want outside a terminal.</summary>
+    /// <summary>Returns the terminal for coloured output, which the user can also force for a file or a pipe.</summary>
     public static Terminal ShowInColour(ParseResult parsed, Terminal terminal) => Show(
         parsed,
         terminal.Display is null && IsOn(_forceColor, parsed, terminal)
@@ -146,11 +146,11 @@ internal static class ApiOptions
         HelpName = helpName,
     };
 
-    // As in Nomad, the variables about colour count with any value.
+    // As in Nomad, any value of a colour variable enables it.
     private static bool IsOn(General colour, ParseResult parsed, Terminal terminal) =>
         colour.Flag(parsed) ?? (terminal.Variable(colour.Variable) is not null);
 
-    // An option with its variable. One without the name of a value is a flag.
+    // An option with its environment variable. Without a value name, it is a flag.
     private sealed record General(string Option, string Variable, string? ValueName, string Description)
     {
         public Option Create()

@@ -5,15 +5,15 @@ using RaftSim.Client;
 namespace RaftSim.Cli.Api;
 
 /// <summary>
-/// Loads and compiles the code of an HTTP request on an idle processor, while the command line is parsed. That takes far longer
-/// than the request. Its own request is answered from memory, and opens no connection.
+/// Loads and JIT-compiles the HTTP client code on an idle core while the command line is parsed, because that takes far longer
+/// than the request itself. The warm-up request is served from memory and opens no connection.
 /// </summary>
 internal static class ClientWarmUp
 {
     /// <summary>Starts the thread, which does not delay the end of the process.</summary>
     public static void Begin()
     {
-        // No tool measures a client command, and setting that up takes longer than the request, too.
+        // Nothing collects metrics or traces from a client command, and initializing them also takes longer than the request.
         AppContext.SetSwitch("System.Diagnostics.Metrics.Meter.IsSupported", isEnabled: false);
         AppContext.SetSwitch("System.Net.Http.EnableActivityPropagation", isEnabled: false);
         if (Environment.ProcessorCount > 1)

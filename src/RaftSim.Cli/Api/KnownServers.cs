@@ -5,8 +5,8 @@ using RaftSim.Server;
 namespace RaftSim.Cli.Api;
 
 /// <summary>
-/// Reads what the servers of a running cluster can be called, for a <see cref="ServerChoice"/>. The command line searches
-/// itself, so names also work with Nomad and with older servers.
+/// Fetches the names, IDs and addresses of a running cluster's servers for a <see cref="ServerChoice"/>. Names are resolved on
+/// the client side, so they also work with Nomad and with older servers.
 /// </summary>
 internal static class KnownServers
 {
@@ -28,7 +28,7 @@ internal static class KnownServers
         OperatorClient client, string failure, CancellationToken cancellation) =>
         (await client.PeekAsync(MemberList.Path, failure, cancellation)).TryRead(MemberList.Read)?.Members ?? [];
 
-    /// <summary>Returns what a member can be called.</summary>
+    /// <summary>Returns a member's ID, name, address and region.</summary>
     public static ServerLabel LabelOf(ClusterMember member) =>
         new(member.Tag("id"), member.Name, member.RaftAddress, member.Tag("region"));
 

@@ -8,8 +8,8 @@ using RaftSim.Runtime;
 namespace RaftSim.Cli.Api;
 
 /// <summary>
-/// The client as the operator's commands use it: each address gets one attempt, and a failure is a <see cref="UsageException"/>
-/// that begins with the words of Nomad's command.
+/// The API client of the operator commands. Each address gets one attempt, and a failure is a <see cref="UsageException"/> with
+/// the error prefix of the corresponding Nomad command.
 /// </summary>
 /// <remarks>
 /// Commands that print a response as the server wrote it, or write it back with fields that this release does not know, use its
@@ -21,19 +21,19 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
 
     public ServerPool Servers { get; } = new(options);
 
-    /// <summary>The address of the server that has answered last.</summary>
+    /// <summary>The address of the server that responded last.</summary>
     public string Address => Servers.Current.Address.Url;
 
     /// <summary>Whether a response consists of <see cref="SnapshotFrames"/>.</summary>
     public static bool HasFrames(HttpResponseMessage reply) =>
         reply.Content.Headers.ContentType?.MediaType is SnapshotFrames.MediaType;
 
-    /// <summary>Returns the response to a read, with any status.</summary>
+    /// <summary>Sends a GET request and returns the response, whatever its status.</summary>
     public Task<ApiReply> PeekAsync(string path, string failure, CancellationToken cancellation) =>
         SendAsync(HttpMethod.Get, path, null, failure, cancellation);
 
-    /// <summary>Returns the answer to a read.</summary>
-    /// <typeparam name="T">What the body describes.</typeparam>
+    /// <summary>Sends a GET request and parses the response.</summary>
+    /// <typeparam name="T">The type of the parsed body.</typeparam>
     public Task<T> ReadAsync<T>(string path, Func<JsonFields, T> read, string failure, CancellationToken cancellation)
         where T : class => ExplainAsync(failure, async () => (await PeekAsync(path, failure, cancellation)).Read(read));
 
@@ -48,7 +48,7 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
                 ? reply
                 : throw UsageException.Whole(failure + reply.Problem))));
 
-    /// <summary>Puts the words of a command before the message of a failure.</summary>
+    /// <summary>Runs a call, and prepends the command's error prefix to the message of a failure.</summary>
     /// <typeparam name="T">The result of the call.</typeparam>
     public static async Task<T> ExplainAsync<T>(string failure, Func<Task<T>> call)
     {
@@ -70,7 +70,7 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
         return reply.Status is 200 ? reply.Body : throw UsageException.Whole(failure + reply.Problem);
     }
 
-    /// <summary>Does the same, for a command that prints or changes the JSON as the server wrote it.</summary>
+    /// <summary>Returns the body as JSON, for a command that prints or changes the JSON as the server wrote it.</summary>
     public async Task<JsonNode> AskJsonAsync(
         HttpMethod method, string path, string? body, string failure, CancellationToken cancellation)
     {
@@ -86,7 +86,7 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
         }
     }
 
-    /// <summary>Does the same for a body that must be an object, in which some properties must be lists of objects.</summary>
+    /// <summary>Returns the body as a JSON object, and checks that the named properties are arrays of objects.</summary>
     public async Task<JsonObject> AskObjectAsync(
         HttpMethod method, string path, string failure, CancellationToken cancellation, params string[] lists)
     {
@@ -97,12 +97,12 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
         return wrong is null ? answer : throw OtherAnswer(failure, $"it has no list of {wrong}");
     }
 
-    /// <summary>Saves or restores a state, without a time limit.</summary>
+    /// <summary>Downloads or uploads a snapshot archive, without a timeout.</summary>
     /// <param name="path">The path.</param>
-    /// <param name="archive">The archive to send; <see langword="null"/> to ask for one.</param>
-    /// <param name="failure">The beginning of an error's text.</param>
+    /// <param name="archive">The archive to send; <see langword="null"/> to download one.</param>
+    /// <param name="failure">The prefix of error messages.</param>
     /// <param name="read">Reads a response with status 200, and returns the failure that it reports, if any.</param>
-    /// <param name="cancellation">Ends the request.</param>
+    /// <param name="cancellation">Cancels the request.</param>
     public async Task TransferAsync(
         string path, Stream? archive, string failure, Func<HttpResponseMessage, Task<string?>> read,
         CancellationToken cancellation)
@@ -112,7 +112,7 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
         request.Content = archive is null ? null : new StreamContent(archive, UploadBufferBytes);
         request.Headers.Accept.ParseAdd($"{SnapshotFrames.MediaType}, */*");
 
-        // A refusal then comes before the upload.
+        // With "Expect: 100-continue", a rejection arrives before the upload.
         request.Headers.ExpectContinue = archive is { CanSeek: true, Length: > UploadBufferBytes };
         try
         {
@@ -136,12 +136,12 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
         {
             bool isCut = e is EndOfStreamException or HttpIOException or { InnerException: SocketException };
             throw UsageException.Whole(failure + (archive is null ? "" : "outcome unknown: ")
-                + (isCut ? $"the reply of {Address} broke off" : e.Message));
+                + (isCut ? $"the response from {Address} was truncated" : e.Message));
         }
     }
 
     /// <summary>
-    /// Of several addresses, chooses one that answers and, if possible, has a leader. For work that cannot move halfway.
+    /// Selects an address that responds and, if possible, has a leader. For operations that cannot fail over midway.
     /// </summary>
     public async Task ChooseServerAsync(TimeSpan limit, CancellationToken cancellation)
     {
@@ -162,7 +162,7 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
     private async Task<ApiReply> SendAsync(
         HttpMethod method, string path, string? body, string failure, CancellationToken cancellation)
     {
-        // A write without an answer cannot be repeated, so it must not go to a server that hangs.
+        // A write that gets no response cannot be retried safely, so it must not go to a server that hangs.
         await (method == HttpMethod.Get ? Task.CompletedTask : ChooseServerAsync(cancellation));
         TimeSpan limit = Servers.Count > 1 && method == HttpMethod.Get ? Retries.AnswerLimit : TimeSpan.FromMinutes(1);
         ApiReply reply = await Servers.SendAsync(method, path, body, Retries.Once(limit), cancellation);

@@ -5,10 +5,12 @@ using RaftSim.Simulation.Campaigns;
 
 namespace RaftSim.Cli.Campaigns;
 
-/// <summary>Checks what a range of seeds must have shown besides the fact that no promise was broken.</summary>
+/// <summary>
+/// The final checks of a campaign beyond invariant violations: missing seeds, fault and state coverage, and timing requirements.
+/// </summary>
 internal static class CampaignEnd
 {
-    // With at least this many seeds, each kind of fault must have struck in some world.
+    // With at least this many seeds, each kind of fault must have been injected in some world.
     private const ulong EnoughSeeds = 300;
 
     // A report names at most this many ranges of missing seeds.
@@ -32,11 +34,13 @@ internal static class CampaignEnd
         return 1;
     }
 
-    /// <summary>Reports requested faults, states and times that no world has shown; returns the exit code.</summary>
+    /// <summary>
+    /// Reports faults never injected, states never reached and violated timing requirements; returns the exit code.
+    /// </summary>
     public static int Conclude(SimulationRequest request, SimCampaign campaign, Action<string> tell)
     {
-        // If a fault never struck in this many worlds, the run has not shown that the cluster survives it. In worlds of a chosen
-        // shape, some kinds of a swarm cannot strike.
+        // If a fault was never injected in this many worlds, the run has not shown that the cluster survives it. With a custom
+        // number of servers or zones, some of the swarm's fault kinds cannot be injected.
         bool isUsual = request is { Servers: null, Zones: null };
         IReadOnlyList<FaultKind> never = campaign.Worlds >= EnoughSeeds && (isUsual || !request.Faults.IsSwarm)
             ? campaign.NeverStruck(request.Faults.Kinds)

@@ -44,7 +44,7 @@ internal static class CampaignReport
         SimCampaign campaign = record.Campaign;
         PrintFailures(campaign, terminal);
 
-        // What one shard lacks, another one may have: seeds, states and faults. The merged report checks this.
+        // Seeds, states and faults that one shard lacks may be covered by another, so only the merged report checks them.
         int rest = request.ShardOf is null
             ? Math.Max(CampaignEnd.RequireSeeds(record, Tell), CampaignEnd.Conclude(request, campaign, Tell))
             : 0;

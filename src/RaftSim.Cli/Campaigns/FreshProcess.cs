@@ -17,7 +17,7 @@ internal static class FreshProcess
     /// <param name="request">The request of the simulation.</param>
     /// <param name="failure">The result of the failed run.</param>
     /// <param name="silence">
-    /// A process that prints nothing for this long hangs, because a run in progress reports regularly how far it is.
+    /// A process that prints nothing for this long is considered hung, because a live run reports its progress regularly.
     /// </param>
     /// <param name="time">The source of time.</param>
     public static string Confirm(SimulationRequest request, SimulationResult failure, TimeSpan silence, TimeProvider time)
@@ -89,7 +89,7 @@ internal static class FreshProcess
         }
     }
 
-    /// <summary>Returns how long a process has computed, in ticks; 0 if it has ended.</summary>
+    /// <summary>Returns a process's CPU time in ticks; 0 if it has exited.</summary>
     internal static long Computed(Process process)
     {
         try
@@ -98,7 +98,7 @@ internal static class FreshProcess
         }
         catch (Exception e) when (e is InvalidOperationException or System.ComponentModel.Win32Exception)
         {
-            // The process has just ended.
+            // The process has just exited.
             return 0;
         }
     }

@@ -4,7 +4,7 @@ using RaftSim.Simulation;
 
 namespace RaftSim.Cli.Campaigns;
 
-/// <summary>Shows for each checker the share of worlds in which it had something to check.</summary>
+/// <summary>Shows per-checker coverage: the share of worlds in which a checker did not pass vacuously.</summary>
 internal static class JudgedTable
 {
     private const int ColumnsMax = 3;

@@ -3,7 +3,7 @@ using RaftSim.Simulation;
 
 namespace RaftSim.Cli.Campaigns;
 
-/// <summary>Runs one world, reports its progress on the error output, and detects when it hangs.</summary>
+/// <summary>Runs one world, reports its progress on stderr, and detects when it hangs.</summary>
 internal static class LoneRun
 {
     private static readonly TimeSpan _lookEvery = TimeSpan.FromMilliseconds(200);

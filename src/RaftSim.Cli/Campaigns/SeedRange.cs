@@ -9,9 +9,9 @@ using Spectre.Console;
 namespace RaftSim.Cli.Campaigns;
 
 /// <summary>
-/// Runs the worlds of many seeds, one per core at a time, and stops at the first failure. That failure is repeated in a
-/// fresh process before it is reported. With a file for the results, the run continues after a failure, and the file
-/// lists every failure.
+/// Runs the worlds of many seeds, one per core at a time, and stops at the first failure. That failure is reproduced in a fresh
+/// process before it is reported. With a file for the results, the run continues after a failure, and the file lists every
+/// failure.
 /// </summary>
 /// <param name="request">The request of the simulation.</param>
 /// <param name="hashes">The output for the trace hash of every seed, if requested.</param>
@@ -187,7 +187,7 @@ internal sealed class SeedRange(SimulationRequest request, TextWriter? hashes, T
         output.Flush();
         string confirmed = FreshProcess.Confirm(request, failure, SeedWorker.HangsAfter, terminal.Time);
 
-        // A Ctrl+C also ends the fresh process.
+        // A Ctrl+C also kills the fresh process.
         output.WriteLine(terminal.CatchInterruption().IsCancellationRequested
             ? "not rerun in a fresh process: interrupted"
             : confirmed);

@@ -5,12 +5,12 @@ using RaftSim.Simulation;
 
 namespace RaftSim.Cli.Campaigns;
 
-/// <summary>Runs one world after another, and can be watched while it does.</summary>
+/// <summary>Runs one world after another, and lets another thread monitor its progress.</summary>
 internal sealed class SeedWorker(TimeProvider time)
 {
     /// <summary>
-    /// The time without progress after which a world hangs. No step of a server takes this long. A world that is stuck
-    /// at one moment of virtual time detects that itself.
+    /// The time without progress after which a world is considered hung. No step of a server takes this long. A world that is
+    /// stuck at one moment of virtual time detects that itself.
     /// </summary>
     public static readonly TimeSpan HangsAfter = TimeSpan.FromMinutes(1);
 
@@ -46,8 +46,7 @@ internal sealed class SeedWorker(TimeProvider time)
     public void Watch(SimWorld world) => _world = world;
 
     /// <summary>
-    /// Whether the world in progress has not advanced for <see cref="HangsAfter"/>. Only the watching thread calls
-    /// this.
+    /// Whether the world in progress has not advanced for <see cref="HangsAfter"/>. Only the monitoring thread calls this.
     /// </summary>
     public bool Hangs()
     {

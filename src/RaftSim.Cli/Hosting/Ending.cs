@@ -1,9 +1,9 @@
 namespace RaftSim.Cli.Hosting;
 
-/// <summary>Waits for the end of a command that runs until it is interrupted.</summary>
+/// <summary>Waits for the shutdown of a command that runs until it is interrupted.</summary>
 internal static class Ending
 {
-    /// <summary>Waits for the user's signal. If the servers end first, throws their exception.</summary>
+    /// <summary>Waits for an interrupt signal. If the servers fail first, rethrows their exception.</summary>
     public static async Task WaitAsync(Task completion, CancellationToken interrupted)
     {
         try
@@ -12,7 +12,7 @@ internal static class Ending
         }
         catch (OperationCanceledException) when (interrupted.IsCancellationRequested)
         {
-            // This is the normal end.
+            // Normal shutdown.
         }
     }
 }

@@ -22,12 +22,12 @@ internal static class MetricsExport
     private const string Rule = "must be a URL such as http://collector:4317";
 
     /// <summary>
-    /// Starts the export if <c>--otlp</c> or OpenTelemetry's own variables ask for it. The export ends when the result is
-    /// disposed. Throws <see cref="UsageException"/> if the name of the collector is not a URL.
+    /// Starts the export if <c>--otlp</c> or the OpenTelemetry environment variables enable it. Disposing the result stops it.
+    /// Throws <see cref="UsageException"/> if the collector endpoint is not a URL.
     /// </summary>
     public static IDisposable? Start(SettingValues values, Terminal terminal)
     {
-        // An empty variable counts as one that is not set.
+        // An empty variable is treated as unset.
         Dictionary<string, string?> variables = terminal.Environment
             .Where(static one => one.Key.StartsWith("OTEL_", StringComparison.Ordinal) && one.Value.Length > 0)
             .ToDictionary(static one => one.Key, static string? (one) => one.Value, StringComparer.Ordinal);
@@ -65,7 +65,7 @@ internal static class MetricsExport
 
     private static MeterProvider Export(Dictionary<string, string?> variables, Terminal terminal)
     {
-        // The library reads only the general variables, which those for metrics override.
+        // The SDK reads only the general variables, so copy the metrics-specific ones over them.
         foreach (string name in variables.Keys.Where(static key => key.StartsWith(ForMetrics, StringComparison.Ordinal)).ToList())
         {
             variables[General + name[ForMetrics.Length..]] = variables[name];
@@ -87,7 +87,7 @@ internal static class MetricsExport
             .AddMeter(ServerMetrics.MeterName)
             .AddOtlpExporter(options =>
             {
-                // An endpoint that is set here is used as it is, without the path /v1/metrics.
+                // An endpoint set here is used verbatim: /v1/metrics is not appended.
                 if (variables.GetValueOrDefault(ForMetrics + Endpoint) is { } url)
                 {
                     options.Endpoint = new Uri(url);

@@ -5,8 +5,8 @@ using RaftSim.Runtime;
 namespace RaftSim.Cli.Hosting;
 
 /// <summary>
-/// Answers SIGHUP: reads the certificates and the access file again, and says what is in use afterwards. A signal that comes
-/// while the servers start is answered once they run.
+/// Handles SIGHUP: reloads the certificates and the access file, and reports which versions are in use afterwards. A signal that
+/// arrives during startup is deferred until the servers are running.
 /// </summary>
 internal sealed class Reload
 {
@@ -14,14 +14,14 @@ internal sealed class Reload
     private Action? _read;
     private bool _isWanted;
 
-    /// <summary>Starts to catch the signals.</summary>
+    /// <summary>Installs the signal handlers.</summary>
     public Reload(Terminal terminal) =>
         Interrupted = terminal.CatchAndReload is { } catchBoth ? catchBoth(Run) : terminal.CatchInterruption();
 
     /// <summary>Cancelled when the servers must stop.</summary>
     public CancellationToken Interrupted { get; }
 
-    /// <summary>Names what is read from now on.</summary>
+    /// <summary>Registers the files to reload, and handles a deferred signal.</summary>
     /// <param name="name">The name in the line that reports the result.</param>
     /// <param name="events">Prints that line.</param>
     /// <param name="certificates">The certificates; <see langword="null"/> without TLS.</param>

@@ -16,8 +16,8 @@ using RaftSim.Variables;
 namespace RaftSim.Cli.Hosting;
 
 /// <summary>
-/// The web servers of a command, one for each Raft server. They start first, so that a port in use changes no data folder.
-/// Their requests wait for <see cref="Admit"/>.
+/// The HTTP servers of a command, one per Raft server. They start first, so that a port conflict fails before any data directory
+/// is modified. Requests are held until <see cref="Admit"/>.
 /// </summary>
 /// <param name="certificates">The certificates for HTTPS; <see langword="null"/> without TLS.</param>
 /// <param name="access">The settings of access control.</param>
@@ -80,10 +80,10 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
         }
     }
 
-    /// <summary>Lets requests through, because the Raft servers take them now.</summary>
+    /// <summary>Releases held requests, now that the Raft servers accept them.</summary>
     public void Admit() => _admitted.TrySetResult();
 
-    /// <summary>Closes the ports at once. The task ends once the requests in progress have been answered.</summary>
+    /// <summary>Stops listening immediately. The task completes when the in-flight requests have finished.</summary>
     public Task StopAsync() => Task.WhenAll(_running.Select(web => web.StopAsync()));
 
     /// <summary>Stops all web servers.</summary>
@@ -97,7 +97,8 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
         }
     }
 
-    // Unlike Nomad's /v1/agent/health, it waits for the log and the vote, so that a rolling update keeps the majority.
+    // Unlike Nomad's /v1/agent/health, this succeeds only once the server has caught up and has its vote, so that a rolling
+    // update keeps quorum.
     private static async Task AnswerReadyAsync(ServerHost server, HttpContext context)
     {
         RaftHealthCheck check = new(server, RaftHealthCheckExtensions.UsualTimeout);
@@ -105,7 +106,7 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
             await check.CheckHealthAsync(new() { Registration = new("raft", check, null, null) }, context.RequestAborted);
         int status = result.Status is HealthStatus.Unhealthy ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status200OK;
 
-        // The description names servers, and this path needs no token.
+        // Omit the description: it names servers, and this endpoint is unauthenticated.
         await Results.Text($"{result.Status}", statusCode: status).ExecuteAsync(context);
     }
 

@@ -3,7 +3,7 @@ using Spectre.Console;
 
 namespace RaftSim.Cli.Output;
 
-/// <summary>Writes whole lines to a terminal through its display, so that they do not mix with the pinned lines.</summary>
+/// <summary>Writes whole lines through the Spectre console, so that they do not interleave with the pinned lines.</summary>
 internal sealed class DisplayWriter(IAnsiConsole display) : TextWriter
 {
     private readonly StringBuilder _line = new();

@@ -8,7 +8,7 @@ using RaftSim.Wire;
 
 namespace RaftSim.Cli.Output;
 
-/// <summary>Summarizes an entry of a log in a few words.</summary>
+/// <summary>Summarizes a log entry in one line.</summary>
 internal static class EntryGist
 {
     /// <summary>Returns the summary of an entry that can be decoded.</summary>
@@ -57,7 +57,7 @@ internal static class EntryGist
         return $"{what}; by {command.Id.Origin} at {TextOf(command.Time)}";
     }
 
-    // Values and the ids of locks are secrets.
+    // Omits item values and lock IDs, which are secrets.
     private static string Of(ClusterCommand command, ReadOnlyMemory<byte> payload) =>
         (command.RequiredVersion > 0 ? AsVariableCommand(payload) : null) switch
         {
@@ -69,7 +69,7 @@ internal static class EntryGist
             _ => $"user command of {Number((ulong)payload.Length)} bytes",
         };
 
-    // The folder may be that of any program.
+    // The data directory may belong to any application, so the payload may have any format.
     private static VariableCommand? AsVariableCommand(ReadOnlyMemory<byte> payload)
     {
         try

@@ -5,12 +5,12 @@ using Spectre.Console;
 namespace RaftSim.Cli.Output;
 
 /// <summary>
-/// Prints each important event in one line: time, server and text. An event that every server reports is printed once.
-/// Thread-safe. Nothing is printed before <see cref="Begin"/>, which first prints the earlier events.
+/// Prints each significant event on one line: time, server and message. An event that several servers report is printed once.
+/// Events are buffered until <see cref="Begin"/>. Thread-safe.
 /// </summary>
 internal sealed class EventLines(Terminal terminal)
 {
-    // The number of different texts that are remembered, to recognize an event that another server has already reported.
+    // How many distinct events are kept for deduplication across servers.
     private const int RememberedMax = 512;
 
     private readonly Lock _printing = new();
@@ -18,7 +18,7 @@ internal sealed class EventLines(Terminal terminal)
     private readonly Queue<(ServerEventKind Kind, string Text)> _remembered = new();
     private List<(DateTimeOffset Time, string Server, ServerEvent Event)>? _early = [];
 
-    /// <summary>Prints the events that were held back, and from then on every new one.</summary>
+    /// <summary>Flushes the buffered events. Later events are printed immediately.</summary>
     public void Begin()
     {
         lock (_printing)
@@ -58,10 +58,10 @@ internal sealed class EventLines(Terminal terminal)
         }
     }
 
-    /// <summary>Prints what a user did to a server.</summary>
+    /// <summary>Prints a user action on a server.</summary>
     public void Add(string server, string text) => Say(server, text, "bold");
 
-    /// <summary>Prints why something could not be done.</summary>
+    /// <summary>Prints why an action failed.</summary>
     public void Fail(string server, string text) => Say(server, text, "red");
 
     private void Say(string server, string text, string style)
@@ -72,13 +72,12 @@ internal sealed class EventLines(Terminal terminal)
         }
     }
 
-    // Hides the role changes of followers, which would bury the elections.
+    // Filters out transitions to follower, which would obscure the elections.
     private static bool Matters(in ServerEvent raised) =>
         raised.Kind is not (ServerEventKind.None or ServerEventKind.Started or ServerEventKind.Fatal)
         && (raised.Kind != ServerEventKind.RoleChanged || raised.Code.Action != EventAction.Follow);
 
-    // An event is news if no server has reported it yet. It is also news if a server reports it a second time, because
-    // then it happened again.
+    // An event is new if no server has reported it yet, or if the same server reports it again, which means that it recurred.
     private bool IsNews(string server, in ServerEvent raised)
     {
         (ServerEventKind, string) key = (raised.Kind, raised.Text);

@@ -5,12 +5,12 @@ using RaftSim.Cli.Syntax;
 
 namespace RaftSim.Cli.Output;
 
-/// <summary>Prints help: the usual options first, then the others, with settings under their group titles.</summary>
+/// <summary>Prints help: the common options first, then the others, with settings under their group titles.</summary>
 internal sealed class GroupedHelp(Terminal terminal) : SynchronousCommandLineAction
 {
     private const string Sources =
         "Every setting is an option, an environment variable (--election-timeout is RAFTSIM_ELECTION_TIMEOUT) and a key of "
-        + "the section RaftSim in appsettings.json in the current folder (ElectionTimeout). An option overrides the variable, "
+        + "the section RaftSim in appsettings.json in the current directory (ElectionTimeout). An option overrides the variable, "
         + "which overrides the file. Durations use Go's format: 200ms, 10s, 1m30s.";
 
     private int Width => Math.Clamp(terminal.Display?.Profile.Width ?? int.MaxValue, 80, 110);
@@ -62,7 +62,7 @@ internal sealed class GroupedHelp(Terminal terminal) : SynchronousCommandLineAct
 
     private void WriteOptions(TextWriter output, HelpOptions options, IReadOnlyList<Setting> settings)
     {
-        WriteSection(output, options.Rare.Count > 0 ? "Usual options" : "Options", options.Usual.Select(RowOf));
+        WriteSection(output, options.Rare.Count > 0 ? "Common options" : "Options", options.Usual.Select(RowOf));
         foreach (IGrouping<string, Option> group in options.Rare.GroupBy(
             option => SettingOf(option)?.Group ?? "More options", StringComparer.Ordinal))
         {

@@ -1,6 +1,6 @@
 namespace RaftSim.Cli.Output;
 
-/// <summary>Writes to a terminal. Once that has hung up, the text is dropped, so that the program ends cleanly.</summary>
+/// <summary>Writes to a terminal and discards output after a hang-up, so that the program can exit cleanly.</summary>
 internal sealed class HangUpWriter(TextWriter terminal) : TextSink(terminal)
 {
     /// <inheritdoc/>
@@ -12,7 +12,7 @@ internal sealed class HangUpWriter(TextWriter terminal) : TextSink(terminal)
         }
         catch (IOException)
         {
-            // There is no other place to report this.
+            // There is nowhere left to report the error.
         }
     }
 }

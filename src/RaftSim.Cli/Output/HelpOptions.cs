@@ -4,7 +4,7 @@ using RaftSim.Cli.Commands;
 
 namespace RaftSim.Cli.Output;
 
-/// <summary>The options of a command, sorted by how often users need them.</summary>
+/// <summary>The options of a command, grouped by how often users need them.</summary>
 /// <param name="Usual">
 /// The command's own options or, if it has many, those that its examples use; then the address and the token.
 /// </param>
@@ -14,7 +14,7 @@ internal sealed record HelpOptions(IReadOnlyList<Option> Usual, IReadOnlyList<Op
 {
     private const int Few = 9;
 
-    /// <summary>Sorts the options of a command.</summary>
+    /// <summary>Groups the options of a command.</summary>
     public static HelpOptions Of(Command command)
     {
         // An option of the command may have the name of a general one, as --region does.

@@ -6,8 +6,8 @@ namespace RaftSim.Cli;
 internal static class Keyboard
 {
     /// <summary>
-    /// Starts to read keys without showing them. A thread waits for the next key until the process ends, which also
-    /// restores the terminal.
+    /// Starts reading keys without echo. A background thread blocks on the next key until the process exits, which also restores
+    /// the terminal.
     /// </summary>
     public static ChannelReader<char> Read()
     {
@@ -20,7 +20,7 @@ internal static class Keyboard
     {
         try
         {
-            // Discards keys that were typed before the program explained its own keys, because they were meant for the shell.
+            // Discards type-ahead from before the program showed its key bindings, because it was meant for the shell.
             while (IsConnected() && Console.KeyAvailable)
             {
                 Console.ReadKey(intercept: true);
@@ -33,12 +33,12 @@ internal static class Keyboard
         }
         catch (Exception e) when (e is InvalidOperationException or IOException)
         {
-            // The terminal is gone.
+            // The terminal was closed.
         }
 
         keys.TryComplete();
     }
 
-    // After a hang-up, .NET reports the end of the input as a key, at once and for ever.
+    // After a hang-up, ReadKey returns immediately on every call, reporting end of input as a key.
     private static bool IsConnected() => OperatingSystem.IsWindows() || TerminalWatch.IsInputTerminal();
 }

@@ -5,16 +5,16 @@ using RaftSim.Runtime;
 
 namespace RaftSim.Cli.Output;
 
-/// <summary>Writes the log to the error output, one line for each entry.</summary>
+/// <summary>Writes log entries to standard error, one line each.</summary>
 internal sealed class LogLines(Terminal terminal) : ILoggerProvider
 {
     private readonly Lock _writing = new();
 
-    /// <summary>Creates the log of a command with the configured level.</summary>
+    /// <summary>Creates a command's logger factory with the configured level.</summary>
     /// <param name="values">The settings.</param>
-    /// <param name="terminal">The terminal. Its error output gets the log.</param>
+    /// <param name="terminal">The terminal whose standard error receives the log.</param>
     /// <param name="expectsFailures">
-    /// Whether the user makes servers fail on purpose. Unreachable servers are then logged only if a level was
+    /// Whether the user injects server failures deliberately. If so, unreachable servers are logged only when a level is
     /// configured.
     /// </param>
     public static ILoggerFactory CreateFactory(SettingValues values, Terminal terminal, bool expectsFailures = false)
@@ -46,7 +46,7 @@ internal sealed class LogLines(Terminal terminal) : ILoggerProvider
             KnownSettings.LogLevel, "must be trace, debug, information, warning, error, critical or none");
     }
 
-    /// <summary>Configures a log.</summary>
+    /// <summary>Sets the level, filters and provider of a logging builder.</summary>
     public static void Configure(ILoggingBuilder builder, LogLevel level, Terminal terminal)
     {
         builder.SetMinimumLevel(level);

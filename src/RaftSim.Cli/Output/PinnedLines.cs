@@ -5,8 +5,8 @@ using Spectre.Console.Rendering;
 namespace RaftSim.Cli.Output;
 
 /// <summary>
-/// Keeps some lines below everything else that is printed to a terminal. Each output redraws them in the same write, so
-/// that the printed text scrolls up above them and stays. Thread-safe.
+/// Pins status lines below all other terminal output. Every write also redraws them, so that regular output scrolls up above them
+/// and is preserved. Thread-safe.
 /// </summary>
 internal sealed class PinnedLines : IRenderHook, IDisposable
 {
@@ -23,7 +23,7 @@ internal sealed class PinnedLines : IRenderHook, IDisposable
         _scope = new RenderHookScope(console, this);
     }
 
-    /// <summary>Replaces the lines. Each is cut to the width of the terminal.</summary>
+    /// <summary>Replaces the lines. Each is truncated to the terminal width.</summary>
     public void Show(IReadOnlyList<IReadOnlyList<Segment>> lines)
     {
         lock (_drawing)
@@ -36,7 +36,7 @@ internal sealed class PinnedLines : IRenderHook, IDisposable
             _wanted = lines;
         }
 
-        // Writes an empty text, which makes the hook draw the lines.
+        // An empty write triggers the render hook, which draws the lines.
         _console.Write(new ControlCode(""));
     }
 
@@ -53,7 +53,7 @@ internal sealed class PinnedLines : IRenderHook, IDisposable
         }
     }
 
-    /// <summary>Removes the lines. The terminal continues at the place where they began.</summary>
+    /// <summary>Erases the lines and leaves the cursor where they began.</summary>
     public void Dispose()
     {
         Show([]);

@@ -6,12 +6,12 @@ using Spectre.Console.Rendering;
 namespace RaftSim.Cli.Output;
 
 /// <summary>
-/// Keeps text from users and servers from acting on a terminal. Control characters, and those that reverse the direction of
-/// writing, appear as <c>\u001b</c>. In JSON that form means the same as the character.
+/// Prevents terminal escape injection by text from users and servers. Control characters and bidirectional formatting characters
+/// are printed as escapes such as <c>\u001b</c>, which in JSON are equivalent to the character.
 /// </summary>
 internal static class PlainText
 {
-    /// <summary>Returns a terminal with the same outputs, to which only text can be written.</summary>
+    /// <summary>Wraps the outputs of a terminal so that they escape control characters.</summary>
     public static Terminal Guard(Terminal terminal)
     {
         terminal.Display?.Pipeline.Attach(new Hook());
@@ -19,10 +19,10 @@ internal static class PlainText
         return terminal with { Out = new Writer(terminal.Out), Error = new Writer(terminal.Error) };
     }
 
-    /// <summary>Returns the output behind a guarded one, for data that a file or a program must get exactly.</summary>
+    /// <summary>Returns the writer underneath a sanitizing one, for redirected data that must be written verbatim.</summary>
     public static TextWriter Unguard(TextWriter guarded) => ((Writer)guarded).Inner;
 
-    /// <summary>Returns a display that writes colours to a guarded output, whether that is a terminal or not.</summary>
+    /// <summary>Returns a console that writes ANSI colours to a sanitized output, even if that is not a terminal.</summary>
     public static IAnsiConsole Colour(TextWriter guarded)
     {
         IAnsiConsole display = AnsiConsole.Create(new AnsiConsoleSettings
@@ -33,13 +33,13 @@ internal static class PlainText
             Out = new AnsiConsoleOutput(((Writer)guarded).Inner),
         });
 
-        // A file or a program has no width at which lines must break.
+        // Redirected output has no width to wrap at.
         display.Profile.Width = short.MaxValue;
         display.Pipeline.Attach(new Hook());
         return display;
     }
 
-    /// <summary>Returns a text that stays within its line, such as a cell of a table.</summary>
+    /// <summary>Escapes a string for a single line, such as a table cell. Line breaks and tabs are escaped, too.</summary>
     public static string Cell(string text) => Escape(text, keepsLines: false);
 
     private static bool IsActive(char letter) =>
@@ -73,7 +73,7 @@ internal static class PlainText
         public override Task FlushAsync() => Inner.FlushAsync();
     }
 
-    // A display marks its own control sequences as such.
+    // Spectre marks its own control sequences as control codes, so they pass through unescaped.
     private sealed class Hook : IRenderHook
     {
         public IEnumerable<IRenderable> Process(RenderOptions options, IEnumerable<IRenderable> renderables) =>

@@ -6,16 +6,18 @@ using Spectre.Console;
 
 namespace RaftSim.Cli;
 
-/// <summary>Everything that a command uses from its process. Tests pass their own.</summary>
+/// <summary>
+/// A command's process environment: standard streams, variables, clock and signals. Tests substitute their own.
+/// </summary>
 public sealed record Terminal
 {
-    /// <summary>The output for results.</summary>
+    /// <summary>Standard output, for results.</summary>
     public required TextWriter Out { get; init; }
 
-    /// <summary>The output for errors and the log.</summary>
+    /// <summary>Standard error, for errors and the log.</summary>
     public required TextWriter Error { get; init; }
 
-    /// <summary>The input for the user's answers.</summary>
+    /// <summary>Standard input.</summary>
     public TextReader In { get; init; } = TextReader.Null;
 
     /// <summary>The environment variables.</summary>
@@ -26,42 +28,38 @@ public sealed record Terminal
     public string? Variable(string name) =>
         Environment.GetValueOrDefault(name) is { Length: > 0 } value ? value : null;
 
-    /// <summary>The current folder; empty if it was deleted.</summary>
+    /// <summary>The current directory; empty if it was deleted.</summary>
     public required string Folder { get; init; }
 
     /// <summary>
-    /// The display for coloured tables. It is <see langword="null"/> if the output goes to a file or a program, which
-    /// get plain lines.
+    /// The console for coloured tables; <see langword="null"/> if standard output is redirected, which gets plain lines.
     /// </summary>
     public IAnsiConsole? Display { get; init; }
 
     /// <summary>
-    /// The display for progress. It is <see langword="null"/> if errors go to a file or a program, which get a line now
-    /// and then instead.
+    /// The console for progress; <see langword="null"/> if standard error is redirected, which gets periodic lines instead.
     /// </summary>
     public IAnsiConsole? Screen { get; init; }
 
-    /// <summary>
-    /// Starts to read single keys. It is <see langword="null"/> if input or output is a file or a program.
-    /// </summary>
+    /// <summary>Starts reading key presses; <see langword="null"/> if standard input or output is redirected.</summary>
     public Func<ChannelReader<char>>? Keys { get; init; }
 
     /// <summary>The source of time.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <summary>
-    /// Starts to catch Ctrl+C and SIGTERM: the first signal cancels the token instead of ending the process. Commands
-    /// call this if they have work to finish before they end.
+    /// Installs handlers for Ctrl+C and SIGTERM: the first signal cancels the token instead of terminating the process. Used by
+    /// commands that must finish work before they exit.
     /// </summary>
     public Func<CancellationToken> CatchInterruption { get; init; } = () => CancellationToken.None;
 
     /// <summary>
-    /// Does the same for servers, and calls an action for each SIGHUP that does not end them. It is <see langword="null"/> if
-    /// the program runs inside another one.
+    /// Like <see cref="CatchInterruption"/>, but for servers: also invokes a callback for each SIGHUP that does not stop them.
+    /// <see langword="null"/> if the CLI is hosted in another program.
     /// </summary>
     internal Func<Action, CancellationToken>? CatchAndReload { get; init; }
 
-    /// <summary>Whether the program has the process to itself, and does not run inside another one.</summary>
+    /// <summary>Whether the CLI owns the process, as opposed to being hosted in another program.</summary>
     internal bool IsOfProcess { get; private init; }
 
     /// <summary>Creates the terminal of this process.</summary>
@@ -109,8 +107,8 @@ public sealed record Terminal
         }
     }
 
-    // The console uses the encoding of the locale, but files and programs get UTF-8, which JSON requires. Their lines end alike
-    // on all systems, as those of Nomad do.
+    // The console uses the locale's encoding, but redirected output gets UTF-8, which JSON requires. Lines end with LF on all
+    // platforms, as in Nomad.
     private static TextWriter Plain(Stream stream) =>
         TextWriter.Synchronized(new StreamWriter(stream) { AutoFlush = true, NewLine = "\n" });
 }

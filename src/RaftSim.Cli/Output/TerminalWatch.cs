@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace RaftSim.Cli;
 
 /// <summary>
-/// Distinguishes the two meanings of SIGHUP. It means a hang-up if the process loses its terminal at about the same time,
-/// before or after. Otherwise an operator has sent it, also to a server that has outlived its terminal.
+/// Distinguishes the two meanings of SIGHUP. It is a hang-up if the process loses its terminal shortly before or after the
+/// signal. Otherwise an operator sent it, possibly to a server that has outlived its terminal.
 /// </summary>
 internal sealed partial class TerminalWatch : IDisposable
 {
@@ -22,8 +22,8 @@ internal sealed partial class TerminalWatch : IDisposable
     private long? _lostAt;
     private long? _signalledAt;
 
-    /// <summary>Starts to watch.</summary>
-    /// <param name="countTies">Returns the number of ties that the process has to a terminal.</param>
+    /// <summary>Starts polling the terminal.</summary>
+    /// <param name="countTies">Returns the number of terminal attachments of the process.</param>
     /// <param name="hungUp">Called when the terminal has hung up.</param>
     /// <param name="time">The source of time.</param>
     public TerminalWatch(Func<int> countTies, Action hungUp, TimeProvider time)
@@ -34,7 +34,9 @@ internal sealed partial class TerminalWatch : IDisposable
         _timer = time.CreateTimer(_ => Look(isSignalled: false), null, interval, interval);
     }
 
-    /// <summary>Counts the ties of this process: its controlling terminal, and each standard stream that is a terminal.</summary>
+    /// <summary>
+    /// Counts this process's terminal attachments: the controlling terminal, and each standard stream that is a TTY.
+    /// </summary>
     public static int CountTies()
     {
         int streams = Enumerable.Range(0, 3).Sum(IsTerminal);
@@ -52,10 +54,10 @@ internal sealed partial class TerminalWatch : IDisposable
     /// <summary>Whether the standard input is a terminal that has not hung up.</summary>
     public static bool IsInputTerminal() => IsTerminal(0) != 0;
 
-    /// <summary>Notes a SIGHUP. Returns whether it is already known to be a hang-up.</summary>
+    /// <summary>Records a SIGHUP. Returns whether it is already known to be a hang-up.</summary>
     public bool Signal() => Look(isSignalled: true);
 
-    /// <summary>Ends the watch.</summary>
+    /// <summary>Stops polling.</summary>
     public void Dispose() => _timer.Dispose();
 
     private bool Look(bool isSignalled)

@@ -3,10 +3,13 @@ using System.Text;
 
 namespace RaftSim.Cli.Output;
 
-/// <summary>Wraps a writer. It passes each call on as one call, so that the lines of several threads stay whole.</summary>
+/// <summary>
+/// Base class for writer decorators. Forwards each call as a single write, so that lines from different threads do not
+/// interleave.
+/// </summary>
 internal abstract class TextSink(TextWriter inner) : TextWriter
 {
-    /// <summary>The other writer.</summary>
+    /// <summary>The wrapped writer.</summary>
     public TextWriter Inner => inner;
 
     /// <inheritdoc/>

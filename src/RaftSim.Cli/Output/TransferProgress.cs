@@ -5,8 +5,8 @@ using Spectre.Console.Rendering;
 namespace RaftSim.Cli.Output;
 
 /// <summary>
-/// Shows how far a large transfer has come: on a terminal in one line that is redrawn and removed at the end, and elsewhere in a
-/// line now and then. Both go to the output for errors. A small transfer shows nothing. Thread-safe.
+/// Shows the progress of a large transfer on standard error: on a terminal as one line that is redrawn and finally erased,
+/// otherwise as periodic lines. Small transfers show nothing. Thread-safe.
 /// </summary>
 /// <remarks>
 /// Not Spectre's <c>Progress</c>: that shows from the start of an operation, before it is known whether the transfer is large.
@@ -20,7 +20,7 @@ internal sealed class TransferProgress(Terminal terminal) : IDisposable
     private readonly PinnedLines? _line = terminal.Screen is { } screen ? new(screen) : null;
     private (string? Name, long BegunAt, long? ShownAt) _stage;
 
-    /// <summary>Reports the bytes that a stage has handled, and how many it has in all if that is known.</summary>
+    /// <summary>Reports the bytes that a stage has processed, and its total if known.</summary>
     public void Report(string stage, long done, long? all = null)
     {
         lock (_showing)

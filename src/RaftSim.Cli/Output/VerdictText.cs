@@ -3,17 +3,17 @@ using Spectre.Console;
 namespace RaftSim.Cli.Output;
 
 /// <summary>
-/// Prints texts that begin with a verdict, <c>passed</c> or <c>FAILED</c>. In a terminal, the verdict is coloured.
+/// Prints messages that begin with a verdict, <c>passed</c> or <c>FAILED</c>. On a terminal, the verdict is coloured.
 /// </summary>
 internal static class VerdictText
 {
     private static readonly Style _passed = new(Color.Green, decoration: Decoration.Bold);
     private static readonly Style _failed = new(Color.Red, decoration: Decoration.Bold);
 
-    /// <summary>Prints a text and a line end.</summary>
+    /// <summary>Prints a line to standard output.</summary>
     public static void Print(Terminal terminal, string text) => Print(terminal.Display, terminal.Out, text);
 
-    /// <summary>Prints a text and a line end to the error output.</summary>
+    /// <summary>Prints a line to standard error.</summary>
     public static void PrintError(Terminal terminal, string text) => Print(terminal.Screen, terminal.Error, text);
 
     private static void Print(IAnsiConsole? screen, TextWriter output, string text)

@@ -4,7 +4,7 @@ using RaftSim.Cli.Processes;
 
 namespace RaftSim.Cli.Output;
 
-/// <summary>Answers <c>--version</c> and <c>raftsim version</c>.</summary>
+/// <summary>Handles <c>--version</c> and <c>raftsim version</c>.</summary>
 internal sealed class VersionLine : SynchronousCommandLineAction
 {
     /// <summary>The option needs no command.</summary>

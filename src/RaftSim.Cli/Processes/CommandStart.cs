@@ -4,19 +4,19 @@ using System.Text.RegularExpressions;
 
 namespace RaftSim.Cli.Processes;
 
-/// <summary>Decides how the command of <c>var lock</c> is started.</summary>
+/// <summary>Builds the <see cref="ProcessStartInfo"/> for the command of <c>var lock</c>.</summary>
 internal static partial class CommandStart
 {
     private const string UsualShell = "/bin/sh";
 
-    // One program with its arguments: outside of quotes, nothing that joins or groups commands.
+    // A simple command: one program and its arguments, with no unquoted operators that chain or group commands.
     [GeneratedRegex(
         """\A\s*(?<program>[\w./+-]+)([ \t]('[^']*'|"(\\.|[^"\\])*"|\\.|[<>]&|[^'"\\;&|()`\n])*)?\z""",
         RegexOptions.ExplicitCapture | RegexOptions.NonBacktracking,
         matchTimeoutMilliseconds: -1)]
     private static partial Regex SimpleLine { get; }
 
-    /// <summary>Returns how to start a command, with or without a shell.</summary>
+    /// <summary>Returns the start info for a command, with or without a shell.</summary>
     public static async Task<ProcessStartInfo> OfAsync(string[] command, bool usesShell, Terminal terminal)
     {
         string line = string.Join(' ', command);
@@ -25,10 +25,11 @@ internal static partial class CommandStart
             (true, true) => WindowsShell.StartOf(line, terminal),
             (true, false) => new(command[0], command[1..]),
 
-            // A shell that stays between this program and the command would get the signals in its place.
+            // Use exec where possible: an intermediate shell would receive the signals instead of the command.
             (false, true) => new(await ShellAsync(terminal), ["-c", IsProgram(line, terminal) ? "exec " + line : line]),
 
-            // .NET would look for the program in its own and in the current folder before PATH.
+            // Let the shell resolve the program: .NET would search the application directory and the current directory before
+            // PATH.
             (false, false) => new(UsualShell, ["-c", "exec \"$@\"", "raftsim", .. command]),
         };
         start.WorkingDirectory = terminal.IsOfProcess ? "" : terminal.Folder;
@@ -40,7 +41,7 @@ internal static partial class CommandStart
         && (name.Contains('/', StringComparison.Ordinal)
             || (terminal.Variable("PATH") ?? "").Split(':').Any(folder => File.Exists(Path.Combine(folder, name))));
 
-    // The accounts of services have a shell that runs nothing, such as /bin/false.
+    // Probes $SHELL first, because service accounts have a shell that runs nothing, such as /bin/false.
     private static async Task<string> ShellAsync(Terminal terminal)
     {
         if (terminal.Variable("SHELL") is not ({ } shell and not UsualShell))

@@ -4,12 +4,13 @@ using System.Globalization;
 namespace RaftSim.Cli.Processes;
 
 /// <summary>
-/// Finds out whether a signal went to the whole process group, as Ctrl+C does, or only to this process. .NET does not say who has
-/// sent it. So an idle shell in the same group reports the signals that it gets. Not thread-safe.
+/// Detects whether a signal was sent to the whole process group, as Ctrl+C is, or only to this process. .NET does not expose the
+/// sender, so an idle shell in the same group reports the signals that it receives. Not thread-safe.
 /// </summary>
 internal sealed class GroupWitness : IDisposable
 {
-    // It answers each line with an empty one, after the numbers of all signals so far. A signal may also end a read.
+    // Echoes an empty line for each input line, after the numbers of all signals received so far. A signal may also interrupt the
+    // read.
     private const string Script = """
         for signal; do trap "echo $signal; caught=1" $signal; done
         while caught=; do if read -r line; then echo; elif [ -z "$caught" ]; then exit; fi; done
@@ -18,7 +19,7 @@ internal sealed class GroupWitness : IDisposable
     private readonly Process _shell;
     private readonly List<int> _seen = [];
 
-    /// <summary>Starts the shell. It is ready when it has answered once.</summary>
+    /// <summary>Starts the shell. It is ready after its first response.</summary>
     public GroupWitness(IEnumerable<int> signals)
     {
         IEnumerable<string> numbers = signals.Select(static signal => signal.ToString(CultureInfo.InvariantCulture));
@@ -29,10 +30,12 @@ internal sealed class GroupWitness : IDisposable
         Id = _shell.Id;
     }
 
-    /// <summary>The number of its process.</summary>
+    /// <summary>The shell's process ID.</summary>
     public int Id { get; }
 
-    /// <summary>Whether the shell has got a signal, too. It must be asked once for each signal that this process gets.</summary>
+    /// <summary>
+    /// Whether the shell received the signal, too. Must be called once for each signal that this process receives.
+    /// </summary>
     public async Task<bool> HasSeenAsync(int signal)
     {
         try
@@ -45,13 +48,13 @@ internal sealed class GroupWitness : IDisposable
         }
         catch (IOException)
         {
-            // The shell was killed. A signal had better arrive twice than never.
+            // The shell was killed. Delivering a signal twice is better than losing it.
         }
 
         return _seen.Remove(signal);
     }
 
-    /// <summary>Ends the shell.</summary>
+    /// <summary>Kills the shell.</summary>
     public void Dispose()
     {
         _shell.Kill();

@@ -3,20 +3,19 @@ using System.Runtime.InteropServices;
 namespace RaftSim.Cli.Processes;
 
 /// <summary>
-/// Turns Ctrl+C, SIGTERM and the closing of the terminal into a cancellation, so that the program can end cleanly. A second
-/// Ctrl+C or SIGTERM ends the process at once, as if it were not caught. Servers also take SIGHUP as a request to read their
-/// files again.
+/// Turns Ctrl+C, SIGTERM and a terminal hang-up into cancellation, for a graceful shutdown. A second Ctrl+C or SIGTERM terminates
+/// the process immediately, as if unhandled. Servers also treat SIGHUP as a reload request.
 /// </summary>
 public sealed class Interruption : IDisposable
 {
-    // Never disposed: a signal or the watch may cancel it while the process ends.
+    // Never disposed: a signal or the hang-up detector may cancel it during process exit.
     private readonly CancellationTokenSource _source = new();
     private readonly List<PosixSignalRegistration> _registrations = [];
     private TerminalWatch? _terminal;
     private Action? _reload;
     private volatile bool _isCtrlC;
 
-    /// <summary>Starts to catch the signals, unless this has been done before. The first signal cancels the token.</summary>
+    /// <summary>Installs the signal handlers on the first call. The first signal cancels the token.</summary>
     public CancellationToken Catch()
     {
         if (_registrations.Count == 0)
@@ -24,7 +23,8 @@ public sealed class Interruption : IDisposable
             _registrations.Add(PosixSignalRegistration.Create(PosixSignal.SIGINT, Interrupt));
             _registrations.Add(PosixSignalRegistration.Create(PosixSignal.SIGTERM, Interrupt));
 
-            // After nohup the signal is ignored, and the runtime would leave it so. Then the terminal does not matter.
+            // Under nohup, SIGHUP is ignored and the runtime would leave it ignored, so reset it. Hang-ups then need no
+            // detection.
             if (_reload is not null && !Signals.Reset(Signals.HangUp))
             {
                 _terminal = new(TerminalWatch.CountTies, _source.Cancel, TimeProvider.System);
@@ -36,14 +36,14 @@ public sealed class Interruption : IDisposable
         return _source.Token;
     }
 
-    /// <summary>Stops catching the signals.</summary>
+    /// <summary>Removes the signal handlers.</summary>
     public void Dispose()
     {
         _registrations.ForEach(registration => registration.Dispose());
         _terminal?.Dispose();
     }
 
-    /// <summary>Does the same as <see cref="Catch"/>, but a SIGHUP calls an action unless the terminal has hung up.</summary>
+    /// <summary>Like <see cref="Catch"/>, but SIGHUP invokes the reload callback unless the terminal has hung up.</summary>
     internal CancellationToken CatchAndReload(Action reload)
     {
         // Windows has this signal only for a console that is closed.
@@ -55,7 +55,7 @@ public sealed class Interruption : IDisposable
         return interrupted;
     }
 
-    /// <summary>Ends the process by SIGINT if it has caught one. Only then does a shell abort its script or loop.</summary>
+    /// <summary>Re-raises a caught SIGINT to terminate the process. Only then does a shell abort its script or loop.</summary>
     internal void RaiseAgain()
     {
         if (_isCtrlC && !OperatingSystem.IsWindows())
@@ -72,7 +72,7 @@ public sealed class Interruption : IDisposable
         _source.Cancel();
     }
 
-    // One hang-up often sends the signal twice, so a second one does not end the process.
+    // One hang-up often sends SIGHUP twice, so a second one does not terminate the process.
     private void HangUp(PosixSignalContext context)
     {
         context.Cancel = true;

@@ -6,12 +6,12 @@ using System.Threading.Channels;
 namespace RaftSim.Cli.Processes;
 
 /// <summary>
-/// The command of <c>var lock</c>, with all processes that it starts. It shares the terminal and the process group of this
-/// program, so that it can read input. Each signal for this program reaches it once.
+/// The child process of <c>var lock</c> and its descendants. It shares this program's terminal and process group, so that it can
+/// read input. Each signal sent to this program is delivered to it once.
 /// </summary>
 internal sealed class LockedProcess : IAsyncDisposable
 {
-    // A command may tidy up its terminal before it stops. One that has not stopped after 5 s has refused.
+    // A command may restore its terminal before it suspends. If it is still running after 5 s, it has ignored the signal.
     private const int PausePolls = 250;
 
     private static readonly TimeSpan _poll = TimeSpan.FromMilliseconds(20);
@@ -27,7 +27,7 @@ internal sealed class LockedProcess : IAsyncDisposable
     private Process? _child;
     private int _signal;
 
-    // Whether a signal has asked for a pause since the last SIGCONT, and whether this program has stopped all processes for it.
+    // Whether a stop signal has arrived since the last SIGCONT, and whether this program has suspended all processes in response.
     private bool _mayPause;
     private bool _hasPaused;
 
@@ -37,12 +37,12 @@ internal sealed class LockedProcess : IAsyncDisposable
     /// <summary>Cancelled by a signal that arrives before the command has started.</summary>
     public CancellationToken Interrupted => _interrupted.Token;
 
-    /// <summary>The exit code that a shell reports for a program which that signal has ended.</summary>
+    /// <summary>The exit code that a shell reports for a process terminated by that signal.</summary>
     public int InterruptedCode => 128 + _signal;
 
     /// <summary>
-    /// Ends this process by the signal that has ended the command, if this process has received it, too. A shell aborts its
-    /// script after Ctrl+C only if its child has died from the signal.
+    /// Terminates this process with the signal that terminated the command, if this process received it, too. A shell aborts its
+    /// script after Ctrl+C only if its child died from the signal.
     /// </summary>
     public void DieLikeCommand(int exitCode)
     {
@@ -54,10 +54,10 @@ internal sealed class LockedProcess : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts to catch signals.</summary>
+    /// <summary>Installs the signal handlers.</summary>
     public async Task CatchSignalsAsync()
     {
-        // Inside another program, the signals and the other children of the process are not ours.
+        // When hosted in another program, the process's signals and other children belong to the host.
         int[] signals = _terminal.IsOfProcess ? [Signals.HangUp, Signals.Interrupt, Signals.Quit, Signals.Terminate] : [];
         if (!_terminal.IsOfProcess)
         {
@@ -79,7 +79,9 @@ internal sealed class LockedProcess : IAsyncDisposable
         _passing = PassAllAsync();
     }
 
-    /// <summary>Starts the command. The task ends with it; after a signal, only once its children have ended, too.</summary>
+    /// <summary>
+    /// Starts the command. The task completes when it exits; after a signal, only when its descendants have exited, too.
+    /// </summary>
     public Task<int> RunAsync(ProcessStartInfo start)
     {
         lock (_gate)
@@ -99,10 +101,10 @@ internal sealed class LockedProcess : IAsyncDisposable
         return WaitAsync(_child);
     }
 
-    /// <summary>Asks all processes to end, and kills those that are left after a time.</summary>
+    /// <summary>Sends SIGTERM to all processes, and SIGKILL to those that remain after the grace period.</summary>
     public async Task StopAsync(TimeSpan grace)
     {
-        // Without a list of processes, children can be found only while their parent lives.
+        // Without subreaper support, descendants can be found only while their parent is alive.
         if (!_adoptsOrphans)
         {
             _child!.Kill(entireProcessTree: true);
@@ -129,7 +131,7 @@ internal sealed class LockedProcess : IAsyncDisposable
             _child?.Dispose();
             _child = null;
 
-            // A signal that is still on its way must not use the source.
+            // A signal handler that is still in flight must not use the disposed token source.
             _signal = Signals.Kill;
             _interrupted.Dispose();
         }
@@ -140,7 +142,7 @@ internal sealed class LockedProcess : IAsyncDisposable
         await child.WaitForExitAsync();
         int code = child.ExitCode;
 
-        // A signal for the whole group may have ended the command before this program has got it.
+        // A signal to the whole group may have terminated the command before this program received it.
         if (Volatile.Read(ref _signal) != 0 || code > 128)
         {
             SendToAll(Signals.Terminate);
@@ -192,7 +194,8 @@ internal sealed class LockedProcess : IAsyncDisposable
         }
     }
 
-    // A stopped program renews no lock. So this one stops only after the command, and takes all other processes with it.
+    // While suspended, this program cannot renew the lock. So it suspends itself only after the command has stopped, and suspends
+    // all other descendants, too.
     private async Task PauseWithCommandAsync()
     {
         for (int poll = 0; poll < PausePolls && Volatile.Read(ref _mayPause); poll++)
@@ -223,7 +226,8 @@ internal sealed class LockedProcess : IAsyncDisposable
         }
     }
 
-    // A process may start another one just before it is stopped or killed. It may also start some to clean up after SIGTERM.
+    // Loops, because a process may fork just before it is stopped or killed. SIGTERM is sent in one pass only, because processes
+    // may start children to clean up.
     private void SendToAll(int signal)
     {
         HashSet<int> reached = [];

@@ -3,24 +3,24 @@ using System.Runtime.InteropServices;
 
 namespace RaftSim.Cli.Processes;
 
-/// <summary>What the <c>var</c> commands need from the operating system, and .NET lacks. On Windows it does nothing.</summary>
+/// <summary>POSIX calls that the <c>var</c> commands need and .NET lacks. No-ops on Windows.</summary>
 internal static partial class Posix
 {
     private const int SetChildSubreaper = 36;
     private const int NoHang = 1;
     private const short ErrorOrHangUp = 8 | 16;
 
-    /// <summary>Makes this process the parent of each descendant whose own parent ends. Returns whether it worked.</summary>
+    /// <summary>Makes this process a child subreaper, which adopts orphaned descendants. Returns whether it succeeded.</summary>
     public static bool AdoptOrphans() =>
         OperatingSystem.IsLinux() && File.Exists("/proc/self/stat") && Control(SetChildSubreaper, 1, 0, 0, 0) == 0;
 
-    /// <summary>Whether a process is in the group of this one, and so gets the same signals from a terminal or a shell.</summary>
+    /// <summary>Whether a process is in this process group, and so receives the same signals from a terminal or shell.</summary>
     public static bool IsInOwnGroup(int process) => GroupOf(process) == GroupOf(0);
 
     /// <summary>Whether a signal has stopped a child of this process.</summary>
     public static bool IsStopped(int child)
     {
-        // P_PID, and WNOHANG, WSTOPPED and WNOWAIT. The result begins with a signal's number, which is 0 if nothing was found.
+        // P_PID, with WNOHANG | WSTOPPED | WNOWAIT. The siginfo_t begins with the signal number, which is 0 if nothing matched.
         int[] result = new int[32];
         return WaitFor(1, child, result, OperatingSystem.IsMacOS() ? 0x29 : 0x100_0003) == 0 && result[0] != 0;
     }
@@ -32,8 +32,8 @@ internal static partial class Posix
         return !OperatingSystem.IsWindows() && Poll(ref output, 1, 0) > 0 && (output.Happened & ErrorOrHangUp) != 0;
     }
 
-    /// <summary>Returns the living descendants of this process on Linux, and collects the adopted ones that have ended.</summary>
-    /// <param name="awaited">The children whose exit codes .NET collects.</param>
+    /// <summary>Returns the live descendants of this process on Linux, and reaps adopted zombies.</summary>
+    /// <param name="awaited">The children that .NET reaps itself.</param>
     public static List<int> Descendants(params int[] awaited)
     {
         ILookup<int, (int Id, int Parent, bool HasEnded)> children =

@@ -31,8 +31,8 @@ internal static partial class Signals
     public static int[] Aborting => [5, 6, OperatingSystem.IsMacOS() ? 12 : 31];
 
     /// <summary>
-    /// SIGUSR1 and the others that mean nothing to this program, but would end it. .NET needs one signal itself: the first
-    /// real-time signal on Linux, and SIGUSR1 on macOS.
+    /// SIGUSR1 and the other signals that this program does not use but that would terminate it. Excludes the one that .NET
+    /// reserves: the first real-time signal on Linux, and SIGUSR1 on macOS.
     /// </summary>
     public static int[] Foreign => (OperatingSystem.IsLinux(), OperatingSystem.IsMacOS()) switch
     {
@@ -41,7 +41,9 @@ internal static partial class Signals
         _ => [],
     };
 
-    /// <summary>Calls an action for a signal, instead of what would happen by default. Windows has only the first four.</summary>
+    /// <summary>
+    /// Registers a handler that replaces a signal's default action. Windows supports only SIGHUP, SIGINT, SIGQUIT and SIGTERM.
+    /// </summary>
     public static PosixSignalRegistration Catch(int signal, Action caught) => PosixSignalRegistration.Create(
         signal switch
         {
@@ -60,12 +62,12 @@ internal static partial class Signals
     /// <summary>Sends a signal, unless the process has ended. On Windows it does nothing.</summary>
     public static void Send(int process, int signal) => _ = OperatingSystem.IsWindows() ? 0 : SendSignal(process, signal);
 
-    /// <summary>Gives a signal its default action. Returns whether it was ignored.</summary>
+    /// <summary>Restores a signal's default action. Returns whether it was ignored.</summary>
     public static bool Reset(int signal) => SetHandler(signal, DefaultHandler) == IgnoringHandler;
 
     /// <summary>
-    /// Undoes what a parent may have left: blocked signals never arrive, and .NET never sees a child end if SIGCHLD is ignored.
-    /// Must be called before the console is used.
+    /// Resets the inherited signal mask and SIGCHLD disposition: blocked signals are never delivered, and .NET never sees a child
+    /// exit if SIGCHLD is ignored. Must be called before the console is used.
     /// </summary>
     public static void ResetInherited()
     {
@@ -77,8 +79,8 @@ internal static partial class Signals
     }
 
     /// <summary>
-    /// .NET ignores SIGPIPE, and children would inherit that, so that <c>yes | head</c> fails. A handler is not inherited, so
-    /// this sets one that does nothing.
+    /// .NET ignores SIGPIPE, and children would inherit that, which breaks <c>yes | head</c>. Handlers are not inherited, so this
+    /// installs a no-op handler.
     /// </summary>
     public static void LetChildrenGetBrokenPipe()
     {

@@ -4,8 +4,8 @@ using RaftSim.Simulation;
 namespace RaftSim.Cli.Processes;
 
 /// <summary>
-/// Names the version of this program, starts it again, and names the command that does so: a run from the sources if it was
-/// built there, otherwise its own name.
+/// This program's version, how to relaunch it, and the command to show users: <c>dotnet run</c> if it runs from a build output
+/// directory, otherwise <c>raftsim</c>.
 /// </summary>
 internal static class ThisProgram
 {
@@ -13,7 +13,7 @@ internal static class ThisProgram
 
     private static readonly string _start = IsBuildOutput(new(AppContext.BaseDirectory)) ? FromSources : "raftsim";
 
-    /// <summary>The version, followed by a plus and the commit if the build knew it.</summary>
+    /// <summary>The version, with <c>+COMMIT</c> appended if the commit was known at build time.</summary>
     public static string Version
     {
         get
@@ -26,8 +26,7 @@ internal static class ThisProgram
     }
 
     /// <summary>
-    /// The file that starts this program as a process, and the arguments that must come first: an executable file, or
-    /// dotnet with a library.
+    /// The executable and leading arguments that launch this program: its own executable, or dotnet with raftsim.dll.
     /// </summary>
     public static string[] Command
     {
@@ -45,7 +44,7 @@ internal static class ThisProgram
     /// <summary>Returns the command line with the given arguments.</summary>
     public static string With(string arguments) => $"{_start} {arguments}";
 
-    /// <summary>Returns an argument as a shell needs it: in quotation marks if it has special characters.</summary>
+    /// <summary>Quotes an argument for the shell if it contains special characters.</summary>
     public static string Quote(string argument)
     {
         if (argument.Length > 0 && argument.All(static letter => char.IsLetterOrDigit(letter) || "-_./:=,+%@".Contains(letter)))

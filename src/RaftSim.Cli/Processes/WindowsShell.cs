@@ -2,12 +2,12 @@ using System.Diagnostics;
 
 namespace RaftSim.Cli.Processes;
 
-/// <summary>Runs a line with the command interpreter of Windows.</summary>
+/// <summary>Runs a command line with the Windows command interpreter.</summary>
 internal static class WindowsShell
 {
     /// <summary>
-    /// Returns how to start the line. It is passed as it is, because cmd does not understand how .NET escapes arguments. With /s
-    /// it removes only the outer quotes.
+    /// Returns the start info for a command line. The line is passed verbatim, because cmd does not understand .NET's argument
+    /// escaping. With /s, cmd strips only the outer quotes.
     /// </summary>
     public static ProcessStartInfo StartOf(string line, Terminal terminal) =>
         new(terminal.Variable("ComSpec") ?? "cmd.exe", $"/s /c \"{line}\"");

@@ -6,10 +6,10 @@ using RaftSim.Cli.Output;
 
 namespace RaftSim.Cli.Syntax;
 
-/// <summary>Explains in one line what is wrong with a command line, and what the user may have meant.</summary>
+/// <summary>Describes a command-line parse error in one line, with a "did you mean" suggestion.</summary>
 internal static class Mistakes
 {
-    /// <summary>Whether a command line has a mistake. A request for help needs no arguments.</summary>
+    /// <summary>Whether a command line has errors. Missing arguments are not errors when help is requested.</summary>
     public static bool AreIn(ParseResult parsed) => UnknownIn(parsed) is not null || parsed.Errors.Any(error =>
         parsed.Action is not GroupedHelp || error.SymbolResult is not ArgumentResult { Tokens.Count: 0, Parent: CommandResult });
 
@@ -60,7 +60,7 @@ internal static class Mistakes
         ?? Below(RootOf(command)).Where(other => string.Equals(other.Name, typed, StringComparison.Ordinal))
             .Select(PathOf).FirstOrDefault();
 
-    // The parser passes an unknown option on as a name or a file, if the command takes any. After -- it is one.
+    // The parser accepts an unknown option as a positional argument if the command takes any. After -- it really is one.
     private static string? UnknownIn(ParseResult parsed)
     {
         IEnumerable<Token> arguments =
@@ -83,13 +83,13 @@ internal static class Mistakes
             ?? NearestCommand(typed, command);
     }
 
-    // The beginning of a name, or one of its words, counts as a closer match than a different spelling.
+    // A prefix of the name, or one of its hyphen-separated words, is a closer match than a misspelling.
     private static int Distance(string typed, string name)
     {
         bool isPart = typed.Length > 1
             && (name.StartsWith(typed, StringComparison.Ordinal) || name.Split('-').Contains(typed, StringComparer.Ordinal));
 
-        // Two letters in the wrong order count as one mistake, not two.
+        // A transposition counts as one edit, not two.
         bool isSwapped = typed.Length == name.Length && typed.Length > 3 && typed.Order().SequenceEqual(name.Order());
         int distance = Levenshtein.Distance(typed, name);
         return isPart || (isSwapped && distance == 2) ? 1 : distance;

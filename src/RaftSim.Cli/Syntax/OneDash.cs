@@ -8,7 +8,7 @@ internal sealed class OneDash
     private readonly HashSet<string> _options = new(StringComparer.Ordinal);
     private readonly Command _root;
 
-    /// <summary>Learns the options of a command and of all its subcommands.</summary>
+    /// <summary>Collects the option names of a command and all its subcommands.</summary>
     public OneDash(Command root) => Learn(_root = root);
 
     /// <summary>Returns the arguments with two dashes before each option. Arguments after <c>--</c> stay as they are.</summary>
@@ -19,7 +19,7 @@ internal sealed class OneDash
         return [.. options.Select(Normalize).SelectMany(WithEmptyValue), .. args.Skip(options.Length)];
     }
 
-    /// <summary>Does the same for a line that the user has typed.</summary>
+    /// <summary>Normalizes the dashes in a line that the user typed.</summary>
     public string NormalizeLine(string line) => string.Join(' ', line.Split(' ').Select(Normalize));
 
     private string Normalize(string arg) =>

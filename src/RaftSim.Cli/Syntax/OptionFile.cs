@@ -4,18 +4,21 @@ using System.Text.Json;
 
 namespace RaftSim.Cli;
 
-/// <summary>Resolves the files and folders that options name, relative to the current folder.</summary>
+/// <summary>Resolves the file and directory paths in options, relative to the current directory.</summary>
 internal static class OptionFile
 {
-    /// <summary>Returns a full path. Throws <see cref="UsageException"/> if that needs a folder that was deleted.</summary>
+    /// <summary>
+    /// Returns the full path. Throws <see cref="UsageException"/> for a relative path if the current directory was deleted.
+    /// </summary>
     public static string PathOf(string file, string folder) => folder.Length > 0 || Path.IsPathFullyQualified(file)
         ? Path.GetFullPath(Path.Combine(folder, file))
         : throw new UsageException($"\"{file}\": must be a full path, because the current folder was deleted");
 
     /// <summary>
-    /// Uses a path. Turns an error into one line with the option, the name as it was given, and the cause.
+    /// Calls a function with the resolved path. Turns a failure into a one-line error with the option, the path as typed, and the
+    /// cause.
     /// </summary>
-    /// <typeparam name="T">The result of using the path.</typeparam>
+    /// <typeparam name="T">The function's result type.</typeparam>
     public static T Use<T>(string option, string file, string folder, Func<string, T> use)
     {
         try
@@ -29,7 +32,9 @@ internal static class OptionFile
         }
     }
 
-    /// <summary>Returns why a file cannot be used. For JSON, .NET would name its own types and count from 0.</summary>
+    /// <summary>
+    /// Returns why a file cannot be used. Rewrites JSON errors, which mention .NET types and use zero-based positions.
+    /// </summary>
     public static string CauseOf(Exception e)
     {
         if (e is not JsonException { LineNumber: { } line, BytePositionInLine: { } column } json)

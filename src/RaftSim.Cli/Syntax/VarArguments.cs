@@ -4,12 +4,12 @@ using RaftSim.Cli.Commands.Vars;
 namespace RaftSim.Cli.Syntax;
 
 /// <summary>
-/// Keeps the parser away from the arguments of <c>raftsim var</c>. It would replace <c>@FILE</c> by the words in the file, and
-/// take the options of the command that <c>var lock</c> runs for its own.
+/// Shields the arguments of <c>raftsim var</c> from the parser, which would expand <c>@FILE</c> as a response file and consume
+/// the options of the command that <c>var lock</c> runs.
 /// </summary>
 internal static class VarArguments
 {
-    /// <summary>Returns the options, each as one word, then <c>--</c> and the arguments. Other commands stay the same.</summary>
+    /// <summary>Returns the options, one token each, then <c>--</c> and the arguments. Other commands are unchanged.</summary>
     public static IReadOnlyList<string> Arrange(Command root, IReadOnlyList<string> args)
     {
         if (args is not [VarCommand.Name, string name, ..] || Below(Below(root, VarCommand.Name), name) is not { } command)

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace RaftSim.Client;
 
-/// <summary>The HTTP address of a server, apart from the login that it may contain.</summary>
+/// <summary>The HTTP address of a server, with any embedded credentials split off.</summary>
 /// <param name="Url">Scheme, host and port, possibly with a path, without a slash at the end.</param>
 /// <param name="Login">USER:PASSWORD; <see langword="null"/> if the address has none.</param>
 internal sealed record ApiAddress(string Url, string? Login)
@@ -26,7 +26,7 @@ internal sealed record ApiAddress(string Url, string? Login)
     /// <param name="isSecure">Whether an address without a scheme uses TLS.</param>
     public static ApiAddress[] ParseAll(GivenValue list, bool isSecure = false)
     {
-        // A password may have a comma, so a part continues its predecessor if an @ follows before the next scheme.
+        // A password may contain a comma, so a part belongs to the previous address if an @ follows before the next scheme.
         string[] parts = list.Value.TrimEnd(',', ' ').Split(',');
         List<string> addresses = [parts[0]];
         for (int i = 1; i < parts.Length; i++)
@@ -44,7 +44,7 @@ internal sealed record ApiAddress(string Url, string? Login)
         return [.. addresses.Select(address => Parse(list.Source, WithScheme(address.Trim(), isSecure)))];
     }
 
-    /// <summary>Returns a text that was given as an address, with a mask in place of its login.</summary>
+    /// <summary>Returns an address string with its credentials masked.</summary>
     public static string Masked(string address) =>
         Split(address) is (string scheme, not null, string rest) ? $"{scheme}{Mask}@{rest}" : address;
 
@@ -71,7 +71,7 @@ internal sealed record ApiAddress(string Url, string? Login)
             throw new SettingException($"{source} \"{Masked(address)}\": must be a URL such as {Default}");
         }
 
-        // Otherwise a part of the password could be a host, or a part of a path a password.
+        // Otherwise part of the password could be mistaken for the host, or part of the path for a password.
         return login.AsSpan().ContainsAny("/?#")
             ? throw new SettingException(
                 $"{source} \"{Masked(address)}\": must use %2F, %3F and %23 for /, ? and # before an @")

@@ -6,7 +6,7 @@ using RaftSim.Client.Tls;
 
 namespace RaftSim.Client;
 
-/// <summary>How a client and a server authenticate each other, if the address begins with https.</summary>
+/// <summary>The TLS configuration for https addresses: server verification and the client certificate (mTLS).</summary>
 internal sealed class ApiCertificates
 {
     private readonly ClusterClientOptions _options;
@@ -45,7 +45,8 @@ internal sealed class ApiCertificates
     }
 
     /// <summary>
-    /// Returns the settings of a connection. A refused server causes an <see cref="AuthenticationException"/> with the reason.
+    /// Returns the TLS options for a connection. A rejected server certificate causes an <see cref="AuthenticationException"/>
+    /// with the reason.
     /// </summary>
     public SslClientAuthenticationOptions For(string host) => new()
     {
@@ -65,7 +66,7 @@ internal sealed class ApiCertificates
             return "it has no certificate";
         }
 
-        // The other side may also be a proxy with TLS of its own.
+        // The peer may also be an HTTPS proxy.
         string name = _serverName ?? connection.TargetHostName;
         string? untrusted = _trust is null
             ? WhyNotBySystem(chain, errors)
@@ -79,7 +80,7 @@ internal sealed class ApiCertificates
         errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors)
             ? "this system does not trust its certificate "
                 + $"({string.Join(", ", chain.ChainStatus.Select(static one => one.StatusInformation.Trim()))}); "
-                + $"{_options.NameOf(NomadVariable.CaCert)} names its authority"
+                + $"{_options.NameOf(NomadVariable.CaCert)} specifies its CA"
             : null;
 
     private TlsTrust LoadFolder(GivenValue folder)

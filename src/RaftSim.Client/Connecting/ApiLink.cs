@@ -6,7 +6,9 @@ using System.Text;
 
 namespace RaftSim.Client;
 
-/// <summary>Sends single requests to one address, and puts their failures into words. Thread-safe.</summary>
+/// <summary>
+/// Sends individual requests to one address, without retries, and turns failures into error messages. Thread-safe.
+/// </summary>
 internal sealed class ApiLink : IDisposable
 {
     private readonly ClusterClientOptions _options;
@@ -14,7 +16,7 @@ internal sealed class ApiLink : IDisposable
     private readonly ReconnectingHandler _handler;
     private readonly HttpClient _http;
 
-    // By RequestClass.
+    // Concurrency limits, indexed by RequestClass.
     private readonly SemaphoreSlim[] _slots = [new(32), new(16), new(BlockingQueries.ConcurrencyMax)];
     private readonly string _root;
     private readonly string _parameters;
@@ -35,16 +37,16 @@ internal sealed class ApiLink : IDisposable
 
     public ApiAddress Address { get; }
 
-    /// <summary>The time for opening a connection. A write that fails by it has certainly not happened.</summary>
+    /// <summary>The connect timeout. A write that fails with it was definitely not applied.</summary>
     public TimeSpan ConnectLimit { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Whether requests carry a token or a login.</summary>
+    /// <summary>Whether requests carry a token or basic auth credentials.</summary>
     public bool HasSecrets => _secrets.Count > 0;
 
     private string Advice =>
         _options.IsInteractive ? $"; to ask another server, use {_options.NameOf(NomadVariable.Address)}" : "";
 
-    /// <summary>Returns a request for a path, which may have a query.</summary>
+    /// <summary>Creates a request for a path, which may include a query string.</summary>
     public HttpRequestMessage RequestFor(HttpMethod method, string path)
     {
         bool needsQuery = _parameters.Length > 0 && !path.Contains('?', StringComparison.Ordinal);
@@ -55,7 +57,10 @@ internal sealed class ApiLink : IDisposable
     public Task<HttpResponseMessage> OpenAsync(HttpRequestMessage request, CancellationToken cancellation) =>
         _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation);
 
-    /// <summary>Returns whatever comes of a request within a time. After a transient failure, the next one reconnects.</summary>
+    /// <summary>
+    /// Sends a request with a timeout, and returns the response or the failure. After a transient failure, the next request uses
+    /// a new connection.
+    /// </summary>
     public async Task<ApiReply> ExchangeAsync(
         HttpMethod method, string path, string? body, TimeSpan limit, CancellationToken cancellation,
         RequestClass requestClass = RequestClass.Ordinary)
@@ -76,7 +81,7 @@ internal sealed class ApiLink : IDisposable
             cancellation.ThrowIfCancellationRequested();
             reply = new(
                 write is { IsSent: false } ? ApiReply.NotSent : ApiReply.Lost,
-                FormattableString.Invariant($"{Address.Url} did not answer within {limit.TotalSeconds:0.#} seconds{Advice}"));
+                FormattableString.Invariant($"{Address.Url} did not respond within {limit.TotalSeconds:0.#} seconds{Advice}"));
         }
         catch (HttpRequestException e)
         {
@@ -91,19 +96,20 @@ internal sealed class ApiLink : IDisposable
         return reply;
     }
 
-    /// <summary>Describes a response.</summary>
+    /// <summary>Converts an HTTP response.</summary>
     public ApiReply ReplyOf(HttpResponseMessage response, byte[] content)
     {
         int status = (int)response.StatusCode;
         string body = Encoding.UTF8.GetString(content);
 
-        // A proxy, or a stopped server of `raftsim cluster`, answers only that there is no answer.
+        // These responses come from a proxy or a stopped server of `raftsim cluster`, and only mean that the server is
+        // unavailable.
         bool isAway = status is >= 502 and <= 504 || body.EndsWith(" is not running", StringComparison.Ordinal);
         string problem = status is 200 ? "" : $"Unexpected response code: {status} ({Quote(body)}){(isAway ? Advice : "")}";
         return new(status, problem, body, response.Headers) { Address = Address.Url };
     }
 
-    /// <summary>Describes a request without a response.</summary>
+    /// <summary>Converts a transport failure.</summary>
     public ApiReply ReplyOf(HttpRequestException failure)
     {
         bool isUnsent = failure.HttpRequestError is HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError
@@ -112,16 +118,16 @@ internal sealed class ApiLink : IDisposable
         {
             AuthenticationException cause => $" cannot be reached: TLS failed: {cause.GetBaseException().Message}",
 
-            // With TLS 1.3, a server checks the client after the client has completed the handshake.
+            // With TLS 1.3, the server verifies the client certificate only after the client has completed the handshake.
             IOException when Address.IsSecure => " has closed the connection; it may require a "
-                + $"{_options.NameOf(NomadVariable.ClientCert)} from an authority that it trusts{Advice}",
+                + $"{_options.NameOf(NomadVariable.ClientCert)} from a CA that it trusts{Advice}",
             _ => $" cannot be reached: {failure.GetBaseException().Message.TrimEnd('.')}{Advice}",
         });
     }
 
     /// <summary>
-    /// Returns a server's text without secrets: an error page may repeat the request's headers. A very short secret stays,
-    /// because it would also match parts of words.
+    /// Masks secrets in a response body, because an error page may echo the request headers. Very short secrets are not masked,
+    /// because they would also match parts of words.
     /// </summary>
     public string Quote(string body) => _secrets.Where(static secret => secret.Length > ApiAddress.Mask.Length)
         .Aggregate(body.Trim(), static (text, secret) => text.Replace(secret, ApiAddress.Mask, StringComparison.Ordinal));
@@ -148,7 +154,7 @@ internal sealed class ApiLink : IDisposable
 
     private SocketsHttpHandler CreateHandler(Uri? proxy)
     {
-        // A name may get other addresses, which only a new connection finds.
+        // Limit the connection lifetime, because only a new connection picks up DNS changes.
         SocketsHttpHandler handler = new()
         {
             UseProxy = false,
@@ -194,8 +200,8 @@ internal sealed class ApiLink : IDisposable
         };
     }
 
-    // The handler would send the host of the address as the server's name, whatever the settings say. It leaves a connection
-    // that has TLS as it is. A connection to a proxy gets none here.
+    // Performs the TLS handshake here, because the handler would send the address's host as SNI regardless of the settings. The
+    // handler leaves a stream that already has TLS unchanged. Proxy connections get no TLS here.
     private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellation)
     {
         using CancellationTokenSource timeout = new(ConnectLimit, _options.Time);

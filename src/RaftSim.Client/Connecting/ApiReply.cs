@@ -3,14 +3,14 @@ using System.Net.Http.Headers;
 
 namespace RaftSim.Client;
 
-/// <summary>What came of a request: a response of any status, or none.</summary>
+/// <summary>The outcome of a request: an HTTP response with any status, or a transport failure.</summary>
 /// <param name="Status">The HTTP status, <see cref="NotSent"/> or <see cref="Lost"/>.</param>
-/// <param name="Problem">The text of the error, in case the caller did not expect this status.</param>
+/// <param name="Problem">The error message to use if the caller did not expect this status.</param>
 /// <param name="Body">The body.</param>
 /// <param name="Headers">The headers, if there was a response.</param>
 internal sealed record ApiReply(int Status, string Problem, string Body = "", HttpResponseHeaders? Headers = null)
 {
-    /// <summary>There was no connection, so the server has done nothing.</summary>
+    /// <summary>No connection was established, so the request was not executed.</summary>
     public const int NotSent = -1;
 
     /// <summary>The request may have arrived, but no response did.</summary>
@@ -22,19 +22,20 @@ internal sealed record ApiReply(int Status, string Problem, string Body = "", Ht
     /// <summary>The timestamp at which the last attempt began.</summary>
     public long SentAt { get; init; }
 
-    /// <summary>Whether an attempt to write may have been carried out although its answer is missing.</summary>
+    /// <summary>Whether a write attempt may have been applied without being acknowledged.</summary>
     public bool IsInDoubt { get; init; }
 
-    /// <summary>Whether the body is the answer. The report on an unhealthy cluster has the status 429.</summary>
+    /// <summary>Whether the body holds the requested result. The health report of an unhealthy cluster has status 429.</summary>
     public bool IsAnswer => Status is 200 || (Status is 429 && Says("\"Healthy\""));
 
-    /// <summary>Whether the request was not carried out, and may succeed later or elsewhere.</summary>
+    /// <summary>Whether the request was definitely not executed, and may succeed later or on another server.</summary>
     public bool IsPostponed => Status is NotSent or 408 || (Status is 429 && !IsAnswer) || (Status is 500 && Says(
         "No cluster leader", "Not ready to serve", "the query timed out", " is not running", "failed to get conn",
         "keyring has not been initialized"));
 
     /// <summary>
-    /// Whether the same request may succeed later or elsewhere. The first two texts are RaftSim's, the others Nomad's.
+    /// Whether the failure is transient: a retry may succeed later or on another server. The first two messages are RaftSim's,
+    /// the others Nomad's.
     /// </summary>
     public bool IsPassing => IsPostponed || Status is Lost or > 501 || (Status is 500 && Says(
         "outcome unknown", "shutting down", "leadership", "not the leader", "EOF", "shutdown", "stream closed",
@@ -46,14 +47,14 @@ internal sealed record ApiReply(int Status, string Problem, string Body = "", Ht
     /// <summary>Returns a header that is a number, or 0.</summary>
     public ulong Number(string name) => ulong.TryParse(Header(name), CultureInfo.InvariantCulture, out ulong number) ? number : 0;
 
-    /// <summary>Returns a header, or an empty text.</summary>
+    /// <summary>Returns a header, or an empty string.</summary>
     public string Header(string name) =>
         Headers is not null && Headers.TryGetValues(name, out IEnumerable<string>? values) ? values.First() : "";
 
-    /// <summary>Whether the body contains one of some texts.</summary>
+    /// <summary>Whether the body contains any of the fragments.</summary>
     public bool Says(params string[] texts) => Array.Exists(texts, text => Body.Contains(text, StringComparison.Ordinal));
 
-    /// <summary>Returns the answer. Throws <see cref="ClusterException"/> for any other reply.</summary>
+    /// <summary>Parses the result. Throws <see cref="ClusterException"/> for any other response.</summary>
     /// <typeparam name="T">What the body describes.</typeparam>
     public T Read<T>(Func<JsonFields, T> read)
         where T : class
@@ -68,7 +69,7 @@ internal sealed record ApiReply(int Status, string Problem, string Body = "", Ht
         }
     }
 
-    /// <summary>Returns the answer; <see langword="null"/> for any other reply.</summary>
+    /// <summary>Parses the result; <see langword="null"/> for any other response.</summary>
     /// <typeparam name="T">What the body describes.</typeparam>
     public T? TryRead<T>(Func<JsonFields, T> read)
         where T : class
@@ -83,7 +84,7 @@ internal sealed record ApiReply(int Status, string Problem, string Body = "", Ht
         }
     }
 
-    /// <summary>Returns the error for a reply that the caller did not expect.</summary>
+    /// <summary>Returns the exception for a response that the caller did not expect.</summary>
     public ClusterException ToException() => this switch
     {
         { IsInDoubt: true } =>

@@ -4,8 +4,8 @@ using System.Net.Sockets;
 namespace RaftSim.Client;
 
 /// <summary>
-/// Opens connections as Go and curl do. .NET tries the addresses of a host one after the other, so a dead one would use up the
-/// whole time. Source: RFC 8305.
+/// Connects with Happy Eyeballs, as Go and curl do. .NET tries a host's addresses sequentially, so an unreachable one would use
+/// up the whole timeout. Source: RFC 8305.
 /// </summary>
 internal static class Dialer
 {
@@ -17,7 +17,7 @@ internal static class Dialer
             ? OpenAsync(new IPEndPoint(Reachable(address), host.Port), cancellation)
             : ResolveAsync(host, cancellation);
 
-    /// <summary>Tries the ends in their order, without waiting long for any of them.</summary>
+    /// <summary>Races connection attempts to the endpoints, starting them in order with a short delay.</summary>
     public static async Task<Socket> RaceAsync(EndPoint[] ends, CancellationToken cancellation)
     {
         using CancellationTokenSource decided = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -42,7 +42,7 @@ internal static class Dialer
         return winner ?? await first.ConfigureAwait(false);
     }
 
-    /// <summary>Connects to one end.</summary>
+    /// <summary>Connects to one endpoint.</summary>
     public static async Task<Socket> OpenAsync(EndPoint end, CancellationToken cancellation)
     {
         Socket socket = end is IPEndPoint
@@ -60,7 +60,7 @@ internal static class Dialer
         }
     }
 
-    // Users copy the address to which a server binds.
+    // Maps wildcard addresses to loopback, because users copy a server's bind address.
     private static IPAddress Reachable(IPAddress address) => address switch
     {
         _ when address.Equals(IPAddress.Any) => IPAddress.Loopback,

@@ -1,11 +1,11 @@
 namespace RaftSim.Client;
 
-/// <summary>A value that the user has given.</summary>
-/// <param name="Source">The option or variable that has it, which an error names.</param>
+/// <summary>A user-supplied value and its source.</summary>
+/// <param name="Source">The option or environment variable that it came from, for error messages.</param>
 /// <param name="Value">The value.</param>
 internal sealed record GivenValue(string Source, string Value)
 {
-    /// <summary>Reads it as true or false, in the spellings of Go.</summary>
+    /// <summary>Parses the value as a boolean, accepting Go's spellings.</summary>
     public bool ToFlag() => Value switch
     {
         "1" or "t" or "T" or "true" or "True" or "TRUE" => true,
@@ -13,7 +13,7 @@ internal sealed record GivenValue(string Source, string Value)
         _ => throw Broken("must be true or false"),
     };
 
-    /// <summary>Returns the error for a rule that it breaks.</summary>
+    /// <summary>Returns the exception for a validation rule that the value violates.</summary>
     public SettingException Broken(string rule) => new($"{Source} \"{Value}\": {rule}");
 }
 

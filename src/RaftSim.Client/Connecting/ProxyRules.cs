@@ -3,8 +3,8 @@ using System.Net;
 namespace RaftSim.Client;
 
 /// <summary>
-/// Chooses a proxy by the environment, as Go and curl do. Where the two differ, a request goes directly. The rules of .NET know
-/// no <c>*</c>, ports or networks in <c>NO_PROXY</c>, and would send the token to a proxy that the user has excluded.
+/// Selects a proxy from the environment, as Go and curl do; where they disagree, connects directly. .NET does not support
+/// <c>*</c>, ports or CIDR ranges in <c>NO_PROXY</c>, and would send the token through a proxy that the user has excluded.
 /// </summary>
 /// <param name="variable">Returns an environment variable.</param>
 internal sealed class ProxyRules(Func<string, GivenValue?> variable)
@@ -12,7 +12,7 @@ internal sealed class ProxyRules(Func<string, GivenValue?> variable)
     /// <summary>Returns the proxy for a server; <see langword="null"/> to connect directly.</summary>
     public Uri? ProxyFor(Uri server)
     {
-        // A loopback address means another machine to a proxy.
+        // Never proxy a loopback address: the proxy would resolve it to its own machine.
         if ((Find(server.Scheme + "_proxy") ?? Find("all_proxy")) is not { } proxy || server.IsLoopback || IsExcluded(server))
         {
             return null;

@@ -11,10 +11,12 @@ internal sealed class ReconnectingHandler(Func<HttpMessageHandler> create) : Htt
     private HttpMessageInvoker? _current = new(create());
     private int _generation;
 
-    /// <summary>Counts the replacements.</summary>
+    /// <summary>Incremented each time the pool is replaced.</summary>
     public int Generation => Volatile.Read(ref _generation);
 
-    /// <summary>Replaces the pool, unless another caller has since this generation. Requests in flight complete.</summary>
+    /// <summary>
+    /// Replaces the pool, unless it was already replaced after the given generation. In-flight requests complete.
+    /// </summary>
     public void Reconnect(int generation)
     {
         lock (_gate)

@@ -1,17 +1,17 @@
 namespace RaftSim.Client;
 
 /// <summary>
-/// Each class of requests has its own share of the connections to a server, so that none can starve another. Together they stay
-/// below the 100 that Nomad allows one host by default.
+/// Each request class has a dedicated connection quota per server, so that no class can starve another. The total stays below
+/// Nomad's default limit of 100 connections per host.
 /// </summary>
 internal enum RequestClass
 {
-    /// <summary>Up to 32 at once.</summary>
+    /// <summary>Up to 32 concurrent requests.</summary>
     Ordinary = 0,
 
-    /// <summary>Renewals and releases of locks: up to 16 at once.</summary>
+    /// <summary>Lock renewals and releases: up to 16 concurrent requests.</summary>
     Renewal = 1,
 
-    /// <summary>Blocking queries: up to <see cref="BlockingQueries.ConcurrencyMax"/> at once.</summary>
+    /// <summary>Blocking queries: up to <see cref="BlockingQueries.ConcurrencyMax"/> concurrent requests.</summary>
     BlockingQuery = 2,
 }

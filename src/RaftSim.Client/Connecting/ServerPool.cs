@@ -1,8 +1,7 @@
 namespace RaftSim.Client;
 
 /// <summary>
-/// Sends requests to the server that has answered last. After a transient failure, it retries them at the next address.
-/// Thread-safe.
+/// Sends requests to the server that responded last, and retries transient failures on the next server. Thread-safe.
 /// </summary>
 internal sealed class ServerPool : IDisposable
 {
@@ -11,7 +10,7 @@ internal sealed class ServerPool : IDisposable
     private readonly ApiCertificates _certificates;
     private readonly Lock _gate = new();
 
-    // The given addresses, and then those that a local cluster has named.
+    // The configured addresses, followed by those discovered from a local cluster.
     private readonly List<ApiLink> _links;
     private volatile ApiLink _current;
     private volatile bool _hasAnswered;
@@ -30,16 +29,18 @@ internal sealed class ServerPool : IDisposable
 
     public ClusterClientOptions Options { get; }
 
-    /// <summary>The number of given addresses.</summary>
+    /// <summary>The number of configured addresses.</summary>
     public int Count { get; }
 
     /// <summary>The server that gets the next request.</summary>
     public ApiLink Current => _current;
 
-    /// <summary>The retries of an ordinary call.</summary>
+    /// <summary>The retry policy of an ordinary call.</summary>
     public Retries Usual { get; }
 
-    /// <summary>Sends a request until it gets a lasting answer or its retries end, and returns the last response.</summary>
+    /// <summary>
+    /// Sends a request until the response is not retryable or the retries are exhausted, and returns the last response.
+    /// </summary>
     public async Task<ApiReply> SendAsync(
         HttpMethod method, string path, string? body, Retries retries, CancellationToken cancellation)
     {
@@ -70,7 +71,7 @@ internal sealed class ServerPool : IDisposable
             if (attempts > retries.Count || TimeLeft() <= _pause
                 || (attempts >= Count && Options.Time.GetElapsedTime(start) >= TimeFor(retries)))
             {
-                // A server that has no leader explains more than one that is dead.
+                // Prefer an HTTP response: "no leader" is more informative than a connection failure.
                 return (answered ?? reply) with { IsInDoubt = isInDoubt };
             }
 
@@ -84,7 +85,7 @@ internal sealed class ServerPool : IDisposable
         TimeSpan TimeLeft() => Retries.Longer(TimeSpan.Zero, retries.Deadline - Options.Time.GetElapsedTime(start));
     }
 
-    /// <summary>Waits as long as between two rounds of attempts.</summary>
+    /// <summary>Waits for the backoff between two rounds of attempts.</summary>
     public Task PauseAsync(CancellationToken cancellation) => Task.Delay(_pause, Options.Time, cancellation);
 
     /// <inheritdoc/>
@@ -108,7 +109,7 @@ internal sealed class ServerPool : IDisposable
 
     private TimeSpan TimeFor(Retries retries) => _hasAnswered || !Options.IsInteractive ? retries.Total : TimeSpan.Zero;
 
-    // Several callers may fail at one server, and must not each skip another one.
+    // Concurrent requests may fail on the same server; only the first advances, so that no server is skipped.
     private void MoveOn(ApiLink failed)
     {
         lock (_gate)
@@ -117,8 +118,8 @@ internal sealed class ServerPool : IDisposable
         }
     }
 
-    // In `raftsim cluster`, the port of a server that was killed, paused or cut off still lists the others. Only the port
-    // changes, so that the token never goes to a host that the user has not named.
+    // In `raftsim cluster`, the port of a killed, paused or isolated server still lists the other servers. Only the port changes,
+    // so that the token is never sent to a host that the user did not specify.
     private async Task<bool> MoveInLocalClusterAsync(ApiLink failed, TimeSpan timeLeft, CancellationToken cancellation)
     {
         TimeSpan limit = Retries.Shorter(TimeSpan.FromSeconds(2), timeLeft);
@@ -144,7 +145,7 @@ internal sealed class ServerPool : IDisposable
             _links.AddRange(_links.Contains(_current) ? [] : [_current]);
         }
 
-        Options.Log?.Invoke($"{asked.Name} is {asked.State}; asking {other.Name} at {url}");
+        Options.Log?.Invoke($"{asked.Name} is {asked.State}; trying {other.Name} at {url}");
         return true;
     }
 }

@@ -15,7 +15,7 @@ internal sealed class WriteContent : ByteArrayContent
         : base(Encoding.UTF8.GetBytes(json ?? "")) =>
         Headers.ContentType = json is null ? null : new("application/json", Encoding.UTF8.WebName);
 
-    /// <summary>Whether a connection has taken the request. Until then, the write has certainly not happened.</summary>
+    /// <summary>Whether sending has started. Until then, the write has certainly not been applied.</summary>
     public bool IsSent => _isSent;
 
     /// <inheritdoc/>

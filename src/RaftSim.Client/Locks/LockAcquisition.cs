@@ -1,6 +1,6 @@
 namespace RaftSim.Client;
 
-/// <summary>One caller's wait for a lock: in the queue of its client, and then at the cluster.</summary>
+/// <summary>One lock acquisition: waits in the client's local queue, then contends for the lock on the cluster.</summary>
 internal sealed class LockAcquisition(VarClient client, LockQueues queues, string path, LockOptions options)
 {
     private readonly TimeProvider _time = client.Servers.Options.Time;
@@ -9,19 +9,19 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
 
     private TimeSpan Elapsed => _time.GetElapsedTime(_start);
 
-    /// <summary>Takes the lock. Returns <see langword="null"/> if another caller has it for the whole time.</summary>
+    /// <summary>Acquires the lock. Returns <see langword="null"/> if it is held by someone else until the timeout.</summary>
     public async Task<VariableLock?> RunAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         (Task turn, Task contended, Action reportContended, Action leave) = queues.Join($"{options.Namespace} {path}");
         VariableLock? held = null;
         try
         {
-            // Another caller in the queue does not show that the lock is taken: it may be waiting for an unavailable cluster.
+            // A waiter ahead in the queue does not prove that the lock is held: it may be waiting for an unavailable cluster.
             TimeSpan grace = timeout > TimeSpan.Zero ? Retries.GraceAfter(timeout) : client.Servers.Usual.Deadline;
             if (!await EndsWithinAsync(turn, timeout, cancellation).ConfigureAwait(false)
                 && !await EndsWithinAsync(Task.WhenAny(turn, contended), grace, cancellation).ConfigureAwait(false))
             {
-                throw new ClusterException(ClusterErrorKind.Unavailable, $"no server has said whether \"{path}\" is locked");
+                throw new ClusterException(ClusterErrorKind.Unavailable, $"no server has reported whether \"{path}\" is locked");
             }
 
             if (turn.IsCompleted && await AcquireAsync(timeout, reportContended, cancellation).ConfigureAwait(false) is { } claim)
@@ -55,7 +55,7 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
         ApiReply? seen = null;
         while (true)
         {
-            // The read ends when the holder releases the lock. A token that may not read can only poll.
+            // The blocking query returns when the holder releases the lock. A token without read permission can only poll.
             TimeSpan wait = Retries.Shorter(Retries.Longer(timeout - Elapsed, TimeSpan.Zero), options.Backoff);
             bool polls = seen?.Status is 403;
             await (polls ? Task.Delay(wait, _time, cancellation) : Task.CompletedTask).ConfigureAwait(false);
@@ -99,7 +99,7 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
         Count = options.RetriesMax,
     };
 
-    // A claim lasts for one TTL. If an outage is longer, or the response came too late to be of use, the next claim goes on.
+    // A claim is valid for one TTL. After a longer outage, or a response that came too late to use, retry with a new claim.
     private bool MayRetry(ApiReply reply, TimeSpan timeout) => reply.Status is 200
         || (reply.IsPassing && options.RetriesMax is int.MaxValue
             && Elapsed < (timeout > TimeSpan.Zero ? timeout : client.Servers.Usual.Total));

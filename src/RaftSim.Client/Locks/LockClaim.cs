@@ -13,49 +13,49 @@ namespace RaftSim.Client;
 // 3. Every lock expires, because only lock-acquire carries the id. On Nomad, a plain write with an id locks without a timer, and
 //    resets the TTL of a lock that is held.
 
-/// <summary>The requests of one lock id: it acquires the lock once, renews it, and releases it.</summary>
+/// <summary>The lifecycle of one lock ID: acquires the lock once, renews it, and releases it.</summary>
 internal sealed class LockClaim(VarClient client, string path, LockOptions options)
 {
-    /// <summary>The part of the TTL after which the holder must stop.</summary>
+    /// <summary>The fraction of the TTL after which the holder must stop.</summary>
     public const double StopAt = 0.8;
 
     private const double RenewAt = 0.2;
 
-    // With an id of our own, lock-acquire is idempotent.
+    // A client-generated lock ID makes lock-acquire idempotent.
     private readonly VarData _proof = new() { Namespace = options.Namespace, Lock = new(Guid.NewGuid().ToString()) };
     private readonly TimeProvider _time = client.Servers.Options.Time;
     private readonly Retries _usual = client.Servers.Usual with { Count = options.RetriesMax };
     private volatile bool _mayHold;
 
-    // The server's timer has not started before this timestamp.
+    // A lower bound for the time at which the server last started its TTL timer.
     private long _renewedAt = client.Servers.Options.Time.GetTimestamp();
 
     public string Path => path;
 
-    /// <summary>The index at which the lock was taken.</summary>
+    /// <summary>The index at which the lock was acquired.</summary>
     public ulong Index { get; private set; }
 
     /// <summary>Whether a caller that has acquired the lock may still act.</summary>
     public bool IsLive => Left(StopAt) > TimeSpan.Zero;
 
-    // Even if a minority of the servers hangs, one that works is asked in time.
+    // Short enough to reach a working server in time, even if a minority of the servers hangs.
     private TimeSpan RenewalLimit => Retries.Shorter(options.Ttl / Math.Max(4, client.Servers.Count + 1), _usual.Attempt);
 
-    /// <summary>Whether a response says that this id does not have the lock.</summary>
+    /// <summary>Whether a response indicates that this ID does not hold the lock.</summary>
     public static bool IsLoss(ApiReply reply) =>
         reply.Status is not 200 && (reply.Status is VarClient.Conflict || reply.Says("variable doesn't "));
 
-    /// <summary>Returns the time until a part of the TTL has passed.</summary>
+    /// <summary>Returns the time until the given fraction of the TTL has elapsed.</summary>
     public TimeSpan Left(double part) =>
         Retries.Longer(TimeSpan.Zero, (options.Ttl * part) - _time.GetElapsedTime(Volatile.Read(ref _renewedAt)));
 
     /// <summary>
-    /// Makes the attempt. The caller holds the lock if the status is 200 and the claim <see cref="IsLive"/>. Otherwise, whatever
-    /// may have been acquired is released.
+    /// Tries to acquire the lock. The caller holds the lock if the status is 200 and the claim <see cref="IsLive"/>. Otherwise,
+    /// whatever may have been acquired is released.
     /// </summary>
     /// <param name="stored">The variable as it was just read.</param>
-    /// <param name="retries">The retries of each request.</param>
-    /// <param name="cancellation">Ends the attempt.</param>
+    /// <param name="retries">The retry policy of each request.</param>
+    /// <param name="cancellation">Cancels the attempt.</param>
     public async Task<ApiReply> AcquireAsync(VarData? stored, Retries retries, CancellationToken cancellation)
     {
         bool isHeld = false;
@@ -80,7 +80,7 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
     /// <summary>Replaces the items of the variable, whose lock the caller holds.</summary>
     public async Task<VarData> WriteAsync(IReadOnlyDictionary<string, string> items, CancellationToken cancellation)
     {
-        // lock-acquire would also take a lock that was lost and is free again.
+        // lock-acquire would also acquire a lock that was lost and is free again.
         ApiReply reply = await RenewAsync(_usual, cancellation).ConfigureAwait(false) with { IsInDoubt = false };
         reply =
             reply.Status is 200 ? await TakeAsync(items, keepsItems: false, _usual, cancellation).ConfigureAwait(false) : reply;
@@ -89,10 +89,10 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
             : reply.Read(VarData.Read);
     }
 
-    /// <summary>Renews the lock for as long as that succeeds, and returns why it no longer does.</summary>
+    /// <summary>Renews the lock periodically until renewal fails, and returns the reason.</summary>
     public async Task<string> KeepAsync(CancellationToken released)
     {
-        // Only a server's refusal ends the lock early. Any other error may come from a proxy, and be transient.
+        // Only a rejection by a server ends the lock early. Any other error may come from a proxy, and be transient.
         string cause = "";
         Retries retries = _usual with
         {
@@ -121,7 +121,7 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
         }
     }
 
-    /// <summary>Frees the lock if this caller may have it. A failure is only logged, because the lock then expires.</summary>
+    /// <summary>Releases the lock if this claim may hold it. A failure is only logged, because the lock then expires.</summary>
     public Task ReleaseAsync() => ReleaseAsync(IsLive ? _usual.Total : Retries.GraceMin);
 
     private async Task ReleaseAsync(TimeSpan retryTime)
@@ -147,8 +147,8 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
         }
     }
 
-    // lock-acquire replaces the items. RaftSim keeps them on request, and Nomad gets those that were read. They are read again
-    // before each retry, which would otherwise undo the writes of a whole outage.
+    // lock-acquire replaces the items. RaftSim honours keep-items; for Nomad, the items just read are sent back. They are re-read
+    // before each retry, which would otherwise overwrite all writes made during an outage.
     private async Task<ApiReply> TakeKeepingItemsAsync(VarData? stored, Retries retries, CancellationToken cancellation)
     {
         long start = _time.GetTimestamp();
@@ -183,7 +183,8 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
         VarLockData terms = new(_proof.Lock!.ID, GoDuration.Format(options.Ttl), GoDuration.Format(options.Delay));
         VarData wanted = _proof with { Path = path, Items = items, Lock = terms };
 
-        // A request that was sent gets time for its response. Otherwise the release could overtake it, and leave the lock taken.
+        // After cancellation, an in-flight request gets a grace period. Otherwise the release could overtake it and leave the
+        // lock held.
         using CancellationTokenSource late = new(Timeout.InfiniteTimeSpan, _time);
         await using var grace = cancellation.Register(() => late.CancelAfter(Retries.GraceMin)).ConfigureAwait(false);
         string query = keepsItems ? "?lock-acquire&keep-items" : "?lock-acquire";

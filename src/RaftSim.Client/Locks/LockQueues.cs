@@ -1,14 +1,14 @@
 namespace RaftSim.Client;
 
 /// <summary>A caller's position in the queue of a lock.</summary>
-/// <param name="Turn">Ends when the caller is first.</param>
-/// <param name="Contended">Ends when the first caller holds the lock, or has found it taken.</param>
-/// <param name="ReportContended">Called by the first caller for that.</param>
+/// <param name="Turn">Completes when the caller reaches the head of the queue.</param>
+/// <param name="Contended">Completes when the head of the queue holds the lock, or has found it held.</param>
+/// <param name="ReportContended">Called by the head of the queue to complete <paramref name="Contended"/>.</param>
 /// <param name="Leave">Leaves the queue. Idempotent.</param>
 internal sealed record LockQueueEntry(Task Turn, Task Contended, Action ReportContended, Action Leave);
 
 /// <summary>
-/// Lets the callers of one client take turns at each lock, so that only one of them waits at the cluster. Thread-safe.
+/// A FIFO queue of local waiters per lock, so that only one waiter per client contends on the cluster. Thread-safe.
 /// </summary>
 internal sealed class LockQueues
 {
@@ -50,7 +50,7 @@ internal sealed class LockQueues
 
     private sealed class Waiters
     {
-        // The first caller has the turn.
+        // In FIFO order. Only the head's task is completed.
         public LinkedList<TaskCompletionSource> Turns { get; } = [];
 
         public TaskCompletionSource Contended { get; set; } = NewSignal();

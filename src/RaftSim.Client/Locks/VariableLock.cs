@@ -2,13 +2,15 @@ using Medallion.Threading;
 
 namespace RaftSim.Client;
 
-/// <summary>A lock that this program holds. It is renewed in the background, and released when it is disposed.</summary>
+/// <summary>
+/// A distributed lock that this process holds. It is renewed in the background, and released when it is disposed.
+/// </summary>
 public sealed class VariableLock : IDistributedSynchronizationHandle
 {
     private readonly CancellationTokenSource _lost = new();
     private readonly CancellationTokenSource _released = new();
 
-    // A write is a lock-acquire. After the release, it would take the lock again.
+    // A write is a lock-acquire. After the release, it would reacquire the lock.
     private readonly SemaphoreSlim _writing = new(1);
     private readonly Lazy<Task> _release;
     private readonly Action _leaveQueue;
@@ -24,8 +26,8 @@ public sealed class VariableLock : IDistributedSynchronizationHandle
     public string Path => Claim.Path;
 
     /// <summary>
-    /// The fencing token: higher for each later holder. A paused program can outlive its lock, so send it to the services that
-    /// the lock protects, and let them refuse a lower one than they have seen.
+    /// The fencing token: increases with each new holder. A paused process can outlive its lock, so send it to the services that
+    /// the lock protects, and have them reject any token lower than the highest they have seen.
     /// </summary>
     public ulong FencingNumber => Claim.Index;
 
@@ -39,7 +41,7 @@ public sealed class VariableLock : IDistributedSynchronizationHandle
     public string? LossReason { get; private set; }
 
     /// <summary>
-    /// Whether the holder may act now. It reads the clock, so it is right even in the first moment after a pause.
+    /// Whether the holder may act now. It reads the clock, so it is accurate even immediately after a process pause.
     /// </summary>
     public bool IsHeld => !_released.IsCancellationRequested && !Lost.IsCancellationRequested && Claim.IsLive;
 
@@ -69,7 +71,7 @@ public sealed class VariableLock : IDistributedSynchronizationHandle
         }
     }
 
-    /// <summary>Releases the lock. If no server answers, the lock expires instead.</summary>
+    /// <summary>Releases the lock. If no server responds, the lock expires instead.</summary>
     public ValueTask DisposeAsync() => new(_release.Value);
 
     /// <inheritdoc cref="DisposeAsync"/>

@@ -4,9 +4,9 @@ using Medallion.Threading;
 
 namespace RaftSim.Client;
 
-/// <summary>Offers locks to code that is written for DistributedLock. Each handle is a <see cref="VariableLock"/>.</summary>
-/// <param name="client">The client, which stays the caller's.</param>
-/// <param name="options">The terms of all locks.</param>
+/// <summary>Adapts variable locks to the DistributedLock library. Each handle is a <see cref="VariableLock"/>.</summary>
+/// <param name="client">The client. The caller keeps ownership of it.</param>
+/// <param name="options">The options for all locks.</param>
 public sealed class VariableLockProvider(ClusterClient client, LockOptions? options = null) : IDistributedLockProvider
 {
     /// <summary>
@@ -33,7 +33,7 @@ public sealed class VariableLockProvider(ClusterClient client, LockOptions? opti
             TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
             BlockingCall.Wait(AcquireAsync(timeout, cancellationToken).AsTask());
 
-        // These two are not async, so that an invalid timeout throws at once.
+        // These two are not async, so that an invalid timeout throws synchronously.
         public ValueTask<IDistributedSynchronizationHandle?> TryAcquireAsync(
             TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
             AwaitAsync(client.TryLockAsync(path, timeout, options, cancellationToken));

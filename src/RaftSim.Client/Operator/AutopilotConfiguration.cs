@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace RaftSim.Client;
 
-/// <summary>The settings of autopilot, which all servers share.</summary>
+/// <summary>The cluster-wide autopilot settings.</summary>
 public sealed record AutopilotConfiguration
 {
     internal const string Path = "/v1/operator/autopilot/configuration";
@@ -10,22 +10,22 @@ public sealed record AutopilotConfiguration
     /// <summary>Whether dead servers are removed.</summary>
     public bool CleanupDeadServers { get; init; } = true;
 
-    /// <summary>How long a healthy server may be without contact to the leader.</summary>
+    /// <summary>The maximum time without leader contact before a server is unhealthy.</summary>
     public TimeSpan LastContactThreshold { get; init; } = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>How many entries a healthy server may lack.</summary>
+    /// <summary>The maximum number of log entries by which a healthy server may trail the leader.</summary>
     public ulong MaxTrailingLogs { get; init; } = 250;
 
-    /// <summary>The number of voters that the removal of dead servers leaves.</summary>
+    /// <summary>The minimum number of voters that dead server cleanup must leave.</summary>
     public ulong MinQuorum { get; init; }
 
-    /// <summary>How long a server must be healthy before it gets a vote.</summary>
+    /// <summary>How long a server must be healthy before it is promoted to voter.</summary>
     public TimeSpan ServerStabilizationTime { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Whether each zone has one voter.</summary>
+    /// <summary>Whether each redundancy zone has one voter.</summary>
     public bool EnableRedundancyZones { get; init; }
 
-    /// <summary>Whether new servers get their votes whatever their version is.</summary>
+    /// <summary>Whether upgrade migration is disabled, so that new servers are promoted regardless of their version.</summary>
     public bool DisableUpgradeMigration { get; init; }
 
     /// <summary>Whether upgrades use the servers' custom versions.</summary>

@@ -8,7 +8,7 @@ public sealed record ClusterHealth(bool IsHealthy, int FailureTolerance, IReadOn
 {
     internal const string Path = "/v1/operator/autopilot/health";
 
-    /// <summary>The whole reply, which may also describe zones, read replicas and an upgrade.</summary>
+    /// <summary>The raw response, which may also describe zones, read replicas and an upgrade.</summary>
     internal JsonFields Json { get; init; } = JsonFields.None;
 
     internal static ClusterHealth Read(JsonFields json) => new(
@@ -25,10 +25,10 @@ public sealed record PeerHealth(RaftPeer Peer)
     /// <summary>Whether it is alive and has kept up with the leader.</summary>
     public bool IsHealthy { get; init; }
 
-    /// <summary>Its status as a member: <c>alive</c>, <c>failed</c>, <c>left</c> or another word of Nomad.</summary>
+    /// <summary>Its membership status: <c>alive</c>, <c>failed</c>, <c>left</c> or another Nomad status.</summary>
     public string Status { get; init; } = "";
 
-    /// <summary>The version of its program.</summary>
+    /// <summary>Its build version.</summary>
     public string Version { get; init; } = "";
 
     /// <summary>The time since it has heard from the leader; <see langword="null"/> if it never has.</summary>

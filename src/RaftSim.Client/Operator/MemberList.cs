@@ -13,7 +13,7 @@ internal sealed record MemberList(string ServerName, string ServerRegion, IReadO
         json[nameof(Members)].List(nameof(Members), static member => new ClusterMember(member)));
 }
 
-/// <summary>A server as the membership describes it.</summary>
+/// <summary>One server in the member list.</summary>
 internal sealed class ClusterMember(JsonFields json)
 {
     /// <summary>Its name with its region.</summary>

@@ -1,8 +1,8 @@
 namespace RaftSim.Client;
 
-/// <summary>The servers that take part in Raft.</summary>
+/// <summary>The Raft configuration: the cluster's peer set.</summary>
 /// <param name="Servers">The servers.</param>
-/// <param name="Index">The index of the entry that has made this configuration.</param>
+/// <param name="Index">The index of the log entry that contains this configuration.</param>
 public sealed record RaftConfiguration(IReadOnlyList<RaftPeer> Servers, ulong Index)
 {
     internal const string Path = "/v1/operator/raft/configuration";
@@ -17,15 +17,15 @@ public sealed record RaftConfiguration(IReadOnlyList<RaftPeer> Servers, ulong In
         };
 }
 
-/// <summary>A server that takes part in Raft.</summary>
+/// <summary>A server in the Raft configuration.</summary>
 /// <param name="Id">Its id.</param>
 /// <param name="Name">Its name with its region, such as <c>s1.global</c>.</param>
 /// <param name="Address">Its Raft address.</param>
-/// <param name="IsLeader">Whether it leads.</param>
-/// <param name="IsVoter">Whether it has a vote.</param>
+/// <param name="IsLeader">Whether it is the leader.</param>
+/// <param name="IsVoter">Whether it is a voter.</param>
 public sealed record RaftPeer(string Id, string Name, string Address, bool IsLeader, bool IsVoter)
 {
-    // The configuration has a Node, and the health report a Name.
+    // The name is in the JSON field Node in the Raft configuration, and in Name in the health report.
     internal static RaftPeer Read(JsonFields json) => new(
         json["ID"].Text, json["Node"].Text + json[nameof(Name)].Text, json[nameof(Address)].Text, json["Leader"].Flag,
         json["Voter"].Flag);

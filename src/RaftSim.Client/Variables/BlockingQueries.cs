@@ -6,7 +6,7 @@ namespace RaftSim.Client;
 /// </summary>
 internal sealed class BlockingQueries(ServerPool servers)
 {
-    /// <summary>The most queries at once.</summary>
+    /// <summary>The maximum number of concurrent queries.</summary>
     public const int ConcurrencyMax = 48;
 
     private static readonly TimeSpan _pollInterval = TimeSpan.FromSeconds(1);
@@ -16,8 +16,8 @@ internal sealed class BlockingQueries(ServerPool servers)
     private int _running;
 
     /// <summary>
-    /// Waits until a variable has changed after an index, or the time is over. Returns <see langword="null"/> if the caller must
-    /// read the variable itself, because the query has failed or was not sent.
+    /// Waits until a variable has changed after an index, or the wait times out. Returns <see langword="null"/> if the caller
+    /// must read the variable itself, because the query has failed or was not sent.
     /// </summary>
     public async Task<ApiReply?> WaitAsync(string path, ulong index, TimeSpan wait, CancellationToken cancellation)
     {
@@ -37,7 +37,7 @@ internal sealed class BlockingQueries(ServerPool servers)
             Interlocked.Decrement(ref _running);
         }
 
-        // A server or a proxy that does not wait must not cause a busy loop.
+        // A server or a proxy that ignores the wait parameter must not cause a busy loop.
         bool hasFailed = reply is null or { IsPassing: true } or { Status: >= 500 };
         if (reply is null)
         {
@@ -51,7 +51,9 @@ internal sealed class BlockingQueries(ServerPool servers)
         return hasFailed ? null : reply;
     }
 
-    /// <summary>Does the same for <see cref="VarClient.Wait"/>, with one query for all callers.</summary>
+    /// <summary>
+    /// Like <see cref="WaitAsync"/> with a wait of <see cref="VarClient.Wait"/>, but concurrent callers share one query.
+    /// </summary>
     public async Task<ApiReply?> WaitSharedAsync(string path, ulong index, CancellationToken cancellation)
     {
         SharedQuery? query;

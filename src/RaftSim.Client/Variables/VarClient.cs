@@ -2,13 +2,13 @@ using System.Runtime.CompilerServices;
 
 namespace RaftSim.Client;
 
-/// <summary>The requests about variables. Each failure is a <see cref="ClusterException"/>.</summary>
+/// <summary>The client for the variables API. Every failure throws a <see cref="ClusterException"/>.</summary>
 internal sealed class VarClient(ServerPool servers)
 {
     public const int Conflict = 409;
 
     /// <summary>
-    /// How long a read waits. It is short, because a server that vanishes in silence is noticed only afterwards.
+    /// The wait time of a blocking query. It is short, because a server that fails silently is only detected after it.
     /// </summary>
     public static TimeSpan Wait => TimeSpan.FromSeconds(10);
 
@@ -19,11 +19,11 @@ internal sealed class VarClient(ServerPool servers)
     /// <summary>Returns the error for a response that the caller did not expect.</summary>
     public static ClusterException FailureOf(ApiReply reply) => Checked(reply).ToException();
 
-    /// <summary>Returns the variable in the reply to a read, or <see langword="null"/> if there is no such variable.</summary>
+    /// <summary>Returns the variable in the response to a read, or <see langword="null"/> if there is no such variable.</summary>
     public static VarData? Found(ApiReply reply) =>
         reply.Status is 404 && reply.Says("variable not found") ? null : Checked(reply).Read(VarData.Read);
 
-    /// <summary>Returns the variable that a write has met. Its index is 0 if it is locked or missing.</summary>
+    /// <summary>Returns the variable that a write conflicted with. Its index is 0 if it is locked or missing.</summary>
     public static VarData Met(ApiReply conflict) => (conflict with { Status = 200 }).Read(VarData.Read);
 
     /// <summary>Returns the variables of a page.</summary>
@@ -58,7 +58,7 @@ internal sealed class VarClient(ServerPool servers)
             throw FailureOf(reply);
         }
 
-        // A repeated deletion conflicts with its own first attempt, if that was carried out.
+        // A retried delete conflicts with its own first attempt, if that was applied.
         if (reply.Status is Conflict && !(reply.IsInDoubt && await IsMissingAsync(path, cancellation).ConfigureAwait(false)))
         {
             throw Refusal(reply, index);
@@ -69,7 +69,7 @@ internal sealed class VarClient(ServerPool servers)
     public async Task<bool> IsMissingAsync(string path, CancellationToken cancellation) =>
         await SendAsync(HttpMethod.Get, path, "", null, servers.Usual, cancellation).ConfigureAwait(false) is { Status: 404 };
 
-    /// <summary>Returns a variable now, after each change, and whenever a wait has ended without one.</summary>
+    /// <summary>Yields the variable immediately, after each change, and whenever a blocking query times out.</summary>
     public async IAsyncEnumerable<VarData?> FollowAsync(string path, [EnumeratorCancellation] CancellationToken cancellation)
     {
         Retries retries = servers.Usual with { Total = TimeSpan.MaxValue };
@@ -88,10 +88,10 @@ internal sealed class VarClient(ServerPool servers)
     /// <param name="path">The variable.</param>
     /// <param name="change">The blocking query.</param>
     /// <param name="hasSucceeded">
-    /// Whether this read has worked before. Every error of a server or proxy is then transient.
+    /// Whether this read has succeeded before. If so, every server or proxy error is treated as transient.
     /// </param>
-    /// <param name="retries">Returns the retries of the read, once the blocking query has ended.</param>
-    /// <param name="cancellation">Ends the wait.</param>
+    /// <param name="retries">Returns the retry policy of the read, once the blocking query has ended.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
     public async Task<ApiReply> ReadAfterAsync(
         string path, Task<ApiReply?> change, bool hasSucceeded, Func<Retries> retries, CancellationToken cancellation)
     {
@@ -132,7 +132,7 @@ internal sealed class VarClient(ServerPool servers)
         string conflict = $"Check-and-Set conflict: variable \"{met.Path}\"";
         string message = (index, met.ModifyIndex) switch
         {
-            _ when reply.IsInDoubt => "outcome unknown: an attempt got no answer, and the next one met a conflict",
+            _ when reply.IsInDoubt => "outcome unknown: an attempt got no response, and the retry hit a conflict",
             (null, _) => $"variable \"{met.Path}\" is locked",
             (_, 0) => $"{conflict} does not exist or is locked, so it does not match the index {index}",
             (0, _) => $"{conflict} exists with the index {met.ModifyIndex}",

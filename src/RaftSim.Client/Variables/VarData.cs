@@ -3,10 +3,10 @@ using System.Text.Json;
 
 namespace RaftSim.Client;
 
-/// <summary>A variable, with the members that it has in the JSON of the API.</summary>
+/// <summary>The JSON representation of a variable in the HTTP API.</summary>
 internal sealed record VarData
 {
-    /// <summary>The namespace. If a request has none here, that of its query counts.</summary>
+    /// <summary>The namespace. If the request body has none, the query parameter applies.</summary>
     public string? Namespace { get; init; }
 
     /// <summary>The path.</summary>
@@ -24,13 +24,15 @@ internal sealed record VarData
     /// <summary>The time of the last write, in nanoseconds since 1970.</summary>
     public long ModifyTime { get; init; }
 
-    /// <summary>The values by their keys. A list has none, and a variable that only serves as a lock may have none.</summary>
+    /// <summary>
+    /// The values by their keys. List results have none, and a variable that only serves as a lock may have none.
+    /// </summary>
     public IReadOnlyDictionary<string, string>? Items { get; init; }
 
     /// <summary>The lock, if the variable has one and the token may see it.</summary>
     public VarLockData? Lock { get; init; }
 
-    /// <summary>Reads a reply.</summary>
+    /// <summary>Parses a response body.</summary>
     public static VarData Read(JsonFields json) => new()
     {
         Namespace = JsonFields.Whole(json)[nameof(Namespace)].Text,
@@ -50,7 +52,7 @@ internal sealed record VarData
         ? path
         : throw new SettingException($"path \"{given}\": must be 1 to 128 of the characters a-z, A-Z, 0-9, -, _, ~ and /");
 
-    /// <summary>Whether a text can be the path of a variable.</summary>
+    /// <summary>Whether a string is a valid variable path.</summary>
     public static bool IsPath(string text) => text.Length is > 0 and <= 128
         && text.AsSpan().TrimStart("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_~/").IsEmpty;
 
@@ -87,13 +89,13 @@ internal sealed record VarData
         return Encoding.UTF8.GetString(bytes.ToArray());
     }
 
-    /// <summary>Whether two variables have the same items. One that is missing has none.</summary>
+    /// <summary>Whether two variables have the same items. A missing variable has none.</summary>
     public static bool HaveSameItems(VarData? one, VarData? other) =>
         (one?.Items?.ToHashSet() ?? []).SetEquals(other?.Items?.ToArray() ?? []);
 }
 
 /// <summary>The lock of a variable.</summary>
-/// <param name="ID">What its holder shows to renew or release it.</param>
-/// <param name="TTL">How long a renewal lasts, as a Go duration.</param>
-/// <param name="LockDelay">How long it stays taken after it has expired.</param>
+/// <param name="ID">The lock ID, which the holder sends to renew or release the lock.</param>
+/// <param name="TTL">The time to live after each renewal, as a Go duration.</param>
+/// <param name="LockDelay">How long the lock cannot be acquired after it has expired.</param>
 internal sealed record VarLockData(string? ID, string? TTL = null, string? LockDelay = null);

@@ -2,9 +2,11 @@ using System.Collections.ObjectModel;
 
 namespace RaftSim.Client;
 
-/// <summary>A path with a few keys and values.</summary>
+/// <summary>A small set of key/value items stored under a path.</summary>
 /// <param name="Path">Its name.</param>
-/// <param name="Items">The values by their keys. Empty in a list, and possibly in a variable that only serves as a lock.</param>
+/// <param name="Items">
+/// The values by their keys. Empty in list results, and possibly in a variable that only serves as a lock.
+/// </param>
 /// <param name="ModifyIndex">The index of the last change, which check-and-set compares.</param>
 public sealed record Variable(string Path, IReadOnlyDictionary<string, string> Items, ulong ModifyIndex)
 {

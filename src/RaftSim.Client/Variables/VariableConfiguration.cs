@@ -2,7 +2,7 @@ using Microsoft.Extensions.Configuration;
 
 namespace RaftSim.Client;
 
-/// <summary>Offers the items of a variable as settings, and reloads them when they change.</summary>
+/// <summary>A configuration provider that exposes a variable's items as settings, and reloads them when they change.</summary>
 internal sealed class VariableConfiguration(VarClient client, string path, bool isOptional) : ConfigurationProvider, IDisposable
 {
     private readonly Lock _gate = new();
@@ -30,7 +30,8 @@ internal sealed class VariableConfiguration(VarClient client, string path, bool 
             throw new ClusterException(ClusterErrorKind.Refused, $"variable \"{path}\" does not exist, and is not optional");
         }
 
-        // An earlier watch may have passed this reading. A new one begins at it, and so misses no change.
+        // The previous watch may already be ahead of this read. Restarting the watch from this value ensures that no change is
+        // missed.
         lock (_gate)
         {
             Data = SettingsOf(variable);
@@ -76,7 +77,7 @@ internal sealed class VariableConfiguration(VarClient client, string path, bool 
             }
             catch (Exception e) when (e is ClusterException or AggregateException or FormatException)
             {
-                // A right may return, and the next values may be valid.
+                // Keep watching: a revoked permission may be granted again, and the next values may be valid.
                 Report(e);
                 TimeSpan pause = e is ClusterException ? VarClient.Wait : TimeSpan.Zero;
                 await Task.Delay(pause, client.Servers.Options.Time, ended).ConfigureAwait(false);

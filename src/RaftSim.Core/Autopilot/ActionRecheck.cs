@@ -1,14 +1,14 @@
 namespace RaftSim.Autopilot;
 
 /// <summary>
-/// Checks each planned action again just before it is issued, because the cluster may have changed since the round was planned.
-/// It can only drop actions. This is stricter than the original, which issues everything that it planned: see docs/AUTOPILOT.md.
+/// Revalidates each planned action just before it is issued, because the cluster may have changed since the round was planned. It
+/// can only drop actions. This is stricter than raft-autopilot, which issues everything that it planned: see docs/AUTOPILOT.md.
 /// </summary>
 internal static class ActionRecheck
 {
-    /// <summary>Returns why an action must no longer be issued; none if it still may.</summary>
+    /// <summary>Returns why an action must no longer be issued; none if it is still valid.</summary>
     /// <param name="action">The action.</param>
-    /// <param name="view">What is known now, without the servers that this round has removed already.</param>
+    /// <param name="view">The current inputs, without the servers that this round has already removed.</param>
     /// <param name="state">The latest state, updated with the view; <see langword="null"/> before the first one.</param>
     /// <param name="promoter">The policy.</param>
     public static Why WhyDropped(
@@ -48,9 +48,9 @@ internal static class ActionRecheck
                 return Why.None;
             }
 
-            // Another voter has failed since the plan was made, so it is demoted first. Demoting the healthy voter
-            // first would lower the failure tolerance in between. This does not delay the healthy voter for long: while
-            // the unhealthy one must keep its vote, the healthy one must keep its own all the more.
+            // Another voter has failed since the plan was made, so it is demoted first. Demoting the healthy voter first would
+            // temporarily lower the failure tolerance. This adds little delay: whenever the unhealthy voter cannot be demoted,
+            // the healthy one cannot be either.
             if (action.Kind == AutopilotActionKind.Demote && wanted.Kind == AutopilotActionKind.Demote
                 && server.Health.Healthy && state.Find(wanted.Server) is { Health.Healthy: false } failed)
             {
@@ -75,7 +75,7 @@ internal static class ActionRecheck
             : new(ReasonCode.Unhealthy, $"it is no longer healthy ({AutopilotEngine.ExplainHealth(view, server)})");
     }
 
-    /// <summary>Returns why a server must keep its vote, whatever the policy wants; none if it may lose it.</summary>
+    /// <summary>Returns why a server must not be demoted, regardless of the policy; none if it may be.</summary>
     public static Why WhyNotDemoted(AutopilotServerState server, VoteCount votes) => server.State switch
     {
         RaftState.NonVoter => new(ReasonCode.HasNoVote, "it is no longer a voter"),
@@ -83,7 +83,9 @@ internal static class ActionRecheck
         _ => server.HasVotingRights ? votes.WhyNotDemoted(server.Health.Healthy) : Why.None,
     };
 
-    /// <summary>Returns why leadership must not move to a server, whatever the policy wants; none if it may.</summary>
+    /// <summary>
+    /// Returns why leadership must not be transferred to a server, regardless of the policy; none if it may be.
+    /// </summary>
     public static Why WhyNotLeader(AutopilotInputs view, AutopilotServerState server)
     {
         if (server.State == RaftState.Leader)

@@ -1,28 +1,28 @@
 namespace RaftSim.Autopilot;
 
-/// <summary>What autopilot wants to do with a server.</summary>
+/// <summary>The kinds of action that autopilot takes on a server.</summary>
 public enum AutopilotActionKind : byte
 {
-    /// <summary>Give a non-voter a vote.</summary>
+    /// <summary>Promote a non-voter to voter.</summary>
     Promote,
 
-    /// <summary>Take a voter's vote.</summary>
+    /// <summary>Demote a voter to non-voter.</summary>
     Demote,
 
-    /// <summary>Remove a server that membership does not know from the Raft configuration.</summary>
+    /// <summary>Remove a server that is not in the member list from the Raft configuration.</summary>
     RemoveStale,
 
-    /// <summary>Make membership forget a failed server, which also removes it from the Raft configuration.</summary>
+    /// <summary>Remove a failed server from the member list, which also removes it from the Raft configuration.</summary>
     RemoveFailed,
 
-    /// <summary>Move leadership to a server.</summary>
+    /// <summary>Transfer leadership to a server.</summary>
     TransferLeadership,
 }
 
-/// <summary>One action that autopilot wants.</summary>
-/// <param name="Id">The driver's number for the action; the result is reported with it.</param>
+/// <summary>One action planned by autopilot.</summary>
+/// <param name="Id">The ID that the driver assigns to the action; the result is reported with it.</param>
 /// <param name="Kind">What to do.</param>
-/// <param name="Server">The server to do it to.</param>
+/// <param name="Server">The target server.</param>
 /// <param name="Name">The server's member name; empty if not known.</param>
 /// <param name="Reason">The human-readable reason.</param>
 public sealed record AutopilotAction(ulong Id, AutopilotActionKind Kind, ServerId Server, string Name, string Reason)
@@ -30,7 +30,7 @@ public sealed record AutopilotAction(ulong Id, AutopilotActionKind Kind, ServerI
     internal AutopilotAction(AutopilotActionKind kind, ServerId server, string name, Why why)
         : this(0, kind, server, name, why.Text) => ReasonCode = why.Code;
 
-    /// <summary>The reason as a code, for programs.</summary>
+    /// <summary>The machine-readable reason.</summary>
     public ReasonCode ReasonCode { get; init; }
 }
 
@@ -44,7 +44,7 @@ public enum AutopilotEventKind : byte
     /// <summary>An action was issued, done, or failed.</summary>
     Action,
 
-    /// <summary>Something was not done; the event says why.</summary>
+    /// <summary>An action was blocked or skipped; the event gives the reason.</summary>
     Refusal,
 }
 
@@ -55,6 +55,6 @@ public enum AutopilotEventKind : byte
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AutopilotEvent(AutopilotEventKind Kind, ServerId Server, string Text)
 {
-    /// <summary>The event as a code, for programs.</summary>
+    /// <summary>The machine-readable event code.</summary>
     public EventCode Code { get; init; }
 }

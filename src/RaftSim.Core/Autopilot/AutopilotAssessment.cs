@@ -1,14 +1,14 @@
 namespace RaftSim.Autopilot;
 
-/// <summary>What you know about one server of a cluster, for <see cref="AutopilotEngine.Assess"/>.</summary>
-/// <param name="Name">Its name, which no other server has.</param>
+/// <summary>The observed state of one server of a cluster, for <see cref="AutopilotEngine.Assess"/>.</summary>
+/// <param name="Name">Its unique name.</param>
 /// <param name="IsAlive">Whether your failure detector considers it alive. Only a server that is not alive is removed.</param>
 public sealed record ObservedServer(string Name, bool IsAlive)
 {
-    /// <summary>Whether it leads. Default: no.</summary>
+    /// <summary>Whether it is the leader. Default: no.</summary>
     public bool IsLeader { get; init; }
 
-    /// <summary>Whether it votes. Default: yes.</summary>
+    /// <summary>Whether it is a voter. Default: yes.</summary>
     public bool IsVoter { get; init; } = true;
 
     /// <summary>The time since it has heard from the leader. Default: 0.</summary>
@@ -33,7 +33,7 @@ public sealed record ObservedServer(string Name, bool IsAlive)
     public bool IsReadReplica { get; init; }
 }
 
-/// <summary>What autopilot concludes from a list of servers.</summary>
+/// <summary>The result of <see cref="AutopilotEngine.Assess"/>: health, failure tolerance and the next actions.</summary>
 public sealed class AutopilotAssessment
 {
     internal AutopilotAssessment(
@@ -52,10 +52,10 @@ public sealed class AutopilotAssessment
     public IReadOnlyDictionary<string, string> Unhealthy { get; }
 
     /// <summary>
-    /// The next actions, in order. Carry them out one at a time, stop at a failure, and assess the cluster again.
+    /// The next actions, in order. Execute them one at a time, stop at a failure, and assess the cluster again.
     /// </summary>
     public IReadOnlyList<AutopilotAction> Actions { get; }
 
-    /// <summary>What autopilot leaves undone, each as one line with the reason.</summary>
+    /// <summary>The actions that were blocked, each as one line with the reason.</summary>
     public IReadOnlyList<string> Refusals { get; }
 }

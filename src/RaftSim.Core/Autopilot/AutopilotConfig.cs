@@ -19,7 +19,7 @@ public sealed record AutopilotConfig
     public bool CleanupDeadServers { get; init; }
 
     /// <summary>
-    /// The longest silence from the leader before a server counts as unhealthy. Any value is stored; Nomad's default: 200 ms.
+    /// The maximum time without leader contact before a server counts as unhealthy. Any value is stored; Nomad's default: 200 ms.
     /// </summary>
     [Description("Maximum time without leader contact before a server is unhealthy")]
     public Duration LastContactThreshold { get; init; }
@@ -46,7 +46,7 @@ public sealed record AutopilotConfig
     [Description("Keep one voter for each redundancy zone")]
     public bool EnableRedundancyZones { get; init; }
 
-    /// <summary>Whether the upgrade migration is switched off. Default: false.</summary>
+    /// <summary>Whether the upgrade migration is disabled. Default: false.</summary>
     [Description("Disable upgrade migration")]
     public bool DisableUpgradeMigration { get; init; }
 

@@ -1,11 +1,11 @@
 namespace RaftSim.Autopilot;
 
-// Runs the rounds of actions: first the changes that the policy wants, then the removal of dead servers.
+// Runs the reconcile and prune rounds: first the policy's changes, then dead server cleanup.
 public sealed partial class AutopilotDriver
 {
     private readonly Queue<AutopilotAction> _planned = new();
 
-    // Servers that the current round has removed. Membership may carry out a removal later; until then the server must
+    // Servers that the current round has removed. The membership layer may execute a removal later; until then the server must
     // not be counted again.
     private readonly SortedSet<ServerId> _removed = [];
 
@@ -15,17 +15,17 @@ public sealed partial class AutopilotDriver
     private bool _reconcileDue;
     private bool _pruneDue;
 
-    // Continues from run to run, so that the completion of an earlier run's action is recognized.
+    // Not reset between runs, so that a stale completion from an earlier run is recognized.
     private ulong _lastActionId;
     private AutopilotAction? _inFlight;
     private AutopilotAction? _toIssue;
 
     /// <summary>
-    /// Reports that an action has ended. Every action taken from the driver must be reported exactly once, unless the
-    /// driver was stopped in between. A failure ends the round, except when removing a failed server, which membership
-    /// only attempts. Unknown numbers are ignored.
+    /// Reports that an action has completed. Every action taken from the driver must be reported exactly once, unless the driver
+    /// was stopped in between. A failure ends the round, except when removing a failed server, which is best-effort. Unknown IDs
+    /// are ignored.
     /// </summary>
-    /// <param name="actionId">The number of the action.</param>
+    /// <param name="actionId">The ID of the action.</param>
     /// <param name="succeeded">Whether the action succeeded.</param>
     /// <param name="detail">The human-readable reason for a failure.</param>
     /// <param name="now">The time.</param>
@@ -49,7 +49,7 @@ public sealed partial class AutopilotDriver
         }
     }
 
-    // Continues until an action is under way or nothing is left to do. A failed round does not prevent the next one.
+    // Continues until an action is in flight or nothing is left to do. A failed round does not prevent the next one.
     private void Act(AutopilotInputs view)
     {
         while (_inFlight is null)
@@ -77,8 +77,8 @@ public sealed partial class AutopilotDriver
         }
     }
 
-    // Postpones the removal of servers that no published state has shown as dead. Observers of the cluster's health
-    // must see a server fail before it disappears. One that has returned since is a new server.
+    // Postpones the removal of servers that no published state has shown as dead. Observers of the cluster's health must see a
+    // server fail before it disappears. A server that has rejoined since counts as a new one.
     private ReconcilePlan OnlyShown(ReconcilePlan plan)
     {
         var shown = new List<AutopilotAction>();
@@ -132,11 +132,11 @@ public sealed partial class AutopilotDriver
         RaiseIssued(_inFlight);
     }
 
-    /// <summary>Returns the state that the next action would be judged by.</summary>
+    /// <summary>Returns the state that the next action would be checked against.</summary>
     internal AutopilotState? StateBy(AutopilotInputs view) => BroughtUpTo(Complete(view, _stateLogEnd, []));
 
-    // Updates the latest state with the current membership and Raft configuration. The stats remain those of the last
-    // round, judged against the log end of that round.
+    // Updates the latest state with the current membership and Raft configuration. The stats remain those of the last round,
+    // compared with the log end of that round.
     private AutopilotState? BroughtUpTo(AutopilotInputs inputs) =>
         State is null ? null : AutopilotEngine.ComputeState(inputs, Remembered, _promoter).State;
 

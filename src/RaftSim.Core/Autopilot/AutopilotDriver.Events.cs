@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace RaftSim.Autopilot;
 
-// Raises the human-readable events. They report changes, not conditions: a reason that stays the same is reported once.
+// Raises the human-readable events. They are edge-triggered: a reason that stays the same is reported once.
 public sealed partial class AutopilotDriver
 {
     // Servers last reported as unhealthy. A server without any report counts as healthy.
@@ -143,7 +143,7 @@ public sealed partial class AutopilotDriver
         _ => ("transfer leadership to", "transferring leadership to", "transferred leadership to"),
     };
 
-    // The refusals of one kind of round, in the current round and the one before.
+    // Deduplicates the refusals of one kind of round (reconcile or prune) against the current and the previous round.
     private sealed class ToldRefusals
     {
         private SortedSet<string> _before = new(StringComparer.Ordinal);

@@ -1,14 +1,14 @@
 namespace RaftSim.Autopilot;
 
-// Explains the current situation without deciding or changing anything. It plans the next round with the same functions
-// as Act and reports the outcome.
+// Explains the current state with a dry run: it plans the next round with the same functions as RunActions, changes nothing, and
+// reports the outcome.
 public sealed partial class AutopilotDriver
 {
     /// <summary>
     /// Explains how autopilot sees every server now, and what it would do if the next round were now and all its
     /// actions succeeded. Events are not included, because the caller that takes them has them already.
     /// </summary>
-    /// <param name="view">What is known now.</param>
+    /// <param name="view">The current inputs.</param>
     /// <param name="now">The time.</param>
     public AutopilotExplanation Explain(AutopilotInputs view, MonoTime now)
     {
@@ -72,7 +72,7 @@ public sealed partial class AutopilotDriver
         return outlook;
     }
 
-    // Explains why a dead server stays when no plan mentions it: the policy spares it, or the clean-up is off.
+    // Explains why a dead server stays when no plan mentions it: the policy exempts it, or dead server cleanup is disabled.
     private void ForeseeRemovals(AutopilotInputs inputs, Outlook outlook)
     {
         AutopilotState? state = BroughtUpTo(inputs);
@@ -96,8 +96,8 @@ public sealed partial class AutopilotDriver
         }
     }
 
-    // Finds the servers that still have to become healthy or stable: those that the policy would promote if every
-    // server without a vote had always been healthy.
+    // Finds the servers that still have to become healthy or stable: those that the policy would promote if every non-voter had
+    // always been healthy.
     private void ForeseePromotions(AutopilotInputs inputs, AutopilotState? state, Outlook outlook)
     {
         if (state is null || inputs.Config is not { } config)
@@ -124,8 +124,8 @@ public sealed partial class AutopilotDriver
         }
     }
 
-    // Applies a plan hypothetically and returns the resulting view. The policy has just made the plan and is not asked
-    // again before each action, because it would examine the whole cluster each time. The votes are counted again, though.
+    // Applies a plan hypothetically and returns the resulting view. The policy has just made the plan and is not consulted again
+    // before each action, because it would examine the whole cluster each time. The voters are recounted, though.
     private AutopilotInputs Foresee(ReconcilePlan plan, AutopilotInputs inputs, AutopilotState? state, Outlook outlook)
     {
         foreach (AutopilotRefusal refusal in plan.Refusals)
@@ -133,7 +133,7 @@ public sealed partial class AutopilotDriver
             outlook.Add(refusal.Server, refusal.Reason);
         }
 
-        // A plan may list a server twice, and the action under way is explained already.
+        // A plan may list a server twice, and the in-flight action is explained already.
         SortedSet<ServerId> seen = _inFlight is null ? [] : [_inFlight.Server];
         SortedDictionary<ServerId, RaftSuffrage?> changes = [];
         var servers = new ById<AutopilotServerState>(state?.Servers ?? [], static server => server.Server.Id);
@@ -207,7 +207,7 @@ public sealed partial class AutopilotDriver
     // Rounds down to whole seconds, which is precise enough for a reader.
     private static Duration Whole(Duration span) => Duration.Seconds(span.Nanos / Duration.Seconds(1).Nanos);
 
-    // Collects the remarks on each server, in the order in which they are added.
+    // Collects the explanation lines for each server, in the order in which they are added.
     private sealed class Outlook
     {
         private readonly SortedDictionary<ServerId, string> _lines = [];

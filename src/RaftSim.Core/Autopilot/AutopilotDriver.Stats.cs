@@ -3,14 +3,14 @@ namespace RaftSim.Autopilot;
 // Runs the rounds of stats requests. Each round ends in a new state.
 public sealed partial class AutopilotDriver
 {
-    // The last unanswered request to each server.
+    // The latest outstanding request to each server.
     private readonly SortedDictionary<ServerId, StatsRequest> _outstanding = [];
     private readonly SortedDictionary<ServerId, ServerStats> _fetched = [];
 
     private readonly SortedSet<ServerId> _departed = [];
     private readonly StallDetector _stalls;
 
-    // Continues from run to run, so that a reply to an earlier run is recognized.
+    // Not reset between runs, so that a stale reply from an earlier run is recognized.
     private ulong _round;
     private bool _roundOpen;
     private int _unanswered;
@@ -19,11 +19,11 @@ public sealed partial class AutopilotDriver
     private MonoTime _nextRound = MonoTime.Never;
     private MonoTime _askAgainAt;
 
-    // The end of the local log when the open round began. The stats of that round are judged against it.
+    // The end of the local log when the open round began. The stats of that round are compared with it.
     private LogEnd _roundLogEnd;
     private LogIndex _roundCommit;
 
-    // The log end that the stats of the latest state were judged against.
+    // The log end that the stats of the latest state were compared with.
     private LogEnd _stateLogEnd;
 
     // When the latest state was computed.
@@ -33,11 +33,11 @@ public sealed partial class AutopilotDriver
     private bool _stateUpdated;
 
     /// <summary>
-    /// Handles the report of a server. A report is ignored if its round is closed or if it answers no request.
+    /// Handles a server's stats reply. It is ignored if its round is closed or if it matches no outstanding request.
     /// </summary>
     /// <param name="server">The server that reported.</param>
-    /// <param name="round">The round of the request that the report answers.</param>
-    /// <param name="stats">The report.</param>
+    /// <param name="round">The round of the request that this reply belongs to.</param>
+    /// <param name="stats">The stats.</param>
     /// <param name="now">The time.</param>
     public void StatsReceived(ServerId server, ulong round, in ServerStats stats, MonoTime now)
     {
@@ -59,8 +59,8 @@ public sealed partial class AutopilotDriver
     }
 
     /// <summary>
-    /// Asks a server again that has announced itself before it answered. It may have been restarting when it was asked, and
-    /// would otherwise appear unhealthy in the first state. Later states use its previous report.
+    /// Resends the stats request to a server that announces itself while the request is outstanding. It may have been restarting
+    /// when the request was sent, and would otherwise appear unhealthy in the first state. Later states use its previous stats.
     /// </summary>
     internal void ServerAnnounced(ServerId server)
     {
@@ -79,8 +79,8 @@ public sealed partial class AutopilotDriver
         _roundBegan = now;
         _roundDeadline = now + (_stateInterval / 2);
 
-        // Recorded before any server is asked. Compared with the log end at the time of the answers, every server would
-        // seem to lag by the entries written while the leader waited for a dead server.
+        // Recorded before any request is sent. Compared with the log end at the time of the replies, every server would seem to
+        // lag by the entries written while the leader waited for a dead server.
         _roundLogEnd = new(view.LastTerm, view.LastIndex);
         _roundCommit = view.Commit;
         _askAgainAt = now + AskAgainAfter;
@@ -112,8 +112,8 @@ public sealed partial class AutopilotDriver
 
     private Duration AskAgainAfter => _stateInterval / 40;
 
-    // Asks servers again that have not yet received the first entry or a heartbeat of a new leader. They would otherwise appear
-    // unhealthy until the next round, even in a calm cluster. The first round waits for them until its deadline.
+    // Queries again the servers that have not yet received the first entry or a heartbeat of a new leader. They would otherwise
+    // appear unhealthy until the next round, even in a fault-free cluster. The first round waits for them until its deadline.
     private bool AskAgain(MonoTime now)
     {
         if (State is not null || now >= _roundDeadline)
@@ -170,7 +170,7 @@ public sealed partial class AutopilotDriver
         RaiseHealth(inputs, outcome.State);
     }
 
-    // Returns the reports of the round that ends, with the stalls that they show.
+    // Returns the stats of the closing round, with the stall durations filled in.
     private List<KeyValuePair<ServerId, ServerStats>> WithStalls(Duration timeout, MonoTime now)
     {
         StallDetector.Round round = new(_roundBegan, now, _roundCommit);

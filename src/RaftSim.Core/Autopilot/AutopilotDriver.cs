@@ -1,9 +1,9 @@
 namespace RaftSim.Autopilot;
 
 /// <summary>
-/// Runs the autopilot of a leader. It decides when to ask for stats, when to compute the state and when to act, and
-/// issues one action at a time. It is not thread-safe, performs no I/O and uses no Raft type. Source: raft-autopilot,
-/// run.go; for the differences see docs/AUTOPILOT.md.
+/// Runs the autopilot of a leader. It decides when to fetch stats, when to compute the state and when to act, and issues one
+/// action at a time. It is not thread-safe, performs no I/O and uses no Raft type. Source: raft-autopilot, run.go; for the
+/// differences see docs/AUTOPILOT.md.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class AutopilotDriver
@@ -12,7 +12,7 @@ public sealed partial class AutopilotDriver
     private readonly Duration _reconcileInterval;
     private readonly IPromoter _promoter;
 
-    // Set when there is work to do at once: a round is complete, an action has ended, or a prune was requested.
+    // Set when there is immediate work: a round is complete, an action has completed, or a prune was requested.
     private MonoTime _wake = MonoTime.Never;
 
     /// <summary>Creates a stopped driver.</summary>
@@ -20,8 +20,8 @@ public sealed partial class AutopilotDriver
     /// <param name="reconcileInterval">Time between rounds of actions; positive. Nomad's value: 10 s.</param>
     /// <param name="promoter">The policy.</param>
     /// <param name="roundsBefore">
-    /// The number that rounds of stats continue from. Draw it at random in each life of a server, so that an answer to
-    /// an earlier life is recognized. Default: 0.
+    /// The initial value of the stats round counter. Draw it at random for each incarnation of a server, so that a reply to an
+    /// earlier incarnation is recognized as stale. Default: 0.
     /// </param>
     public AutopilotDriver(
         Duration stateInterval, Duration reconcileInterval, IPromoter promoter, ulong roundsBefore = 0)
@@ -49,7 +49,7 @@ public sealed partial class AutopilotDriver
         : MonoTime.Never;
 
     /// <summary>
-    /// Starts a run after the server has won leadership. The first state is due at once. Does nothing while running.
+    /// Starts a run after the server has won leadership. The first state is due immediately. Does nothing while running.
     /// </summary>
     public void Start(MonoTime now)
     {
@@ -62,8 +62,8 @@ public sealed partial class AutopilotDriver
     }
 
     /// <summary>
-    /// Ends the run after the server has lost leadership, and forgets everything. Work that was not taken yet is
-    /// dropped. Replies and completions that arrive later are ignored.
+    /// Ends the run after the server has lost leadership, and clears all state. Work that was not taken yet is dropped. Replies
+    /// and completions that arrive later are ignored.
     /// </summary>
     public void Stop()
     {
@@ -109,7 +109,7 @@ public sealed partial class AutopilotDriver
     /// Does what is due at the given time. The driver sets FirstStateTime and FetchedStats of the view itself. An early
     /// call is harmless, and a call while stopped does nothing.
     /// </summary>
-    /// <param name="view">What is known now.</param>
+    /// <param name="view">The current inputs.</param>
     /// <param name="now">The time; never earlier than in a previous call.</param>
     public void Tick(AutopilotInputs view, MonoTime now)
     {
@@ -166,10 +166,10 @@ public sealed partial class AutopilotDriver
         return true;
     }
 
-    /// <summary>Replaces the latest state, so that the simulator need not live through the past that it describes.</summary>
+    /// <summary>Replaces the latest state, so that the simulator need not simulate the history that leads to it.</summary>
     internal void Assume(AutopilotState state) => State = state;
 
-    // Keeps the cadence fixed from the start and skips missed beats.
+    // Schedules at a fixed rate and skips missed ticks.
     private static MonoTime NextAfter(MonoTime due, Duration interval, MonoTime now) =>
         due + (interval * (((now - due).Nanos / interval.Nanos) + 1));
 }

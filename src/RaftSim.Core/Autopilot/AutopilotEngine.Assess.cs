@@ -1,12 +1,12 @@
 namespace RaftSim.Autopilot;
 
-// One call for a cluster that RaftSim does not run.
+// A one-shot assessment of a cluster that RaftSim does not run.
 public static partial class AutopilotEngine
 {
     /// <summary>
     /// Computes health, failure tolerance and the next actions for any cluster, by the rules of RaftSim's own servers. It plans
-    /// nothing without a live quorum. Throws <see cref="ArgumentException"/> if a name is empty or repeated, or unless exactly
-    /// one server is a live voter that leads.
+    /// nothing without a live quorum. Throws <see cref="ArgumentException"/> if a name is empty or duplicated, or unless exactly
+    /// one server is the leader, and it is a live voter.
     /// </summary>
     /// <param name="servers">All servers of the cluster's configuration.</param>
     /// <param name="config">The settings. Default: <see cref="AutopilotConfig.Default"/>.</param>
@@ -42,7 +42,7 @@ public static partial class AutopilotEngine
             return new(state, unhealthy, [], ["planned nothing: fewer than a quorum of the voters are alive"]);
         }
 
-        // Pruning counts the voters as they are, so it waits for a round in which no vote changes.
+        // Pruning counts the voters as they are, so it waits for a round without promotions, demotions or transfers.
         ReconcilePlan votes = Reconcile(inputs, state, promoter);
         ReconcilePlan pruning = votes.Actions.Count > 0 ? ReconcilePlan.Empty : PruneDeadServers(inputs, state, promoter);
         return new(
@@ -72,7 +72,7 @@ public static partial class AutopilotEngine
         ulong index = leader.LastIndex ?? servers.Max(static server => server.LastIndex) ?? 1;
         ulong term = leader.LastTerm ?? servers.Max(static server => server.LastTerm) ?? 1;
 
-        // Only differences of times count. Autopilot has run for long enough that the stabilization time applies.
+        // Only time differences matter. Autopilot has run for long enough that the stabilization time applies.
         WallTime now = new(0);
         return new()
         {

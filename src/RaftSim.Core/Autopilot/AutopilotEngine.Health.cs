@@ -2,18 +2,19 @@ using System.Globalization;
 
 namespace RaftSim.Autopilot;
 
-// Judges the health of one server, and how long it has lasted.
+// Evaluates the health and stability of one server.
 public static partial class AutopilotEngine
 {
     /// <summary>
-    /// Judges one server against the leader's log. A server exactly at a limit is healthy, and so is one with more entries
-    /// than the leader. The leader has no exemption: it passes because its last contact is 0 and its own log is the reference.
+    /// Evaluates one server's health against the leader's log. A server exactly at a limit is healthy, and so is one with more
+    /// entries than the leader. The leader has no exemption: it passes because its last contact is 0 and its own log is the
+    /// reference.
     /// </summary>
-    /// <param name="status">How membership sees the server.</param>
+    /// <param name="status">The server's membership status.</param>
     /// <param name="stats">What the server reported; a negative contact means never.</param>
     /// <param name="leaderTerm">The term of the last entry of the leader's log; 0 if not known.</param>
     /// <param name="leaderIndex">The index of the last entry of the leader's log; 0 if not known.</param>
-    /// <param name="config">The limits.</param>
+    /// <param name="config">The thresholds.</param>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static HealthVerdict Judge(
         NodeStatus status, in ServerStats stats, Term leaderTerm, LogIndex leaderIndex, AutopilotConfig config)
@@ -49,7 +50,7 @@ public static partial class AutopilotEngine
             return stats == default ? HealthVerdict.NoReport : HealthVerdict.OtherTerm;
         }
 
-        // Computed so that it cannot overflow. The original adds instead, and wraps near 2^64.
+        // Computed so that it cannot overflow. raft-autopilot adds instead, and wraps near 2^64.
         ulong behind = stats.LastIndex >= leaderIndex ? 0 : leaderIndex - stats.LastIndex;
         if (behind > config.MaxTrailingLogs)
         {
@@ -66,8 +67,8 @@ public static partial class AutopilotEngine
         Judge(status, in stats, leaderTerm, leaderIndex, config) == HealthVerdict.Healthy;
 
     /// <summary>
-    /// Returns a human-readable reason for a server's health, such as "it has not reported yet". The server is
-    /// judged against the log that the inputs name. Without a configuration in the inputs, the text only says so.
+    /// Returns a human-readable reason for a server's health, such as "it has not reported yet". The server is evaluated against
+    /// the leader's log end in the inputs. If the inputs have no configuration, the message reports only that.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static string ExplainHealth(AutopilotInputs inputs, AutopilotServerState server)
@@ -107,9 +108,9 @@ public static partial class AutopilotEngine
         health.Healthy && now - health.StableSince >= least;
 
     /// <summary>
-    /// How long a server must be healthy before it is promoted. This is zero until autopilot itself has run for longer
-    /// than the configured time: it could not have seen any server stable for that long, and waiting would leave a
-    /// cluster without votes after an election.
+    /// How long a server must be healthy before it is promoted. This is zero until autopilot itself has run for longer than the
+    /// configured time: it could not have seen any server stable for that long, and waiting would leave a cluster without
+    /// promotions after an election.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static Duration EffectiveStabilizationTime(AutopilotConfig config, WallTime now, WallTime firstStateTime)

@@ -6,9 +6,9 @@ namespace RaftSim.Autopilot;
 public static partial class AutopilotEngine
 {
     /// <summary>
-    /// Plans to add a server. A server that has moved gets its new address and keeps its vote; a new one is added
-    /// without a vote. Other servers at the same address are removed first, voters before non-voters. There is nothing
-    /// to do if the server is already there. The plan is refused if it would remove more voters than a quorum can spare.
+    /// Plans to add a server. A server that has moved gets its new address and keeps its vote; a new one is added as a non-voter.
+    /// Other servers at the same address are removed first, voters before non-voters. There is nothing to do if the server is
+    /// already there. The plan is refused if it would remove more voters than a quorum can spare.
     /// </summary>
     /// <param name="raftServers">The latest Raft configuration, committed or not.</param>
     /// <param name="id">The server to add; must not be none (<see cref="ArgumentException"/>).</param>

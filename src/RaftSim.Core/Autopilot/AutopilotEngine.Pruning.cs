@@ -37,13 +37,13 @@ public static partial class AutopilotEngine
     }
 
     /// <summary>
-    /// Plans the removal of dead servers: first all failed and stale non-voters, then stale and failed voters, as long
-    /// as MinQuorum voters and more than half of the initial voters remain. The plan is empty while reconciliation or
-    /// the clean-up is off, and without a configuration.
+    /// Plans the removal of dead servers: first all failed and stale non-voters, then stale and failed voters, as long as
+    /// MinQuorum voters and more than half of the initial voters remain. The plan is empty while reconciliation or dead server
+    /// cleanup is disabled, and without a configuration.
     /// </summary>
-    /// <param name="inputs">What is known now.</param>
+    /// <param name="inputs">The current inputs.</param>
     /// <param name="state">The latest state, for the policy; <see langword="null"/> before the first one.</param>
-    /// <param name="promoter">The policy, which may spare some servers.</param>
+    /// <param name="promoter">The policy, which may exempt some servers from removal.</param>
     public static ReconcilePlan PruneDeadServers(AutopilotInputs inputs, AutopilotState? state, IPromoter promoter)
     {
         ArgumentNullException.ThrowIfNull(inputs);
@@ -73,7 +73,7 @@ public static partial class AutopilotEngine
             actions.Add(Removal(id, known));
         }
 
-        // Both lists share one budget. Every removal counts at once, even if membership carries it out later.
+        // Both lists share one budget. Every removal counts immediately, even if the membership layer executes it later.
         int votersAtStart = VoterCount(inputs.RaftServers);
         int voters = votersAtStart;
         int budget = RemovalBudget(voters);

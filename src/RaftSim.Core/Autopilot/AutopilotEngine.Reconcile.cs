@@ -9,7 +9,7 @@ public static partial class AutopilotEngine
     /// first. Leadership moves only in a round with neither. The plan is empty while reconciliation is off or without a
     /// configuration, and it is an error without a state or a leader.
     /// </summary>
-    /// <param name="inputs">What is known now.</param>
+    /// <param name="inputs">The current inputs.</param>
     /// <param name="state">The latest state; <see langword="null"/> before the first one.</param>
     /// <param name="promoter">The policy.</param>
     public static ReconcilePlan Reconcile(AutopilotInputs inputs, AutopilotState? state, IPromoter promoter)
@@ -39,8 +39,8 @@ public static partial class AutopilotEngine
         PlanPromotions(round, inputs.Now);
         if (round.Actions.Count == before)
         {
-            // The whole plan uses the same state, as in the original, so the voter of the first step is listed again
-            // here. It has no vote by then, and the check before each action drops the second demotion.
+            // The whole plan uses the same state, as in raft-autopilot, so the voter of the first step is listed again here. It
+            // is a non-voter by then, and ActionRecheck drops the second demotion.
             PlanDemotions(round, onlyOneUnhealthy: false);
         }
 
@@ -87,7 +87,7 @@ public static partial class AutopilotEngine
                 continue;
             }
 
-            // Skips only an actual non-voter. A server on its way to a vote is demoted, too.
+            // Skips only an actual non-voter. A staging server is demoted, too.
             if (server.State == RaftState.NonVoter || (onlyOneUnhealthy && server.Health.Healthy))
             {
                 continue;

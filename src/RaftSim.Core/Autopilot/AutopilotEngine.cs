@@ -10,7 +10,7 @@ public static partial class AutopilotEngine
     /// Computes the state of the cluster. This fails without an autopilot configuration; the caller then keeps its
     /// previous state.
     /// </summary>
-    /// <param name="inputs">What is known now.</param>
+    /// <param name="inputs">The current inputs.</param>
     /// <param name="previous">The previous state; <see langword="null"/> for the first state of a run.</param>
     /// <param name="promoter">The policy, which classifies each server.</param>
     public static StateOutcome ComputeState(AutopilotInputs inputs, AutopilotState? previous, IPromoter promoter)
@@ -29,7 +29,7 @@ public static partial class AutopilotEngine
     /// <summary>
     /// Finds the leader: the server that the application marks, otherwise the one at the leader's Raft address, otherwise none.
     /// </summary>
-    /// <param name="knownServers">What membership knows.</param>
+    /// <param name="knownServers">The member list.</param>
     /// <param name="raftServers">The Raft configuration.</param>
     /// <param name="leaderAddress">The address at which Raft expects the leader; none if it knows no leader.</param>
     [EditorBrowsable(EditorBrowsableState.Never)]
@@ -67,7 +67,7 @@ public static partial class AutopilotEngine
         previous?.FirstStateTime.IsNone == false ? previous.FirstStateTime : now;
 
     /// <summary>
-    /// Whether a server is asked for its stats. All servers are, even failed and unknown ones, except those that left.
+    /// Whether stats are fetched from a server. True for all servers, even failed and unknown ones, except those that left.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool IsAskedForStats(NodeStatus status) => status != NodeStatus.Left;
@@ -93,9 +93,9 @@ public static partial class AutopilotEngine
     public static int FailureTolerance(int voters, int healthyVoters) => Math.Max(0, healthyVoters - Quorum(voters));
 
     /// <summary>
-    /// Compares two servers for the list of voters, best first: the leader, then servers with a vote, then healthy
-    /// servers. Among healthy servers, the one that has been healthy for longest comes first; among unhealthy ones, the
-    /// one that became unhealthy last. The id decides the rest, so the order is total.
+    /// Compares two servers for the list of voters, best first: the leader, then voters, then healthy servers. Among healthy
+    /// servers, the one that has been healthy for longest comes first; among unhealthy ones, the one that became unhealthy last.
+    /// The id breaks ties, so the order is total.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static int CompareVoters(AutopilotServerState left, AutopilotServerState right)
@@ -140,22 +140,22 @@ public static partial class AutopilotEngine
         {
             RaftServer raft = configured[i];
 
-            // Each source overrides the ones before it: Raft configuration, previous state, membership, the leader's
-            // mark, fresh stats.
+            // Each source overrides the ones before it: Raft configuration, previous state, membership, the leader flag, fresh
+            // stats.
             before.TryFind(raft.Id, out AutopilotServerState? old);
             AutopilotServer server = known.TryFind(raft.Id, out AutopilotServer? member)
                 ? member
                 : (old?.Server ?? new AutopilotServer { Id = raft.Id }) with { NodeStatus = NodeStatus.Left };
 
-            // A server that did not answer keeps its previous stats, so an unreachable server soon appears to lag.
+            // A server that did not respond keeps its previous stats, so an unreachable server soon appears to lag.
             ServerStats stats = fetched.TryFind(raft.Id, out KeyValuePair<ServerId, ServerStats> pair)
                 ? pair.Value
                 : old?.Stats ?? default;
             bool leads = raft.Id == inputs.Leader;
             bool healthy = IsHealthy(server.NodeStatus, in stats, term, index, config);
 
-            // Deviation: the original compares the new value with itself, so a flapping server never loses its
-            // standing. This code follows the documented rule: the clock restarts whenever health changes.
+            // Deviation: raft-autopilot compares the new value with itself, so a flapping server's StableSince is never reset.
+            // This code follows the documented rule: StableSince is reset whenever health changes.
             bool unchanged = old is not null && old.Health.Healthy == healthy;
             var state = new AutopilotServerState
             {

@@ -51,11 +51,12 @@ public sealed record ServerExplanation
     public string HealthReason { get; init; } = "";
 
     /// <summary>
-    /// What autopilot will do with the server, what it will not do and why, or what it waits for, in one line.
+    /// The dry-run result: what autopilot will do with the server, what it will not do and why, or what it waits for, in one
+    /// line.
     /// </summary>
     public string Outlook { get; init; } = "";
 
-    /// <summary>Whether it has no vote, and gets one as soon as it has been healthy for long enough.</summary>
+    /// <summary>Whether it is a non-voter that will be promoted as soon as it is stable.</summary>
     internal bool IsOwedVote { get; init; }
 }
 

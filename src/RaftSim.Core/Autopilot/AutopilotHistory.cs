@@ -1,6 +1,8 @@
 namespace RaftSim.Autopilot;
 
-/// <summary>Keeps the latest events of a run. It is bounded: the oldest events are dropped, and long texts are cut.</summary>
+/// <summary>
+/// Keeps the latest events of a run. It is bounded: the oldest events are dropped, and long messages are truncated.
+/// </summary>
 internal sealed class AutopilotHistory
 {
     private readonly Queue<PastAutopilotEvent> _events = new();
@@ -29,10 +31,10 @@ internal sealed class AutopilotHistory
         }
     }
 
-    /// <summary>Forgets everything.</summary>
+    /// <summary>Removes all events.</summary>
     public void Clear() => _events.Clear();
 
-    // Limits the text, because the list of a large cluster's unhealthy servers would fill messages. Never splits a
+    // Truncates the text, because the list of a large cluster's unhealthy servers would bloat wire messages. Never splits a
     // surrogate pair.
     private static string Cut(string text)
     {

@@ -16,11 +16,11 @@ public sealed record AutopilotInputs
     /// <summary>The latest Raft configuration, in its order.</summary>
     public required IReadOnlyList<RaftServer> RaftServers { get; init; }
 
-    /// <summary>What membership knows, ordered by id.</summary>
+    /// <summary>The member list, ordered by id.</summary>
     public required IReadOnlyList<AutopilotServer> KnownServers { get; init; }
 
     /// <summary>
-    /// The start of the upgrade under way, as recorded in the Raft configuration. Default: none, or not known.
+    /// The start of the upgrade in progress, as recorded in the Raft configuration. Default: none, or not known.
     /// </summary>
     public UpgradeStart Upgrade { get; init; }
 
@@ -42,7 +42,7 @@ public sealed record AutopilotInputs
     /// <summary>How long a server may lack committed entries without a change of its last log index.</summary>
     internal Duration StallTimeout { get; init; }
 
-    /// <summary>Whether the state of the local server was found to differ.</summary>
+    /// <summary>The divergence detected in the local server's state, if any.</summary>
     internal Divergence Divergence { get; init; }
 
     /// <summary>The stats fetched in this round, ordered by server id.</summary>

@@ -3,10 +3,10 @@ using System.Globalization;
 namespace RaftSim.Autopilot;
 
 /// <summary>
-/// The complete policy. Stable servers get a vote, but read replicas never do. With redundancy zones, one server of
-/// each zone votes and the others are standbys. A newer version takes over once enough servers run it. Without tags,
-/// zones and versions, the policy is that of the community editions. Source: Nomad's and Consul's documentation of
-/// Autopilot, and docs/AUTOPILOT.md where these are silent.
+/// The complete policy. Stable servers are promoted, but read replicas never are. With redundancy zones, one server of each zone
+/// votes and the others are standbys. A newer version takes over once enough servers run it. Without tags, zones and versions,
+/// the policy is that of the community editions. Source: Nomad's and Consul's documentation of Autopilot, and docs/AUTOPILOT.md
+/// for cases that these do not cover.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AutopilotPromoter : IPromoter
@@ -82,9 +82,9 @@ public sealed class AutopilotPromoter : IPromoter
 
     /// <inheritdoc/>
     /// <remarks>
-    /// The last server of a zone is spared even if it is dead. It keeps the zone known, and as long as the zone is
-    /// known, a server of another zone votes in its place. Removing it is left to an operator, because only an operator
-    /// knows that the zone is given up.
+    /// The last server of a zone is exempt from removal even if it is dead. It keeps the zone known, and as long as the zone is
+    /// known, a server of another zone votes in its place. Removing it is left to an operator, because only an operator knows
+    /// whether the zone is decommissioned.
     /// </remarks>
     public DeadServers FilterRemovals(AutopilotInputs inputs, AutopilotState? state, DeadServers dead)
     {
@@ -129,8 +129,8 @@ public sealed class AutopilotPromoter : IPromoter
             spared.Length == 0 ? servers : [.. servers.Where(gone.Contains)];
     }
 
-    // Demotes unhealthy servers first. No step then leaves less failure tolerance than there was before it or will be
-    // after all changes, whichever is lower. The check of each action protects the majority.
+    // Demotes unhealthy servers first. No step then leaves less failure tolerance than there was before it or will be after all
+    // changes, whichever is lower. ActionRecheck protects the majority.
     private static List<PolicyServer> Demotions(
         PolicyView view, UpgradePlan upgrade, List<AutopilotReason> reasons, List<AutopilotRefusal> refusals)
     {
@@ -191,7 +191,7 @@ public sealed class AutopilotPromoter : IPromoter
     private static AutopilotReason ReasonOf(in WantedChange change) =>
         new(change.Server.Id, change.Reason.Text) { Code = change.Reason.Code };
 
-    // Returns the successor of a leader that is to lose its vote: the best server that keeps one.
+    // Returns the successor of a leader that is to be demoted: the best server that remains a voter.
     private static ServerId Successor(
         PolicyView view, UpgradePlan upgrade, List<PolicyServer> demotions, List<AutopilotReason> reasons)
     {
@@ -230,7 +230,7 @@ public sealed class AutopilotPromoter : IPromoter
                 Math.Max(0, zone.Count(static server => server.IsHealthy) - 1))),
     ];
 
-    // While a zone has no voter, each of its servers may become it.
+    // While a zone has no voter, each of its servers is a candidate, and is classified as its voter.
     private static AutopilotServerState[] Typed(AutopilotState state, PolicyView view, VoterGoal goal)
     {
         AutopilotServerState[] servers = [.. state.Servers];

@@ -1,6 +1,6 @@
 namespace RaftSim.Autopilot;
 
-/// <summary>The work that the driver hands to its shell.</summary>
+/// <summary>The pending work that the driver emits for its host to execute.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AutopilotReady
 {
@@ -9,10 +9,10 @@ public sealed record AutopilotReady
     /// <summary>The round for which to request stats; 0 for no request.</summary>
     public ulong StatsRound { get; init; }
 
-    /// <summary>The servers to ask for their stats.</summary>
+    /// <summary>The servers to fetch stats from.</summary>
     public IReadOnlyList<ServerId> StatsFrom { get; init; } = [];
 
-    /// <summary>The action to carry out now; report its result with <see cref="AutopilotDriver.ActionCompleted"/>.</summary>
+    /// <summary>The action to execute now; report its result with <see cref="AutopilotDriver.ActionCompleted"/>.</summary>
     public AutopilotAction? Action { get; init; }
 
     /// <summary>The events since the last call.</summary>

@@ -4,16 +4,16 @@ namespace RaftSim.Autopilot;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum NodeStatus : byte
 {
-    /// <summary>No opinion.</summary>
+    /// <summary>The status is not known.</summary>
     Unknown,
 
-    /// <summary>Answers.</summary>
+    /// <summary>Responsive.</summary>
     Alive,
 
-    /// <summary>Does not answer.</summary>
+    /// <summary>Unresponsive.</summary>
     Failed,
 
-    /// <summary>Left on purpose, or was never seen.</summary>
+    /// <summary>Left gracefully, or was never seen.</summary>
     Left,
 }
 
@@ -33,7 +33,7 @@ public enum NodeType : byte
     /// <summary>The voter of its zone, or one that may become it.</summary>
     ZoneVoter,
 
-    /// <summary>Has no vote, but is ready to replace the voter of its zone.</summary>
+    /// <summary>A non-voter that is ready to replace the voter of its zone.</summary>
     ZoneStandby,
 
     /// <summary>Votes in place of a zone that is lost.</summary>
@@ -53,10 +53,10 @@ public enum RaftState : byte
     /// <summary>A voter that does not lead.</summary>
     Voter,
 
-    /// <summary>Without a vote.</summary>
+    /// <summary>A non-voter.</summary>
     NonVoter,
 
-    /// <summary>On the way to a vote. Occurs only in data of the original programs.</summary>
+    /// <summary>Staging: waiting to become a voter. Occurs only in data from HashiCorp's implementations.</summary>
     Staging,
 }
 
@@ -70,7 +70,7 @@ public enum RaftSuffrage : byte
     /// <summary>Does not vote.</summary>
     NonVoter,
 
-    /// <summary>On the way to a vote. Occurs only in data of the original programs.</summary>
+    /// <summary>Staging: waiting to become a voter. Occurs only in data from HashiCorp's implementations.</summary>
     Staging,
 }
 
@@ -91,9 +91,7 @@ public sealed record AutopilotServer
     /// <summary>The Raft address.</summary>
     public ServerAddress Address { get; init; }
 
-    /// <summary>
-    /// How membership sees the server. Always set it: pruning treats every value but alive as dead, the default too.
-    /// </summary>
+    /// <summary>The membership status. Always set it: pruning treats every value but alive as dead, the default too.</summary>
     public NodeStatus NodeStatus { get; init; }
 
     /// <summary>The build version, without a prefix.</summary>
@@ -119,7 +117,9 @@ public sealed record AutopilotServer
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ServerStats(Duration LastContact, Term LastTerm, LogIndex LastIndex)
 {
-    /// <summary>Whether its state was found to differ. The server keeps the finding, so that it outlasts the leader.</summary>
+    /// <summary>
+    /// The divergence detected in its state, if any. The server itself keeps this, so that it survives a leader change.
+    /// </summary>
     internal Divergence Divergence { get; init; }
 
     /// <summary>For how long it has been stalled; zero if it is not. The leader adds this, and never sends it.</summary>
@@ -136,7 +136,7 @@ public readonly record struct ServerHealth(bool Healthy, WallTime StableSince);
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AutopilotServerState
 {
-    /// <summary>What membership knows, with the address from the Raft configuration.</summary>
+    /// <summary>Its member list entry, with the address from the Raft configuration.</summary>
     public required AutopilotServer Server { get; init; }
 
     /// <summary>Its role in Raft.</summary>
@@ -148,7 +148,7 @@ public sealed record AutopilotServerState
     /// <summary>Its health.</summary>
     public ServerHealth Health { get; init; }
 
-    /// <summary>Whether it has a vote now: leaders and voters do.</summary>
+    /// <summary>Whether it is currently a voter, which includes the leader.</summary>
     public bool HasVotingRights => State is RaftState.Leader or RaftState.Voter;
 }
 
@@ -159,7 +159,7 @@ public sealed record AutopilotState
     /// <summary>When the first state of this run was computed.</summary>
     public WallTime FirstStateTime { get; init; } = WallTime.None;
 
-    /// <summary>Whether every listed server is healthy; true for none.</summary>
+    /// <summary>Whether all of <see cref="Servers"/> are healthy; true if there are none.</summary>
     public bool Healthy { get; init; }
 
     /// <summary>How many healthy voters may fail while a quorum remains.</summary>
@@ -189,7 +189,7 @@ public sealed record AutopilotState
     /// <summary>Every server of the Raft configuration, ordered by id.</summary>
     public IReadOnlyList<AutopilotServerState> Servers { get; init; } = [];
 
-    /// <summary>Finds a server by id; <see langword="null"/> if it is not listed.</summary>
+    /// <summary>Finds a server by id; <see langword="null"/> if there is none.</summary>
     public AutopilotServerState? Find(ServerId id)
     {
         foreach (AutopilotServerState server in Servers)

@@ -3,8 +3,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace RaftSim.Autopilot;
 
 /// <summary>
-/// Finds items by server id. A list that is already ordered by id, as it should be, is searched in place. Most callers
-/// also ask in order of id, and they get their answer without a search.
+/// Finds items by server id. A list that is already ordered by id, as it should be, is searched in place. Most callers also look
+/// up ids in ascending order, which a cursor serves without a binary search.
 /// </summary>
 /// <typeparam name="T">The type of the items.</typeparam>
 internal sealed class ById<T>

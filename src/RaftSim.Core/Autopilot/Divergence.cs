@@ -2,37 +2,39 @@ using System.Globalization;
 
 namespace RaftSim.Autopilot;
 
-/// <summary>The finding that a server's state is not that of a majority of the voters. The default means no finding.</summary>
-/// <param name="At">The latest index at which the state was found to differ.</param>
-/// <param name="IsTie">Whether no majority is known for any other state either, so that this server may be right.</param>
+/// <summary>
+/// A detected divergence: a server's state differs from that of a majority of the voters. The default means none.
+/// </summary>
+/// <param name="At">The latest index at which the divergence was detected.</param>
+/// <param name="IsTie">Whether no majority is known for any other state either, so that this server may be correct.</param>
 internal readonly record struct Divergence(LogIndex At, bool IsTie)
 {
-    /// <summary>Whether there is a finding.</summary>
+    /// <summary>Whether a divergence was detected.</summary>
     public bool IsFound => At > LogIndex.Zero;
 
-    /// <summary>If only servers of another <c>CodeVersion</c> contradict the server: its version.</summary>
+    /// <summary>This server's <c>CodeVersion</c>, if only servers with a different one disagree with it.</summary>
     public int OwnVersion { get; init; }
 
     /// <summary>The version of those servers.</summary>
     public int OtherVersion { get; init; }
 
-    /// <summary>Whether the versions can explain the finding.</summary>
+    /// <summary>Whether version skew can explain the divergence.</summary>
     public bool IsOfVersions => OwnVersion != OtherVersion;
 
     /// <summary>Whether a majority is known to have another state.</summary>
     public bool IsOutvoted => IsFound && !IsTie;
 
-    /// <summary>Describes the finding as a reason for the server's health.</summary>
+    /// <summary>Describes the divergence as the reason why the server is unhealthy.</summary>
     public string Text => this switch
     {
         { IsOfVersions: true } => string.Create(
             CultureInfo.InvariantCulture,
-            $"its CodeVersion {OwnVersion} answers differently from CodeVersion {OtherVersion} at index {At}"),
+            $"its CodeVersion {OwnVersion} returns different results than CodeVersion {OtherVersion} at index {At}"),
         { IsTie: true } => $"its state differs from that of other voters at index {At}, and no state has a majority",
         _ => $"its state differs from that of the majority at index {At}",
     };
 
-    /// <summary>Describes the finding about a server, with the remedy.</summary>
+    /// <summary>Describes the divergence of the named server, with the remedy.</summary>
     public string ReportOn(string server) => IsOfVersions
         ? $"{server} disagrees with other servers: {Text}; finish the upgrade if that is intended, or go back to one version"
         : $"{server} has diverged: {Text}; replace its data folder or restore an archive";

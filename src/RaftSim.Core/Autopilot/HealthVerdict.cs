@@ -7,7 +7,7 @@ public enum HealthVerdict : byte
     /// <summary>Every rule holds.</summary>
     Healthy,
 
-    /// <summary>Membership does not consider it alive.</summary>
+    /// <summary>Its membership status is not alive.</summary>
     NotAlive,
 
     /// <summary>The end of the leader's log is not known, so there is nothing to compare with.</summary>
@@ -22,13 +22,13 @@ public enum HealthVerdict : byte
     /// <summary>It has not heard from the leader for longer than the threshold.</summary>
     LastContactTooOld,
 
-    /// <summary>The last entry of its log has another term than the leader's. A higher term is just as bad.</summary>
+    /// <summary>The last entry of its log has a different term than the leader's. A higher term is unhealthy, too.</summary>
     OtherTerm,
 
     /// <summary>Its log trails the leader's by more entries than allowed.</summary>
     TooFarBehind,
 
-    /// <summary>Its state is not that of a majority of the voters. This rule comes right after <see cref="NotAlive"/>.</summary>
+    /// <summary>Its state has diverged from a majority of the voters. Checked right after <see cref="NotAlive"/>.</summary>
     StateDiffers,
 
     /// <summary>Its last log index has stayed the same for too long, although the leader has committed later entries.</summary>

@@ -1,12 +1,12 @@
 namespace RaftSim.Autopilot;
 
-/// <summary>Explains a change that a policy wants, or a server that it spares.</summary>
+/// <summary>Explains a change that a policy wants, or why it exempts a server from removal.</summary>
 /// <param name="Server">The server that this is about.</param>
 /// <param name="Text">The human-readable reason, to be used within a line.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AutopilotReason(ServerId Server, string Text)
 {
-    /// <summary>The reason as a code, for programs. Default: the policy wants it.</summary>
+    /// <summary>The machine-readable reason. Default: <see cref="ReasonCode.Policy"/>.</summary>
     public ReasonCode Code { get; init; } = ReasonCode.Policy;
 }
 
@@ -24,7 +24,7 @@ public sealed record PromoterChanges(
     /// <summary>Human-readable reasons for some or all of the changes. Default: empty.</summary>
     public IReadOnlyList<AutopilotReason> Reasons { get; init; } = [];
 
-    /// <summary>The changes that the policy does not want yet, and why.</summary>
+    /// <summary>The changes that the policy defers, and why.</summary>
     public IReadOnlyList<AutopilotRefusal> Refusals { get; init; } = [];
 }
 
@@ -39,16 +39,16 @@ public interface IPromoter
     NodeType Classify(AutopilotInputs inputs, AutopilotServerState server);
 
     /// <summary>
-    /// Adds to a state what only the policy knows, such as zones, and classifies the servers with a kind that depends
-    /// on other servers. Pure. Default: changes nothing.
+    /// Adds to a state what only the policy knows, such as zones, and assigns the node types that depend on other servers. Pure.
+    /// Default: changes nothing.
     /// </summary>
     AutopilotState Extend(AutopilotInputs inputs, AutopilotState state) => state;
 
     /// <summary>
-    /// Selects the dead servers that may be removed, with each list still in its order, and says why the others may
-    /// not. Pure. Default: all may be removed.
+    /// Selects the dead servers that may be removed, with each list still in its order, and reports why the others may not. Pure.
+    /// Default: all may be removed.
     /// </summary>
-    /// <param name="inputs">What is known.</param>
+    /// <param name="inputs">The current inputs.</param>
     /// <param name="state">The latest state; <see langword="null"/> before the first one.</param>
     /// <param name="dead">The candidates.</param>
     DeadServers FilterRemovals(AutopilotInputs inputs, AutopilotState? state, DeadServers dead) => dead;

@@ -4,10 +4,10 @@ namespace RaftSim.Autopilot;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum MembershipChangeKind : byte
 {
-    /// <summary>Add a server with a vote, or move a voter to another address.</summary>
+    /// <summary>Add a voter, or move a voter to another address.</summary>
     AddVoter,
 
-    /// <summary>Add a server without a vote, or move a server to another address.</summary>
+    /// <summary>Add a non-voter, or move a server to another address.</summary>
     AddNonVoter,
 
     /// <summary>Remove a server.</summary>
@@ -16,7 +16,7 @@ public enum MembershipChangeKind : byte
 
 /// <summary>One change of the Raft configuration.</summary>
 /// <param name="Kind">What to do.</param>
-/// <param name="Server">The server to do it to.</param>
+/// <param name="Server">The target server.</param>
 /// <param name="Address">The address that the server will listen on; none for a removal.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct MembershipChange(MembershipChangeKind Kind, ServerId Server, ServerAddress Address);
@@ -38,10 +38,10 @@ public sealed record MembershipPlan
     public bool AsksForPrune { get; init; }
 
     /// <summary>
-    /// Makes the changes in order and stops at the first failure. If all succeed, it requests a prune if one is due.
-    /// Returns the human-readable reason for a failure; empty on success.
+    /// Executes the changes in order and stops at the first failure. If all succeed, it requests a prune if the plan calls for
+    /// one. Returns the human-readable reason for a failure; empty on success.
     /// </summary>
-    /// <param name="change">Makes one change. Returns why it failed; empty on success.</param>
+    /// <param name="change">Executes one change. Returns why it failed; empty on success.</param>
     /// <param name="requestPrune">Requests a prune.</param>
     public string CarryOut(Func<MembershipChange, string> change, Action requestPrune)
     {

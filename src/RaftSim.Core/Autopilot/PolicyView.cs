@@ -6,7 +6,7 @@ namespace RaftSim.Autopilot;
 /// <param name="Zone">Its zone; empty if it has no zone.</param>
 /// <param name="Version">The version that upgrades compare.</param>
 /// <param name="IsReplica">Whether it must never vote.</param>
-/// <param name="IsStable">Whether it has been healthy for long enough to get a vote.</param>
+/// <param name="IsStable">Whether it has been healthy for long enough to be promoted.</param>
 internal sealed record PolicyServer(
     int Position, AutopilotServerState State, string Zone, UpgradeVersion Version, bool IsReplica, bool IsStable)
 {
@@ -26,16 +26,18 @@ internal sealed record PolicyServer(
     public bool IsAlive => State.Server.NodeStatus == NodeStatus.Alive;
 
     /// <summary>
-    /// Whether the server's version and tags are known. A new leader learns those of the other servers only after a
-    /// while. Until then it must not decide anything because they are missing.
+    /// Whether the server's version and tags are known. A new leader learns those of the other servers only after a while. Until
+    /// then it must not base any decision on their absence.
     /// </summary>
     public bool IsKnown => State.Server.Version.Length > 0;
 
-    /// <summary>Whether it may get a vote now.</summary>
+    /// <summary>Whether it can be promoted now.</summary>
     public bool IsCandidate => State.State == RaftState.NonVoter && IsStable && IsKnown;
 }
 
-/// <summary>All servers of a state as the policy sees them, in the order of voters, best first.</summary>
+/// <summary>
+/// All servers of a state as the policy sees them, sorted by <see cref="AutopilotEngine.CompareVoters"/>, best first.
+/// </summary>
 internal sealed class PolicyView
 {
     private PolicyView(
@@ -51,7 +53,7 @@ internal sealed class PolicyView
 
     public IReadOnlyList<PolicyServer> Servers { get; }
 
-    /// <summary>The start of the upgrade, if one is under way.</summary>
+    /// <summary>The start of the upgrade, if one is in progress.</summary>
     public UpgradeStart Upgrade { get; }
 
     /// <summary>The newest version; <see langword="null"/> without servers.</summary>

@@ -15,23 +15,21 @@ public sealed record AutopilotRefusal(ServerId Server, string Reason)
     internal AutopilotRefusal(ServerId server, EventAction action, ReasonCode why, string text)
         : this(server, text) => Code = new(action, EventPhase.Refused, why);
 
-    /// <summary>The refusal as a code, for programs. Default: refused, without details.</summary>
+    /// <summary>The machine-readable form of the refusal. Default: refused, without details.</summary>
     public EventCode Code { get; init; } = new(EventAction.None, EventPhase.Refused);
 }
 
-/// <summary>The actions of one round, in order, and what it leaves undone.</summary>
+/// <summary>The actions of one round, in order, and those that were blocked.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReconcilePlan
 {
     /// <summary>Nothing to do.</summary>
     public static ReconcilePlan Empty { get; } = new();
 
-    /// <summary>
-    /// The actions in the order in which to carry them out. Their numbers are 0 until a driver issues them.
-    /// </summary>
+    /// <summary>The actions in execution order. Their IDs are 0 until a driver issues them.</summary>
     public IReadOnlyList<AutopilotAction> Actions { get; init; } = [];
 
-    /// <summary>What is left undone, and why.</summary>
+    /// <summary>The blocked actions, with the reasons.</summary>
     public IReadOnlyList<AutopilotRefusal> Refusals { get; init; } = [];
 
     /// <summary>The human-readable reason why the round could not be planned; empty on success.</summary>
@@ -39,13 +37,13 @@ public sealed record ReconcilePlan
 }
 
 /// <summary>
-/// The servers of a Raft configuration that membership does not know (stale) or does not consider alive (failed). Each
-/// list is ordered by id. Health plays no part. Source: raft-autopilot, FailedServers.
+/// The servers of a Raft configuration that are not in the member list (stale) or not alive (failed). Each list is ordered by id.
+/// Health is not considered. Source: raft-autopilot, FailedServers.
 /// </summary>
-/// <param name="StaleNonVoters">Without a vote, unknown to membership.</param>
-/// <param name="StaleVoters">With a vote, unknown to membership.</param>
-/// <param name="FailedNonVoters">Without a vote, known and not alive.</param>
-/// <param name="FailedVoters">With a vote, known and not alive.</param>
+/// <param name="StaleNonVoters">Non-voters that are not in the member list.</param>
+/// <param name="StaleVoters">Voters that are not in the member list.</param>
+/// <param name="FailedNonVoters">Non-voters that are members, but not alive.</param>
+/// <param name="FailedVoters">Voters that are members, but not alive.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record DeadServers(
     IReadOnlyList<ServerId> StaleNonVoters,
@@ -53,7 +51,7 @@ public sealed record DeadServers(
     IReadOnlyList<ServerId> FailedNonVoters,
     IReadOnlyList<ServerId> FailedVoters)
 {
-    /// <summary>Why a policy spares other servers. It may explain some or all of them. Default: empty.</summary>
+    /// <summary>Why a policy exempts other servers from removal. It may explain some or all of them. Default: empty.</summary>
     public IReadOnlyList<AutopilotReason> Spared { get; init; } = [];
 
     internal Why WhySpared(ServerId server) => Spared.FirstOrDefault(reason => reason.Server == server) is { } spared

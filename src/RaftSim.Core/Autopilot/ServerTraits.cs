@@ -8,7 +8,7 @@ public static class ServerTraits
     public const string ZoneTag = "ap_zone";
 
     /// <summary>
-    /// The tag with the server's own upgrade version. Used while <see cref="AutopilotConfig.EnableCustomUpgrades"/>.
+    /// The tag with the server's custom upgrade version. Used while <see cref="AutopilotConfig.EnableCustomUpgrades"/>.
     /// </summary>
     public const string VersionTag = "ap_version";
 
@@ -34,7 +34,7 @@ public static class ServerTraits
         meta.TryGetValue(NonVoterTag, out string? value) && string.Equals(value, "1", StringComparison.Ordinal);
 
     /// <summary>
-    /// The version that upgrades compare: the server's own upgrade version, if custom upgrades are on and it is valid,
+    /// The version that upgrades compare: the server's custom upgrade version, if custom upgrades are on and it is valid,
     /// otherwise its build version.
     /// </summary>
     public static string VersionTextOf(AutopilotServer server, AutopilotConfig config)
@@ -44,7 +44,7 @@ public static class ServerTraits
         return config.EnableCustomUpgrades && CustomVersionOf(server) is { } custom ? custom : server.Version;
     }
 
-    /// <summary>The server's own upgrade version; <see langword="null"/> if it is missing or invalid.</summary>
+    /// <summary>The server's custom upgrade version; <see langword="null"/> if it is missing or invalid.</summary>
     public static string? CustomVersionOf(AutopilotServer server)
     {
         ArgumentNullException.ThrowIfNull(server);

@@ -2,13 +2,15 @@ using static System.FormattableString;
 
 namespace RaftSim.Autopilot;
 
-/// <summary>Finds settings that are valid alone, but work against each other.</summary>
+/// <summary>Finds settings that are valid individually, but conflict with each other.</summary>
 internal static class SettingConflicts
 {
     /// <summary>Returns one line for each conflict, which names both settings.</summary>
     /// <param name="settings">The settings of autopilot.</param>
     /// <param name="state">The servers.</param>
-    /// <param name="heartbeatInterval">The interval at which followers hear the leader, if that setting decides it.</param>
+    /// <param name="heartbeatInterval">
+    /// The leader's heartbeat interval, if that setting determines how often followers hear from the leader.
+    /// </param>
     public static IEnumerable<string> Of(AutopilotConfig settings, AutopilotState state, Duration? heartbeatInterval)
     {
         if (settings.LastContactThreshold <= heartbeatInterval)
@@ -22,7 +24,7 @@ internal static class SettingConflicts
             yield break;
         }
 
-        // A server without a zone has a vote of its own.
+        // A server without a zone counts as one voter.
         string[] zones =
         [
             .. state.Servers.Where(static one => !ServerTraits.IsReadReplica(one.Server))

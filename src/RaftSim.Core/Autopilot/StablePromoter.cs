@@ -1,14 +1,14 @@
 namespace RaftSim.Autopilot;
 
 /// <summary>
-/// The policy of the community editions. Every non-voter that has been healthy for long enough gets a vote. No server
-/// loses its vote, and leadership stays where it is. Source: raft-autopilot, StablePromoter.
+/// The policy of the community editions. Every non-voter that has been healthy for long enough is promoted. No server is demoted,
+/// and leadership is never transferred. Source: raft-autopilot, StablePromoter.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StablePromoter : IPromoter
 {
     /// <inheritdoc/>
-    /// <remarks>Promotions are in order of id. Servers that are already on the way to a vote are ignored.</remarks>
+    /// <remarks>Promotions are in order of id. Staging servers are ignored.</remarks>
     public PromoterChanges Decide(AutopilotInputs inputs, AutopilotState state)
     {
         ArgumentNullException.ThrowIfNull(inputs);

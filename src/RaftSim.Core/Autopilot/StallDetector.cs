@@ -2,8 +2,8 @@ namespace RaftSim.Autopilot;
 
 /// <summary>Finds the servers whose last log index stays the same although the leader has committed later entries.</summary>
 /// <remarks>
-/// The invariant at risk: a server that receives the log is healthy. A false alarm lowers the failure tolerance, delays a
-/// promotion, and may move the vote of a zone. So only committed entries count, which a majority has, and only new reports to
+/// The invariant at risk: a server that receives the log is healthy. A false positive lowers the failure tolerance, delays a
+/// promotion, and may replace the voter of a zone. So only committed entries count, which a majority has, and only new reports to
 /// this leader. Raft's safety does not depend on health, and no server is removed for being unhealthy.
 /// </remarks>
 /// <param name="stateInterval">The time between two rounds of stats.</param>
@@ -15,7 +15,7 @@ internal sealed class StallDetector(Duration stateInterval)
     /// <param name="server">The server that reported.</param>
     /// <param name="index">Its last log index.</param>
     /// <param name="round">The round of the report.</param>
-    /// <param name="timeout">The shortest wait that is a stall.</param>
+    /// <param name="timeout">The minimum time without progress that counts as a stall.</param>
     public Duration Observe(ServerId server, LogIndex index, Round round, Duration timeout)
     {
         if (index >= round.Commit)
@@ -24,31 +24,31 @@ internal sealed class StallDetector(Duration stateInterval)
             return Duration.Zero;
         }
 
-        // The report was made at some time within its round. So a wait is certain only from the end of its first round to the
-        // beginning of the latest.
+        // The report was made at some time within its round. So the lack of progress is proven only from the end of its first
+        // round to the beginning of the latest.
         if (!_waits.TryGetValue(server, out Wait wait) || wait.Index != index)
         {
             _waits[server] = new(index, round.Ended, Duration.Zero);
             return Duration.Zero;
         }
 
-        // A longer gap means that the leader was paused or the server was away. Neither could replicate in that time.
+        // A longer gap means that the leader was paused or the server was unreachable. Neither could replicate in that time.
         Duration gap = round.Began - wait.CountedUntil;
         Duration length = wait.Length + (gap < stateInterval ? gap : stateInterval);
         _waits[server] = new(index, round.Began, length);
         return length >= timeout ? length : Duration.Zero;
     }
 
-    /// <summary>Forgets a server that has left the configuration.</summary>
+    /// <summary>Stops tracking a server that has left the configuration.</summary>
     public void Forget(ServerId server) => _waits.Remove(server);
 
-    /// <summary>Forgets all servers.</summary>
+    /// <summary>Stops tracking all servers.</summary>
     public void Clear() => _waits.Clear();
 
     /// <summary>A round of stats.</summary>
-    /// <param name="Began">When the servers were asked.</param>
+    /// <param name="Began">When the stats requests were sent.</param>
     /// <param name="Ended">When the state was computed.</param>
-    /// <param name="Commit">The leader's commit index when the servers were asked.</param>
+    /// <param name="Commit">The leader's commit index when the requests were sent.</param>
     internal readonly record struct Round(MonoTime Began, MonoTime Ended, LogIndex Commit);
 
     private readonly record struct Wait(LogIndex Index, MonoTime CountedUntil, Duration Length);

@@ -10,13 +10,13 @@ public enum UpgradeStatus : byte
     /// <summary>There are newer servers, but too few to take over.</summary>
     AwaitNewVoters,
 
-    /// <summary>The newer servers get votes.</summary>
+    /// <summary>The newer servers are being promoted.</summary>
     Promoting,
 
-    /// <summary>The older servers lose their votes.</summary>
+    /// <summary>The older servers are being demoted.</summary>
     Demoting,
 
-    /// <summary>Leadership moves to a newer server.</summary>
+    /// <summary>Leadership is being transferred to a newer server.</summary>
     LeaderTransfer,
 
     /// <summary>Only newer servers vote, but there are fewer of them than there were older ones.</summary>
@@ -25,13 +25,13 @@ public enum UpgradeStatus : byte
     /// <summary>The migration is done, and the older servers may be removed.</summary>
     AwaitServerRemoval,
 
-    /// <summary>The migration is switched off.</summary>
+    /// <summary>The migration is disabled.</summary>
     Disabled,
 }
 
 /// <summary>
-/// An upgrade migration: which servers run the newest version, and which do not. All lists are in the order of voters,
-/// best first.
+/// An upgrade migration: which servers run the newest version, and which do not. All lists are sorted by
+/// <see cref="AutopilotEngine.CompareVoters"/>, best first.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record UpgradeInfo
@@ -39,7 +39,7 @@ public sealed record UpgradeInfo
     /// <summary>The current phase.</summary>
     public UpgradeStatus Status { get; init; }
 
-    /// <summary>The newest version of any server, as that server writes it; empty for none.</summary>
+    /// <summary>The newest version of any server, as that server reports it; empty for none.</summary>
     public string TargetVersion { get; init; } = "";
 
     /// <summary>How the upgrade began, even if the migration is disabled. Default: all servers run one version.</summary>
@@ -56,9 +56,9 @@ public sealed record UpgradeInfo
 }
 
 /// <summary>The servers on one side of a migration.</summary>
-/// <param name="Voters">Servers with a vote.</param>
-/// <param name="NonVoters">Servers without a vote.</param>
-/// <param name="ReadReplicas">Read replicas, whether they have a vote or not.</param>
+/// <param name="Voters">The voters.</param>
+/// <param name="NonVoters">The non-voters.</param>
+/// <param name="ReadReplicas">Read replicas, whether they are currently voters or not.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record UpgradeSide(
     IReadOnlyList<ServerId> Voters, IReadOnlyList<ServerId> NonVoters, IReadOnlyList<ServerId> ReadReplicas)
@@ -76,7 +76,9 @@ public sealed record UpgradeZone(string Name, UpgradeSide Target, UpgradeSide Ot
 
 /// <summary>A redundancy zone.</summary>
 /// <param name="Name">Its name.</param>
-/// <param name="Servers">All its servers except read replicas, in the order of voters, best first.</param>
+/// <param name="Servers">
+/// All its servers except read replicas, sorted by <see cref="AutopilotEngine.CompareVoters"/>, best first.
+/// </param>
 /// <param name="Voters">The servers that vote.</param>
 /// <param name="FailureTolerance">How many healthy servers may fail while one remains: one less than there are.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace RaftSim.Autopilot;
 
 /// <summary>
-/// Determines how far the migration to the newest version has come, and which votes it changes. Rules:
-/// docs/AUTOPILOT.md, "Upgrade migration".
+/// Determines the phase of the migration to the newest version, and its promotions and demotions. Rules: docs/AUTOPILOT.md,
+/// "Upgrade migration".
 /// </summary>
 internal sealed class UpgradePlan
 {
@@ -43,16 +43,16 @@ internal sealed class UpgradePlan
 
     public UpgradeStatus Status { get; }
 
-    /// <summary>Which servers should vote, of those that may at this point.</summary>
+    /// <summary>The desired voter set, chosen from the servers that are eligible in this phase.</summary>
     public VoterGoal Goal { get; }
 
-    /// <summary>The older servers that lose their vote now. Empty while the newer servers still need them.</summary>
+    /// <summary>The older servers to demote now. Empty while the newer servers still need them.</summary>
     public IEnumerable<WantedChange> Leaving => Status is UpgradeStatus.Demoting && HasMajorityOfTargets
         ? Left.Select(server => new WantedChange(server, new(
             ReasonCode.Upgrade, $"it runs {server.Version}, and the cluster is upgrading to {_view.Target}")))
         : [];
 
-    /// <summary>The newer servers that wait for a vote, the older ones that keep theirs, and the reasons.</summary>
+    /// <summary>The deferred promotions of newer servers and demotions of older ones, with the reasons.</summary>
     public IEnumerable<AutopilotRefusal> Waiting => Status switch
     {
         UpgradeStatus.AwaitNewVoters when _isShort => Left.Select(server => new AutopilotRefusal(

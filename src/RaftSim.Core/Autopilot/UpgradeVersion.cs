@@ -3,9 +3,9 @@ using System.Globalization;
 namespace RaftSim.Autopilot;
 
 /// <summary>
-/// The version of a server, as upgrades compare it. The order is that of semantic versions (semver.org, 2.0.0, point
-/// 11): numbers first, then a pre-release before its release; build metadata is ignored. Missing numbers count as 0.
-/// Text that is not a version comes before every version.
+/// The version of a server, as upgrades compare it. The order is that of semantic versions (semver.org, 2.0.0, point 11): numbers
+/// first, then a pre-release before its release; build metadata is ignored. Missing numbers count as 0. An invalid version string
+/// sorts before every version.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class UpgradeVersion
@@ -25,7 +25,7 @@ public sealed class UpgradeVersion
     /// <summary>The version as it was written.</summary>
     public string Text { get; }
 
-    /// <summary>Whether the text is a version.</summary>
+    /// <summary>Whether the string is a valid version.</summary>
     public bool IsValid => _numbers.Length > 0;
 
     /// <summary>Parses a version of up to 8 numbers, such as <c>1.7.5</c>, <c>v1.8.0-beta.1</c>, <c>1.7.5+ent</c>.</summary>
@@ -49,8 +49,8 @@ public sealed class UpgradeVersion
     }
 
     /// <summary>
-    /// Whether a text is valid as a server's own upgrade version: only <c>X</c>, <c>X.Y</c> and <c>X.Y.Z</c> are.
-    /// Source: Nomad's server block, upgrade_version.
+    /// Whether a string is valid as a server's custom upgrade version: only <c>X</c>, <c>X.Y</c> and <c>X.Y.Z</c> are. Source:
+    /// Nomad's server block, upgrade_version.
     /// </summary>
     public static bool IsCustom(string text)
     {
@@ -107,7 +107,7 @@ public sealed class UpgradeVersion
         return left.Length.CompareTo(right.Length);
     }
 
-    // Numbers compare by value and come before texts, which compare by their characters.
+    // Numeric identifiers compare by value and sort before alphanumeric ones, which compare ordinally.
     private static int CompareIdentifier(string left, string right)
     {
         bool isNumber = TryReadNumber(left, out ulong leftNumber);

@@ -1,29 +1,30 @@
 namespace RaftSim.Autopilot;
 
 /// <summary>
-/// Decides how many voters survive an upgrade. Other files only store or carry that number, or ask this class.
+/// Tracks the target voter count: how many voters an upgrade must end with. Other code only stores or passes on that count.
 /// </summary>
 /// <remarks>
 /// <para>
-/// The rule: an upgrade ends with as many voters as it began with. An older server keeps its vote until that many newer
-/// ones are ready, and while voters are missing, every server may vote whatever its version. A voter that fails still
-/// counts, because it may only be rebooting for the upgrade. A voter that leaves, or that an operator removes, does not
-/// count until it returns. Read replicas never count.
+/// The invariant: an upgrade ends with as many voters as it began with. An older server stays a voter until that many newer ones
+/// are ready, and while voters are missing, any server may be promoted regardless of its version. A voter that fails still
+/// counts, because it may only be rebooting for the upgrade. A voter that leaves, or that an operator removes, does not count
+/// until it returns. Read replicas never count.
 /// </para>
 /// <para>
-/// Every leader must know the number, so each change of the Raft configuration writes a record of it, an
+/// Every leader must know the target count, so each Raft configuration change stores it in a record, an
 /// <see cref="UpgradeStart"/>. There are three forms:
 /// </para>
 /// <list type="bullet">
-/// <item>No record: the number is that of the present voters.</item>
-/// <item>A number without a version: all servers ran one version at the last change, but voters were missing. The number
-/// includes read replicas that still vote. The record ends when there are that many voters again.</item>
-/// <item>A number with a version: the cluster is upgrading to that version. The record ends, or loses its version, with the
+/// <item>No record: the target is the current number of voters.</item>
+/// <item>A count without a version: all servers ran one version at the last change, but voters were missing. The count includes
+/// read replicas that still vote. The record is cleared when there are that many voters again.</item>
+/// <item>A count with a version: the cluster is upgrading to that version. The record is cleared, or loses its version, with the
 /// first change after all servers run one version.</item>
 /// </list>
 /// <para>
-/// Two lists are stored with it. <i>Missed</i> voters were removed without being asked for, and still count; the list ends
-/// with the record. Voters that were <i>given up</i> no longer count, and raise the number if they return.
+/// Two lists are stored with it. <i>Absent</i> voters (<c>AbsentServer.IsMissed</c>) were removed automatically, and still count;
+/// that list is cleared with the record. <i>Retired</i> voters (<c>Configuration.GivenUp</c>) were removed on request and no
+/// longer count; they raise the target count if they return.
 /// </para>
 /// <para>
 /// The static methods read the record and plan with it. An instance writes the record for one change.
@@ -31,8 +32,8 @@ namespace RaftSim.Autopilot;
 /// </remarks>
 /// <param name="recorded">The record in the configuration before the change.</param>
 /// <param name="servers">The servers of that configuration.</param>
-/// <param name="missed">Its missed voters.</param>
-/// <param name="givenUp">The voters that it has given up, latest last.</param>
+/// <param name="missed">Its absent voters.</param>
+/// <param name="givenUp">Its retired voters, latest last.</param>
 /// <param name="state">The current state of the leader's autopilot, which has the versions and tags.</param>
 internal sealed class UpgradeVoters(
     UpgradeStart recorded,
@@ -43,12 +44,12 @@ internal sealed class UpgradeVoters(
 {
     private readonly int _voters = AutopilotEngine.VoterCount(servers);
 
-    // ---- Reading: which number holds now?
+    // ---- Reading the target count
 
-    /// <summary>Returns the record, or the present voters if there is no record. This is the input of autopilot.</summary>
+    /// <summary>Returns the record, or the current voter count if there is no record. This is the input of autopilot.</summary>
     public static UpgradeStart Read(UpgradeStart recorded, int voters) => recorded.Voters > 0 ? recorded : new(voters, "");
 
-    /// <summary>Returns the number for an upgrade to the newest version, with that version.</summary>
+    /// <summary>Returns the target count for an upgrade to the newest version, with that version.</summary>
     /// <param name="read">The result of <see cref="Read"/>; the default if the caller of autopilot keeps no record.</param>
     /// <param name="servers">All servers.</param>
     /// <param name="newest">The newest version among them.</param>
@@ -76,8 +77,8 @@ internal sealed class UpgradeVoters(
     public static UpgradeStart InProgress(PolicyView view) =>
         view.Servers.All(static server => server.IsTarget) ? default : view.Upgrade;
 
-    // An upgrade goes on while some servers are older than its target, and others may run it. If none does, the cluster has
-    // returned to older versions since. A server without a vote that this leader has not heard does not matter.
+    // An upgrade is in progress while some servers are older than its target version, and others may run that version. If none
+    // does, the cluster has been rolled back since. Non-voters that this leader has not heard from are ignored.
     private static bool IsUnderWay(UpgradeVersion target, IReadOnlyList<PolicyServer> servers)
     {
         return servers.Any(IsOlder) && servers.Any(server => !IsOlder(server) && (server.IsKnown || server.Votes));
@@ -85,28 +86,28 @@ internal sealed class UpgradeVoters(
         bool IsOlder(PolicyServer server) => server.IsKnown && UpgradeVersion.Compare(server.Version, target) < 0;
     }
 
-    // ---- Planning: what does the number allow?
+    // ---- Planning promotions and demotions
 
     /// <summary>
-    /// Returns how many newer servers must be ready before they get votes: one for each older voter, and enough for the
-    /// zones of the older servers.
+    /// Returns how many newer servers must be ready before they are promoted: one for each older voter, and enough for the zones
+    /// of the older servers.
     /// </summary>
     public static int NeededToPromote(IReadOnlyList<PolicyServer> older) =>
         Math.Max(older.Count(static server => server.Votes), Needed(PolicyView.ByZone(older).Count()));
 
-    /// <summary>Returns how many newer servers must be ready before older ones lose their votes.</summary>
+    /// <summary>Returns how many newer servers must be ready before older ones are demoted.</summary>
     public static int NeededToDemote(PolicyView view) => Needed(view.Upgrade.Voters);
 
-    /// <summary>Returns whether fewer voters are alive than the upgrade began with. A dead server may keep its vote.</summary>
+    /// <summary>Returns whether fewer voters are alive than the upgrade began with. A dead server may still be a voter.</summary>
     public static bool AreMissing(PolicyView view) =>
         view.Eligible.Count(static server => server is { Votes: true, IsAlive: true }) < view.Upgrade.Voters;
 
     /// <summary>
-    /// Returns whether the newer servers alone are too few for the number, for example because one was removed while it
-    /// rebooted. Then every server votes, and none is demoted. With zones, each zone makes up for its own voter instead.
+    /// Returns whether the newer servers alone are too few for the target count, for example because one was removed while it
+    /// rebooted. Then every server votes, and none is demoted. With zones, each zone replaces its own voter instead.
     /// </summary>
     /// <param name="view">All servers.</param>
-    /// <param name="ready">The newer servers that are healthy voters or may get a vote now.</param>
+    /// <param name="ready">The newer servers that are healthy voters or can be promoted now.</param>
     /// <param name="couldTakeOver">Whether they are enough to be promoted.</param>
     public static bool AreShort(PolicyView view, int ready, bool couldTakeOver) =>
         view.Eligible.All(static server => server.Zone.Length == 0)
@@ -116,18 +117,18 @@ internal sealed class UpgradeVoters(
     // The last one of an even number of voters does not add to the failure tolerance, so it needs no replacement.
     private static int Needed(int voters) => voters > 3 && voters % 2 == 0 ? voters - 1 : voters;
 
-    // ---- Writing: how does a change of the configuration move the number?
+    // ---- Updating the record for a configuration change
 
-    /// <summary>Returns the record after a change that adds or takes no vote, such as a new address.</summary>
+    /// <summary>Returns the record after a change that does not affect the voter set, such as a new address.</summary>
     public VoterNote Unchanged() => new(Carried(_voters), givenUp);
 
-    /// <summary>Returns the record after a server is added. It has no vote yet.</summary>
+    /// <summary>Returns the record after a server is added. It starts as a non-voter.</summary>
     public VoterNote Added(ServerId server, bool isReplica)
     {
         UpgradeStart start = Carried(_voters);
         if (!givenUp.Contains(server))
         {
-            // A missed voter that returns as a read replica will never vote again.
+            // An absent voter that returns as a read replica will never vote again.
             return new(isReplica && missed.Contains(server) ? Without(server, start) : start, givenUp);
         }
 
@@ -136,24 +137,24 @@ internal sealed class UpgradeVoters(
         return new(isReplica ? start : start with { Voters = Read(start, _voters).Voters + 1 }, others);
     }
 
-    /// <summary>Returns the record after a server gets a vote.</summary>
+    /// <summary>Returns the record after a promotion.</summary>
     public VoterNote Promoted()
     {
-        // A voter beyond the number takes the place of the one that was given up first.
+        // A voter beyond the target count replaces the earliest retired voter.
         UpgradeStart start = Carried(_voters + 1);
         bool isExtra = _voters >= Math.Max(start.Voters, recorded.Voters);
         return new(start, isExtra ? [.. givenUp.Skip(1)] : givenUp);
     }
 
-    /// <summary>Returns the record after autopilot takes a server's vote.</summary>
+    /// <summary>Returns the record after autopilot demotes a server.</summary>
     public VoterNote Demoted(ServerId server) => new(WithoutReplica(server, Carried(_voters)), givenUp);
 
-    /// <summary>Returns the record after a server is removed, or an operator gives up one that was removed before.</summary>
+    /// <summary>Returns the record after a server is removed, or an operator retires one that was removed before.</summary>
     /// <param name="server">The server.</param>
-    /// <param name="isWanted">Whether an operator or the server itself asked for it.</param>
+    /// <param name="isWanted">Whether an operator or the server itself requested the removal.</param>
     public VoterNote Removed(ServerId server, bool isWanted)
     {
-        // The first voter that goes may be the first one that reboots for an upgrade. So a record begins here.
+        // The first voter to be removed may be the first one that reboots for an upgrade. So a record begins here.
         UpgradeStart start = IsVoter(server) && Upgrade.Voters == 0
             ? new(Math.Max(recorded.Voters, _voters), "")
             : Carried(_voters);
@@ -166,7 +167,7 @@ internal sealed class UpgradeVoters(
         return new(less, less.Voters < start.Voters ? [.. givenUp, server] : givenUp);
     }
 
-    /// <summary>Returns whether a server becomes a missed voter if it is removed and may return.</summary>
+    /// <summary>Returns whether a server still counts, as an absent voter, if it is removed and may return.</summary>
     public bool WouldMiss(ServerId server) => IsVoter(server) && !IsReplica(server);
 
     // The current upgrade; the default if the leader knows that no upgrade is in progress.
@@ -188,22 +189,22 @@ internal sealed class UpgradeVoters(
         }
     }
 
-    // The record that goes on if there are this many voters after the change. Outside of an upgrade it lasts only while
-    // voters are missing.
+    // The record to carry over if there are this many voters after the change. Outside of an upgrade it lasts only while voters
+    // are missing.
     private UpgradeStart Carried(int voters) => Upgrade switch
     {
         { Voters: > 0 } upgrade => upgrade,
         _ => voters < recorded.Voters ? new(recorded.Voters, "") : default,
     };
 
-    // Lowers the number by one, unless the other servers are enough to take the place of this one.
+    // Decrements the target count, unless the other servers are enough to take the place of this one.
     private UpgradeStart Without(ServerId gone, UpgradeStart start)
     {
         int others = servers.Count(server => server.Id != gone && !IsReplica(server.Id));
         return others < start.Voters ? start with { Voters = start.Voters - 1 } : start;
     }
 
-    // A record without a version includes the read replicas that vote. Such a vote needs no successor when it goes.
+    // A record without a version includes the read replicas that vote. They need no replacement when they are demoted or removed.
     private UpgradeStart WithoutReplica(ServerId server, UpgradeStart start) =>
         start.Voters > 1 && string.IsNullOrEmpty(start.Version) && IsVoter(server) && IsReplica(server)
             ? start with { Voters = start.Voters - 1 }
@@ -216,5 +217,5 @@ internal sealed class UpgradeVoters(
 
 /// <summary>What a change of the configuration stores for <see cref="UpgradeVoters"/>.</summary>
 /// <param name="Start">The record; 0 voters means that no record is stored.</param>
-/// <param name="GivenUp">The voters that were given up, latest last.</param>
+/// <param name="GivenUp">The retired voters, latest last.</param>
 internal readonly record struct VoterNote(UpgradeStart Start, IReadOnlyList<ServerId> GivenUp);

@@ -2,13 +2,13 @@ using System.Globalization;
 
 namespace RaftSim.Autopilot;
 
-/// <summary>Counts the votes, and how many of them belong to servers in good condition.</summary>
+/// <summary>The number of voters, and how many of them are alive and healthy.</summary>
 /// <param name="Voters">All voters.</param>
 /// <param name="Alive">The voters that membership considers alive, and the leader.</param>
 /// <param name="Healthy">The voters that are healthy.</param>
 internal readonly record struct VoteCount(int Voters, int Alive, int Healthy)
 {
-    /// <summary>Counts the votes of a Raft configuration.</summary>
+    /// <summary>Counts the voters of a Raft configuration.</summary>
     public static VoteCount Of(AutopilotInputs view, AutopilotState? state)
     {
         var known = new ById<AutopilotServer>(view.KnownServers, static server => server.Id);
@@ -28,11 +28,11 @@ internal readonly record struct VoteCount(int Voters, int Alive, int Healthy)
         return votes;
     }
 
-    /// <summary>Returns the count with one vote more (1) or less (-1).</summary>
+    /// <summary>Returns the count with one voter added (1) or removed (-1).</summary>
     public VoteCount With(int vote, bool isAlive, bool isHealthy) =>
         new(Voters + vote, Alive + (isAlive ? vote : 0), Healthy + (isHealthy ? vote : 0));
 
-    /// <summary>Returns why a voter must keep its vote; none if it may lose it.</summary>
+    /// <summary>Returns why a voter must not be demoted; none if it may be.</summary>
     public Why WhyNotDemoted(bool isHealthy) => WhyNoMajority(Healthy - (isHealthy ? 1 : 0), "healthy");
 
     /// <summary>Returns why a dead voter must not be removed; none if it may be.</summary>

@@ -1,6 +1,6 @@
 namespace RaftSim.Autopilot;
 
-/// <summary>A change of a server's vote, and the reason for it.</summary>
+/// <summary>A planned promotion or demotion, and the reason for it.</summary>
 internal readonly record struct WantedChange(PolicyServer Server, Why Reason);
 
 /// <summary>Decides which servers of a group should vote. Rules a to e of docs/AUTOPILOT.md, "Redundancy zones".</summary>
@@ -8,7 +8,7 @@ internal sealed class VoterGoal
 {
     private readonly SortedSet<ServerId> _extra = [];
 
-    // Computed lazily: it is needed only when a healthy server is to lose its vote, but states are computed all the time.
+    // Computed lazily: it is needed only when a healthy server is to be demoted, but states are computed all the time.
     private Lazy<(PolicyServer? ToCome, int Tolerance)>? _later;
 
     /// <summary>
@@ -17,8 +17,8 @@ internal sealed class VoterGoal
     public List<WantedChange> Promote { get; } = [];
 
     /// <summary>
-    /// A healthy server that will get a vote as soon as it is stable; <see langword="null"/> if there is no such
-    /// server. Until then, the servers that are to lose their votes may still be needed.
+    /// A healthy server that will be promoted as soon as it is stable; <see langword="null"/> if there is no such server. Until
+    /// then, the servers that are to be demoted may still be needed.
     /// </summary>
     public PolicyServer? ToCome => _later?.Value.ToCome;
 
@@ -32,7 +32,9 @@ internal sealed class VoterGoal
     public bool IsExtra(ServerId server) => _extra.Contains(server);
 
     /// <summary>Decides which servers of <paramref name="pool"/> should vote.</summary>
-    /// <param name="pool">The servers that may vote, without replicas, in the order of voters.</param>
+    /// <param name="pool">
+    /// The servers that may vote, without read replicas, sorted by <see cref="AutopilotEngine.CompareVoters"/>.
+    /// </param>
     /// <param name="config">The settings.</param>
     public static VoterGoal Of(IEnumerable<PolicyServer> pool, AutopilotConfig config)
     {
@@ -86,7 +88,7 @@ internal sealed class VoterGoal
 
     private void PromoteAll(IEnumerable<PolicyServer> pool)
     {
-        // In order of id, as in the original.
+        // In order of id, as in raft-autopilot.
         Promote.AddRange(pool
             .Where(static server => server.IsCandidate)
             .OrderBy(static server => server.Id)

@@ -1,8 +1,8 @@
 namespace RaftSim.Autopilot;
 
-/// <summary>Why something is done or not done: a code for programs, and text for a human-readable line.</summary>
+/// <summary>The reason for an autopilot decision: a machine-readable code and a human-readable message.</summary>
 /// <param name="Code">The code.</param>
-/// <param name="Text">The text; empty if there is no reason.</param>
+/// <param name="Text">The message; empty if there is no reason.</param>
 internal readonly record struct Why(ReasonCode Code, string Text)
 {
     /// <summary>No reason.</summary>

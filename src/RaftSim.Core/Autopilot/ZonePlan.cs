@@ -1,6 +1,6 @@
 namespace RaftSim.Autopilot;
 
-/// <summary>Plans the votes of one zone: which server votes, and which ones are standbys.</summary>
+/// <summary>Plans the suffrage in one redundancy zone: which server votes, and which ones are standbys.</summary>
 internal sealed class ZonePlan
 {
     private readonly string _name;
@@ -8,7 +8,7 @@ internal sealed class ZonePlan
     private readonly PolicyServer? _voter;
     private readonly PolicyServer? _successor;
 
-    /// <summary>Examines a zone. Its servers must be in the order of voters.</summary>
+    /// <summary>Examines a zone. Its servers must be sorted by <see cref="AutopilotEngine.CompareVoters"/>.</summary>
     public ZonePlan(string name, IReadOnlyList<PolicyServer> servers)
     {
         _name = name;
@@ -26,15 +26,15 @@ internal sealed class ZonePlan
     /// <summary>Healthy voters beyond the first.</summary>
     public IReadOnlyList<PolicyServer> Surplus { get; }
 
-    /// <summary>The servers that could get a vote in addition to the zone's own voter, best first.</summary>
+    /// <summary>The servers that could be promoted in addition to the zone's own voter, best first.</summary>
     public Queue<PolicyServer> Standbys { get; }
 
     /// <summary>Whether the zone has no healthy voter.</summary>
     public bool HasNoVoter => _voter is null;
 
     /// <summary>
-    /// Whether the zone has no healthy server, and either has a vote or cannot recover because none of its servers is
-    /// alive. A zone that is only just joining is not lost.
+    /// Whether the zone has no healthy server, and either has a voter or cannot recover because none of its servers is alive. A
+    /// zone that is only just joining is not lost.
     /// </summary>
     public bool IsLost => _servers.All(static server => !server.IsHealthy)
         && (_servers.Any(static server => server.Votes) || _servers.All(static server => !server.IsAlive));
@@ -48,9 +48,9 @@ internal sealed class ZonePlan
     }
 
     /// <summary>
-    /// Demotes the unhealthy voters if another server of the zone takes over. If dead servers are cleaned up, it also
-    /// demotes voters of a lost zone that membership has given up: the last server of a zone is never removed, but it
-    /// must not count against the quorum either.
+    /// Demotes the unhealthy voters if another server of the zone takes over. If dead servers are cleaned up, it also demotes
+    /// voters of a lost zone that membership does not consider alive: the last server of a zone is never removed, but it must not
+    /// count against the quorum either.
     /// </summary>
     public void DemoteDead(List<WantedChange> changes, bool areCleanedUp)
     {

@@ -6,7 +6,7 @@ namespace RaftSim.Raft;
 /// <param name="Id">The server's id; unique in the configuration.</param>
 /// <param name="Address">The address on which its transport listens; unique in the configuration.</param>
 /// <param name="Disk">
-/// The identity of its data folder when it was added. Messages from another data folder do not count.
+/// The identity of its data directory when it was added. Messages from a different data directory are ignored.
 /// </param>
 /// <param name="Suffrage">Whether the server votes.</param>
 /// <param name="AddedAt">
@@ -20,8 +20,8 @@ public readonly record struct ConfiguredServer(
     private readonly string? _joinedAs;
 
     /// <summary>
-    /// The server's member name, <c>node.region</c>, if it joined by request; empty if it was in the list of servers. A
-    /// list that is older than the request does not contain the name.
+    /// The server's member name, <c>node.region</c>, if it joined by request; empty if it was one of the initial peers. A peer
+    /// list that predates the request does not contain the name.
     /// </summary>
     public string JoinedAs
     {
@@ -30,9 +30,9 @@ public readonly record struct ConfiguredServer(
     }
 }
 
-/// <summary>A server that was removed because it was silent, and that may return.</summary>
+/// <summary>A server that was removed because it was unresponsive, and that may return.</summary>
 /// <param name="Id">The server's id.</param>
-/// <param name="Disk">The identity of its data folder.</param>
+/// <param name="Disk">The identity of its data directory.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct AbsentServer(ServerId Id, DiskId Disk)
 {
@@ -41,7 +41,10 @@ public readonly record struct AbsentServer(ServerId Id, DiskId Disk)
     /// <summary>The address that it had; empty if an older release removed it.</summary>
     public ServerAddress Address { get; init; }
 
-    /// <summary>Whether it voted, and there have been fewer voters since. Raft only stores this for autopilot.</summary>
+    /// <summary>
+    /// Whether it was a voter and has not been replaced, so that it still counts towards an upgrade's target voter count. Raft
+    /// only stores this for autopilot.
+    /// </summary>
     public bool IsMissed { get; init; }
 
     /// <summary>The <see cref="ConfiguredServer.JoinedAs"/> that the server gets back when it returns.</summary>
@@ -59,7 +62,7 @@ public readonly record struct AbsentServer(ServerId Id, DiskId Disk)
 public sealed class Configuration
 {
     /// <summary>
-    /// Maximum number of servers in <see cref="Absent"/>. Beyond it, the server that has been absent longest is forgotten.
+    /// Maximum number of servers in <see cref="Absent"/>. Beyond it, the server that has been absent longest is evicted.
     /// </summary>
     public const int AbsentMax = 32;
 
@@ -114,14 +117,14 @@ public sealed class Configuration
     public UpgradeStart Upgrade { get; init; }
 
     /// <summary>
-    /// Servers that were removed because they were silent, in the order of their removal. They are still known, so they
-    /// may return at any address. At most <see cref="AbsentMax"/>.
+    /// Servers that were removed because they were unresponsive, in the order of their removal. They are still known, so they may
+    /// return at any address. At most <see cref="AbsentMax"/>.
     /// </summary>
     public IReadOnlyList<AbsentServer> Absent { get; init; } = [];
 
     /// <summary>
-    /// Voters that left or that operators removed, latest last, and that <see cref="Upgrade"/> therefore no longer counts.
-    /// One that returns counts again. Raft only stores them for autopilot. At most <see cref="AbsentMax"/>.
+    /// Retired voters, latest last: they left or were removed by an operator, so <see cref="Upgrade"/> no longer counts them. One
+    /// that returns counts again. Raft only stores them for autopilot. At most <see cref="AbsentMax"/>.
     /// </summary>
     public IReadOnlyList<ServerId> GivenUp { get; init; } = [];
 
@@ -136,7 +139,7 @@ public sealed class Configuration
             return _positions.TryGetValue(id, out int found) ? found : -1;
         }
 
-        // Mostly the id is the very text that is stored here, and then no other one has to be read.
+        // Fast path: the id is usually the same string instance, so reference equality avoids comparing contents.
         for (int i = 0; i < _servers.Length; i++)
         {
             if (ReferenceEquals(_servers[i].Id.Value, id.Value))

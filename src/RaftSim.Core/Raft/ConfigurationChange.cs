@@ -4,25 +4,23 @@ namespace RaftSim.Raft;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum ConfigurationChangeKind : byte
 {
-    /// <summary>
-    /// Add a server without a vote. If the server is already present with the same disk, only its address changes.
-    /// </summary>
+    /// <summary>Add a non-voter. If the server is already present with the same disk, only its address changes.</summary>
     AddNonVoter,
 
-    /// <summary>Give a non-voter a vote; refused until it has caught up.</summary>
+    /// <summary>Promote a non-voter to voter; refused until it has caught up.</summary>
     Promote,
 
-    /// <summary>Take away a voter's vote; refused for the last voter.</summary>
+    /// <summary>Demote a voter to non-voter; refused for the last voter.</summary>
     Demote,
 
     /// <summary>
-    /// Remove a server; refused for the last voter. A server in <see cref="Configuration.Absent"/> is forgotten.
+    /// Remove a server; refused for the last voter. A server in <see cref="Configuration.Absent"/> is dropped from that list.
     /// </summary>
     Remove,
 
     /// <summary>
-    /// Change the addresses in <see cref="ConfigurationChange.Moves"/> and keep all votes. Safe only if none of these servers
-    /// can still run at its old address: a copy of its data folder there would be a second voter with the same id.
+    /// Change the addresses in <see cref="ConfigurationChange.Moves"/> without changing suffrage. Safe only if none of these
+    /// servers can still run at its old address: a copy of its data directory there would be a second voter with the same id.
     /// </summary>
     Readdress,
 }
@@ -34,17 +32,15 @@ public enum ConfigurationChangeKind : byte
 public readonly record struct ServerMove(ServerId Server, ServerAddress Address);
 
 /// <summary>
-/// A change to a configuration. It gives or takes away the vote of at most one server, so the old and the new
-/// majorities always overlap. Source: dissertation §4.1.
+/// A change to a configuration. It adds or removes at most one voter, so the old and the new majorities always overlap. Source:
+/// dissertation §4.1.
 /// </summary>
 /// <param name="Kind">What to change.</param>
 /// <param name="Server">The server to change.</param>
 /// <param name="Address">
 /// For <see cref="ConfigurationChangeKind.AddNonVoter"/>: the address on which the server listens.
 /// </param>
-/// <param name="Disk">
-/// For <see cref="ConfigurationChangeKind.AddNonVoter"/>: the identity of the server's data folder.
-/// </param>
+/// <param name="Disk">For <see cref="ConfigurationChangeKind.AddNonVoter"/>: the identity of the server's data directory.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ConfigurationChange(
     ConfigurationChangeKind Kind, ServerId Server, ServerAddress Address = default, DiskId Disk = default)
@@ -59,8 +55,8 @@ public readonly record struct ConfigurationChange(
     public bool MayReturn { get; init; }
 
     /// <summary>
-    /// For <see cref="ConfigurationChangeKind.Remove"/>: whether <see cref="AbsentServer.IsMissed"/> stays false even for a
-    /// voter. Autopilot decides this.
+    /// For <see cref="ConfigurationChangeKind.Remove"/>: whether the server is excluded from an upgrade's target voter count, so
+    /// that <see cref="AbsentServer.IsMissed"/> stays false even for a voter. Autopilot decides this.
     /// </summary>
     internal bool IsNotMissed { get; init; }
 
@@ -72,6 +68,9 @@ public readonly record struct ConfigurationChange(
     /// <summary>The <see cref="Configuration.Upgrade"/> of the new configuration.</summary>
     public UpgradeStart Upgrade { get; init; }
 
-    /// <summary>The <see cref="Configuration.GivenUp"/> of the new configuration. Of too many, the latest are kept.</summary>
+    /// <summary>
+    /// The retired voters (<see cref="Configuration.GivenUp"/>) of the new configuration. If there are too many, the latest are
+    /// kept.
+    /// </summary>
     public IReadOnlyList<ServerId> GivenUp { get => field ?? []; init; }
 }

@@ -14,11 +14,11 @@ internal sealed class ConfigurationHistory
     /// <summary>The index of the entry that contains it; 0 for none.</summary>
     public LogIndex LatestIndex { get; private set; }
 
-    /// <summary>The configuration before the latest one, if it is still remembered; otherwise the latest one.</summary>
+    /// <summary>The configuration before the latest one, if it is still retained; otherwise the latest one.</summary>
     public Configuration Previous => _entries[Math.Max(_entries.Count - 2, 0)].Configuration;
 
     /// <summary>
-    /// Returns the configuration in effect at an index, and the index of its entry. It must not have been forgotten.
+    /// Returns the configuration in effect at an index, and the index of its entry. It must not have been discarded.
     /// </summary>
     public (LogIndex Index, Configuration Configuration) At(LogIndex index)
     {
@@ -63,7 +63,7 @@ internal sealed class ConfigurationHistory
     }
 
     /// <summary>
-    /// Forgets the configurations that were no longer in effect at <paramref name="index"/>; they are not needed any more.
+    /// Discards the configurations that were no longer in effect at <paramref name="index"/>; they are not needed any more.
     /// </summary>
     public void ForgetBefore(LogIndex index)
     {

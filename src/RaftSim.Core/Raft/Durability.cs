@@ -1,8 +1,8 @@
 namespace RaftSim.Raft;
 
 /// <summary>
-/// Tracks which part of this server's state is durable, which part is being written, and which part still has to be
-/// handed out. Batches are numbered from 1 and become durable in order.
+/// Tracks which part of this server's state is durable, which part is being written, and which part still has to be issued for
+/// writing. Batches are numbered from 1 and become durable in order.
 /// </summary>
 internal sealed class Durability(LogIndex recoveredLast)
 {
@@ -28,10 +28,10 @@ internal sealed class Durability(LogIndex recoveredLast)
     /// </summary>
     public LogPosition? RestartAt { get; private set; }
 
-    /// <summary>The number of the last batch that was handed out.</summary>
+    /// <summary>The sequence number of the last batch that was issued.</summary>
     public ulong Issued { get; private set; }
 
-    /// <summary>The number of the last batch that is durable.</summary>
+    /// <summary>The sequence number of the last batch that is durable.</summary>
     public ulong Durable { get; private set; }
 
     /// <summary>Whether the next batch must contain term and vote.</summary>
@@ -64,8 +64,8 @@ internal sealed class Durability(LogIndex recoveredLast)
     public void HardStateChanged() => _hardStateIsDirty = true;
 
     /// <summary>
-    /// Records that the entries from <paramref name="from"/> on were dropped. From now on, the batches in progress count only
-    /// for the entries before that index: their completion must never be mistaken for that of the replacement entries.
+    /// Records that the entries from <paramref name="from"/> on were dropped. From now on, the in-flight batches count only for
+    /// the entries before that index: their completion must never be mistaken for that of the replacement entries.
     /// </summary>
     public void Truncated(LogIndex from)
     {
@@ -85,9 +85,9 @@ internal sealed class Durability(LogIndex recoveredLast)
     }
 
     /// <summary>
-    /// Records that a durable snapshot which ends at <paramref name="start"/> replaced the log. The part that it covers
-    /// needs no further write, because the snapshot alone restores it after a crash. The batches in progress count for
-    /// nothing after it.
+    /// Records that a durable snapshot which ends at <paramref name="start"/> replaced the log. The part that it covers needs no
+    /// further write, because the snapshot alone restores it after a crash. The in-flight batches no longer advance the durable
+    /// index beyond it.
     /// </summary>
     public void Restarted(in LogPosition start)
     {
@@ -102,7 +102,7 @@ internal sealed class Durability(LogIndex recoveredLast)
     }
 
     /// <summary>
-    /// Records that a batch with everything up to <paramref name="last"/> is handed out; returns its number.
+    /// Records that a batch with everything up to <paramref name="last"/> is issued; returns its sequence number.
     /// </summary>
     public ulong Issue(LogIndex last)
     {
@@ -130,7 +130,7 @@ internal sealed class Durability(LogIndex recoveredLast)
     /// </summary>
     public bool Complete(ulong sequence)
     {
-        Invariant.Require(sequence <= Issued, "only a batch that was handed out can become durable");
+        Invariant.Require(sequence <= Issued, "only a batch that was issued can become durable");
         if (sequence <= Durable)
         {
             return false;

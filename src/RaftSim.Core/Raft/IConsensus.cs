@@ -1,10 +1,9 @@
 namespace RaftSim.Raft;
 
 /// <summary>
-/// The consensus engine of one server, as the rest of the server uses it. <see cref="RaftNode"/> is the built-in one;
-/// others come from an <see cref="Server.IConsensusEngine"/>. The server calls it from one thread and expects its state
-/// to change only during a call. An engine with threads of its own publishes their results at the next
-/// <see cref="Tick"/> or <see cref="TryTakeReady"/>.
+/// The consensus engine of one server, as the rest of the server uses it. <see cref="RaftNode"/> is the built-in one; others come
+/// from an <see cref="Server.IConsensusEngine"/>. The server calls it from one thread and expects its state to change only during
+/// a call. An engine with dedicated threads publishes their results at the next <see cref="Tick"/> or <see cref="TryTakeReady"/>.
 /// </summary>
 public interface IConsensus
 {
@@ -49,18 +48,20 @@ public interface IConsensus
     /// </summary>
     bool HasCommittedThisTerm { get; }
 
-    /// <summary>Whether the entries that were known to be committed at the start are still being handed out.</summary>
+    /// <summary>
+    /// Whether the entries that were known to be committed at startup are still being delivered to the state machine.
+    /// </summary>
     internal bool IsReplaying => false;
 
-    /// <summary>Whether committed entries wait to be handed out, until earlier ones are applied.</summary>
+    /// <summary>Whether committed entries are deferred until earlier ones are applied.</summary>
     internal bool IsHoldingCommitted => false;
 
     /// <summary>Whether a leader can append commands now. While it cannot, the server queues them in their order.</summary>
     internal bool HasRoom => true;
 
     /// <summary>
-    /// On the leader of an engine with its own list of voters: a change of a vote that an earlier leader has committed in that
-    /// list, but not in <see cref="Configuration"/>. The server must propose it before other changes are accepted.
+    /// On the leader of an engine with its own list of voters: a promotion or demotion that an earlier leader has committed in
+    /// that list, but not in <see cref="Configuration"/>. The server must propose it before other changes are accepted.
     /// </summary>
     internal ConfigurationChange? UnrecordedChange => null;
 
@@ -68,15 +69,15 @@ public interface IConsensus
     ServerId TransferTarget { get; }
 
     /// <summary>
-    /// Set while this server does not run at its configured address, so that it may be a copy of the server that does.
-    /// Such a server follows a leader and answers messages, but does not campaign.
+    /// Set while this server does not run at its configured address, so that it may be a copy of the server that does. Such a
+    /// server follows a leader and responds to messages, but does not campaign.
     /// </summary>
     bool IsDisplaced { get; set; }
 
     /// <summary>The latest time at which <see cref="Tick"/> must be called.</summary>
     MonoTime NextDeadline { get; }
 
-    /// <summary>Advances the time and does what is due. Calling it early is harmless.</summary>
+    /// <summary>Advances the time and fires expired timers. Calling it early is harmless.</summary>
     void Tick(MonoTime now);
 
     /// <summary>
@@ -84,7 +85,9 @@ public interface IConsensus
     /// </summary>
     void Receive(in RaftMessage message, MonoTime now);
 
-    /// <summary>Returns what the server has to carry out since the last call; false if there is nothing to do.</summary>
+    /// <summary>
+    /// Returns the work that has accumulated since the last call, for the server to execute; false if there is nothing to do.
+    /// </summary>
     bool TryTakeReady(out Ready ready);
 
     /// <summary>Appends commands to the leader's log.</summary>
@@ -99,7 +102,7 @@ public interface IConsensus
     /// </summary>
     ProposeOutcome TransferLeadership(ServerId? target, MonoTime now);
 
-    /// <summary>Requests a linearizable read. <see cref="Ready.Reads"/> answers it.</summary>
+    /// <summary>Requests a linearizable read. <see cref="Ready.Reads"/> delivers the result.</summary>
     ProposeResult RequestRead(ulong context, MonoTime now);
 
     /// <summary>Whether the entry at an index has the given term. Also true if the entry is no longer in the log.</summary>

@@ -1,9 +1,9 @@
 namespace RaftSim.Raft;
 
 /// <summary>
-/// The Appends in flight to one follower, oldest first, each represented by its last index. Their number and bytes are
-/// limited, so that copies of the log cannot pile up for a slow follower. The entries that wait for the state machine are
-/// counted in the same way. Source: dissertation §10.2.1 (pipelining).
+/// The Appends in flight to one follower, oldest first, each represented by its last index. Their number and bytes are limited,
+/// so that copies of the log cannot pile up for a slow follower. Also used to limit the entries that were delivered to the state
+/// machine but are not applied yet. Source: dissertation §10.2.1 (pipelining).
 /// </summary>
 internal sealed class Inflights(int appendsMax, long bytesMax = long.MaxValue)
 {
@@ -14,10 +14,10 @@ internal sealed class Inflights(int appendsMax, long bytesMax = long.MaxValue)
     /// <summary>The number of Appends in flight.</summary>
     public int Count { get; private set; }
 
-    /// <summary>Whether an Append must be answered before another one may be sent.</summary>
+    /// <summary>Whether an Append must be acknowledged before another one may be sent.</summary>
     public bool IsFull => Count == appendsMax || Room <= 0;
 
-    /// <summary>The bytes that still fit; negative if the last Append was too large.</summary>
+    /// <summary>The remaining byte budget; negative if the last Append was too large.</summary>
     public long Room => bytesMax - _bytes;
 
     /// <summary>Records that another Append was sent. Its last index is higher than that of the previous one.</summary>
@@ -34,7 +34,7 @@ internal sealed class Inflights(int appendsMax, long bytesMax = long.MaxValue)
         Count++;
     }
 
-    /// <summary>Records that every Append that ends at or before <paramref name="match"/> has arrived.</summary>
+    /// <summary>Records that every Append that ends at or before <paramref name="match"/> was acknowledged.</summary>
     public void FreeThrough(LogIndex match)
     {
         while (Count > 0 && _ring[_start].Last <= match)
@@ -45,7 +45,7 @@ internal sealed class Inflights(int appendsMax, long bytesMax = long.MaxValue)
         }
     }
 
-    /// <summary>Forgets all Appends in flight, because they are assumed to be lost.</summary>
+    /// <summary>Clears the in-flight window, because the Appends are assumed to be lost.</summary>
     public void Clear()
     {
         _start = 0;

@@ -1,10 +1,10 @@
 namespace RaftSim.Raft;
 
 /// <summary>
-/// Entries that were read back from the disk, and the requests for more. One read is under way at a time, and requests are
-/// served in order, so every reader makes progress however few pages fit.
+/// A cache of log pages that were read from disk, and a queue of page requests. One read is in progress at a time, and requests
+/// are served in order, so every reader makes progress however few pages fit.
 /// </summary>
-/// <param name="bytesMax">What all pages may cost. The newest one is always kept.</param>
+/// <param name="bytesMax">The memory budget for all pages. The newest page is always kept.</param>
 internal sealed class LogPages(long bytesMax)
 {
     private readonly List<(LogEntry[] Entries, long Bytes)> _pages = [];
@@ -16,7 +16,7 @@ internal sealed class LogPages(long bytesMax)
     /// <summary>The pages in memory.</summary>
     public IEnumerable<ReadOnlyMemory<LogEntry>> All => _pages.Select(static page => (ReadOnlyMemory<LogEntry>)page.Entries);
 
-    /// <summary>Returns entries from an index on. If none is in memory, returns none and requests them.</summary>
+    /// <summary>Returns the cached entries starting at an index. On a cache miss, returns none and queues a read.</summary>
     public ReadOnlyMemory<LogEntry> FindOrRequest(LogIndex first)
     {
         ReadOnlyMemory<LogEntry> found = Find(first);
@@ -28,7 +28,7 @@ internal sealed class LogPages(long bytesMax)
         return found;
     }
 
-    /// <summary>Begins the next read within the given indexes, if one is wanted and none is under way.</summary>
+    /// <summary>Begins the next read within the given indexes, if one is queued and none is in progress.</summary>
     public bool TryBeginRead(LogIndex after, LogIndex last, out LogIndex first)
     {
         first = default;
@@ -44,7 +44,7 @@ internal sealed class LogPages(long bytesMax)
         return false;
     }
 
-    /// <summary>Ends the read. Returns false if its entries are dropped, because the log may have changed there.</summary>
+    /// <summary>Completes the read. Returns false if its entries are dropped, because the log may have changed there.</summary>
     public bool EndRead(LogEntry[] entries)
     {
         Invariant.Require(entries.Length > 0 && entries[0].Index == _reading, "a page must begin at the requested index");

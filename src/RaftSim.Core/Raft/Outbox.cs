@@ -1,7 +1,7 @@
 namespace RaftSim.Raft;
 
 /// <summary>
-/// Outgoing messages: some may be sent now, others wait until the batch that they depend on is durable. Source:
+/// Outgoing messages: some may be sent now, others are deferred until the batch that they depend on is durable. Source:
 /// dissertation §3.4 and figure 3.1 (persistent state is updated before a server responds).
 /// </summary>
 internal sealed class Outbox
@@ -57,8 +57,8 @@ internal sealed class Outbox
     }
 
     /// <summary>
-    /// Drops the waiting messages. Called when the term changes: a reply from the old term may refer to entries that
-    /// the new leader replaces before they were ever written. Dropping is safe because any message may be lost anyway.
+    /// Drops the deferred messages. Called when the term changes: a reply from the old term may refer to entries that the new
+    /// leader replaces before they were ever written. Dropping is safe because any message may be lost anyway.
     /// </summary>
     public void DropHeld() => _heldCount = 0;
 
@@ -90,8 +90,8 @@ internal sealed class Outbox
 
     private static bool IsMatch(in RaftMessage message) => message is { Kind: RaftMessageKind.AppendReply, Reject: false };
 
-    // Merges replies that wait for the same batch: the latest confirmation of a leader and the highest acknowledgement imply
-    // the others. So a disk that is full or slow does not let them pile up.
+    // Coalesces replies that wait for the same batch: the latest heartbeat reply and the highest acknowledgement subsume the
+    // others. This keeps replies from piling up behind a full or slow disk.
     private bool TryMerge(in RaftMessage message, ulong after)
     {
         if (!IsMatch(message) && message.Kind != RaftMessageKind.HeartbeatReply)

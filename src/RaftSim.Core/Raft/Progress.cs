@@ -14,7 +14,7 @@ internal sealed class Progress(
     /// <summary>The server that this progress describes.</summary>
     public ServerId Id { get; } = server.Id;
 
-    /// <summary>The server's position in the leader's list of progresses.</summary>
+    /// <summary>The server's position in the leader's progress list.</summary>
     public int Position { get; set; }
 
     /// <summary>Whether the server may need a message, because it has replied or could not be reached.</summary>
@@ -44,13 +44,13 @@ internal sealed class Progress(
     /// <summary>Whether the server has replied in this term.</summary>
     public bool HasAnswered { get; private set; }
 
-    /// <summary>The latest heartbeat round that the server has answered.</summary>
+    /// <summary>The latest heartbeat round that the server has acknowledged.</summary>
     public ulong HeardRound { get; private set; }
 
     /// <summary>Whether the server was in the majority that confirmed the latest confirmed round.</summary>
     public bool HasConfirmed { get; set; }
 
-    /// <summary>While probing: whether an Append is waiting for its answer.</summary>
+    /// <summary>While probing: whether an Append is awaiting its reply.</summary>
     public bool IsProbeOut { get; private set; }
 
     /// <summary>Whether to send an empty Append to find out if a message was lost.</summary>
@@ -122,8 +122,8 @@ internal sealed class Progress(
     }
 
     /// <summary>
-    /// Whether a refused Append after <paramref name="index"/> is news to the leader. It is not if a later answer has
-    /// overtaken the refusal, or if the refusal answers an earlier probe.
+    /// Whether the rejection of an Append after <paramref name="index"/> is current. It is stale if a later reply has overtaken
+    /// it, or if it belongs to an earlier probe.
     /// </summary>
     public bool IsFreshRejection(LogIndex index) => State switch
     {
@@ -133,8 +133,8 @@ internal sealed class Progress(
     };
 
     /// <summary>
-    /// Records a refusal. If the leader was replicating to the server, it now probes right after the match. If it was
-    /// already probing, it continues right after <paramref name="meeting"/>, but never before the match.
+    /// Records a rejection. If the leader was replicating to the server, it now probes right after the match index. If it was
+    /// already probing, it continues right after <paramref name="meeting"/>, but never before the match index.
     /// </summary>
     public void Rejected(LogIndex meeting)
     {
@@ -156,7 +156,7 @@ internal sealed class Progress(
         IsProbeOut = true;
     }
 
-    /// <summary>Records that the server was asked to fetch a snapshot (§5.3).</summary>
+    /// <summary>Records that the server was offered a snapshot (§5.3).</summary>
     public void SnapshotOffered()
     {
         State = ProgressState.Snapshot;
@@ -167,8 +167,8 @@ internal sealed class Progress(
     }
 
     /// <summary>
-    /// Records the answer to a heartbeat. If the server lags and has made no progress since the previous answer, an
-    /// Append or its reply may have been lost. An empty Append finds out, and costs little if nothing was lost.
+    /// Records a heartbeat reply. If the server lags and has made no progress since the previous reply, an Append or its reply
+    /// may have been lost. An empty Append finds out, and costs little if nothing was lost.
     /// </summary>
     public void HeartbeatAnswered(ulong round, LogIndex lastIndex)
     {
@@ -176,7 +176,8 @@ internal sealed class Progress(
         bool isStill = Match == _matchAtHeartbeat && Match < lastIndex;
         _matchAtHeartbeat = Match;
 
-        // Offer a snapshot again after every reply: the offer may have been lost, and the offered snapshot may be gone by now.
+        // Offer a snapshot again after every reply: the offer may have been lost, and the offered snapshot may have been deleted
+        // since.
         IsPingDue |= State switch
         {
             ProgressState.Probe => IsProbeOut,

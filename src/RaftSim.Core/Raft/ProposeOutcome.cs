@@ -5,7 +5,9 @@ namespace RaftSim.Raft;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct Proposal(ReadOnlyMemory<byte> Payload)
 {
-    /// <summary>Whether the state machine waits for this command, so that no limit on waiting entries may refuse it.</summary>
+    /// <summary>
+    /// Whether the state machine is blocked on this command, which is therefore exempt from the limits on pending entries.
+    /// </summary>
     internal bool Unblocks { get; init; }
 }
 
@@ -35,7 +37,7 @@ public enum ProposeResult : byte
     UnknownServer,
 
     /// <summary>
-    /// The id (with another disk) or the address belongs to a server that is already in the configuration.
+    /// The ID (with a different disk ID) or the address belongs to a server that is already in the configuration.
     /// </summary>
     AlreadyPresent,
 
@@ -49,11 +51,11 @@ public enum ProposeResult : byte
     TooManyServers,
 
     /// <summary>
-    /// Leadership is being transferred. Proposals are refused until that is over, for one election timeout at most.
+    /// Leadership is being transferred. Proposals are rejected until the transfer ends, for one election timeout at most.
     /// </summary>
     TransferInProgress,
 
-    /// <summary>The target of a leadership transfer has no vote.</summary>
+    /// <summary>The target of a leadership transfer is a non-voter.</summary>
     TargetNonVoter,
 
     /// <summary>The leader is in contact with no other voter that could take over.</summary>
@@ -68,7 +70,7 @@ public enum ProposeResult : byte
 /// <param name="First">If accepted: the index of the first appended entry.</param>
 /// <param name="Term">If accepted: the term of the entries; otherwise the current term.</param>
 /// <param name="Server">
-/// If this server is not the leader: the leader, if known; otherwise the server that the refusal is about.
+/// If this server is not the leader: the leader, if known; otherwise the server that the rejection is about.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ProposeOutcome(ProposeResult Result, LogIndex First, Term Term, ServerId Server)

@@ -12,7 +12,7 @@ internal static class Quorum
     /// Returns the highest value that a majority has reached or passed. Takes one value for each voter, at least one,
     /// and sorts the span.
     /// </summary>
-    /// <typeparam name="T">The type of the values: log positions, moments.</typeparam>
+    /// <typeparam name="T">The type of the values: log indexes or timestamps.</typeparam>
     public static T Reached<T>(Span<T> values)
         where T : struct, IComparable<T>
     {

@@ -1,9 +1,9 @@
 namespace RaftSim.Raft;
 
 /// <summary>
-/// The log of the engine. Its newest entries are in chunks, and an entry in a chunk is never overwritten. So a slice that was
-/// handed out stays intact even if the log is truncated later. Of older entries it keeps an outline, and the pages that were
-/// read back last. Source: dissertation §3.5.
+/// The in-memory Raft log. The newest entries are stored in append-only chunks, so a slice that was returned stays intact even if
+/// the log is truncated later. For older entries it keeps only metadata (terms and sizes) and a cache of the pages last read from
+/// disk. Source: dissertation §3.5.
 /// </summary>
 internal sealed class RaftLog(LogBudget budget)
 {
@@ -63,10 +63,10 @@ internal sealed class RaftLog(LogBudget budget)
         return index == Start.Index ? Start.Term : StoredTermAt(index);
     }
 
-    /// <summary>Returns the payload size of an entry; an estimate if it is only on the disk.</summary>
+    /// <summary>Returns the payload size of an entry; an estimate if it is only on disk.</summary>
     public int BytesAt(LogIndex index) => index > UnloadedThrough ? this[index].Payload.Length : _unloaded.MeanBytesAt(index);
 
-    /// <summary>Returns the cost of the chunks that have entries after an index.</summary>
+    /// <summary>Returns the memory cost of the chunks that have entries after an index.</summary>
     public long BytesAfter(LogIndex index)
     {
         long bytes = 0;
@@ -83,7 +83,7 @@ internal sealed class RaftLog(LogBudget budget)
         position.Index >= Start.Index && position.Index <= LastIndex && TermAt(position.Index) == position.Term;
 
     /// <summary>
-    /// Drops all entries and starts the log again after a position, because a snapshot replaces it (dissertation §5.2).
+    /// Drops all entries and resets the log to start after a position, because a snapshot replaces it (dissertation §5.2).
     /// </summary>
     public void Restart(in LogPosition start)
     {
@@ -95,14 +95,14 @@ internal sealed class RaftLog(LogBudget budget)
         LastTerm = start.Term;
     }
 
-    /// <summary>Continues an empty log with entries that are only on the disk.</summary>
+    /// <summary>Initializes an empty log with entries that are only on disk.</summary>
     public void Adopt(UnloadedLog log)
     {
         _unloaded.Append(log.Runs);
         (LastIndex, LastTerm) = log.Last;
     }
 
-    /// <summary>Frees the oldest chunks while there are too many, as far as their entries are durable.</summary>
+    /// <summary>Evicts the oldest chunks while the memory budget is exceeded, but only if their entries are durable.</summary>
     public void Unload(LogIndex durable)
     {
         while (_chunkBytes > budget.Tail && _chunks[0].Last <= durable)
@@ -116,11 +116,11 @@ internal sealed class RaftLog(LogBudget budget)
         }
     }
 
-    /// <summary>Returns the entries to read back next, if any.</summary>
+    /// <summary>Returns the index range to read from disk next, if any.</summary>
     public bool TryBeginRead(out LogIndex first, out LogIndex last) =>
         _pages.TryBeginRead(Start.Index, last = UnloadedThrough, out first);
 
-    /// <summary>Takes the entries that were read back.</summary>
+    /// <summary>Caches the entries that were read from disk.</summary>
     public void EndRead(LogEntry[] entries)
     {
         if (!_pages.EndRead(entries))
@@ -135,8 +135,8 @@ internal sealed class RaftLog(LogBudget budget)
     }
 
     /// <summary>
-    /// Drops the entries up to <paramref name="through"/>, which a snapshot covers. Memory is freed in whole chunks,
-    /// and slices that were handed out stay readable. Dissertation §5.1.
+    /// Drops the entries up to <paramref name="through"/>, which a snapshot covers. Memory is freed in whole chunks, and slices
+    /// that were returned earlier stay readable. Dissertation §5.1.
     /// </summary>
     public void Compact(LogIndex through)
     {
@@ -173,7 +173,7 @@ internal sealed class RaftLog(LogBudget budget)
     }
 
     /// <summary>
-    /// Drops the entry at <paramref name="from"/> and all later ones. Slices that were handed out stay readable.
+    /// Drops the entry at <paramref name="from"/> and all later ones. Slices that were returned earlier stay readable.
     /// </summary>
     public void Truncate(LogIndex from)
     {
@@ -203,8 +203,8 @@ internal sealed class RaftLog(LogBudget budget)
     }
 
     /// <summary>
-    /// Returns the entries from <paramref name="first"/> to at most <paramref name="last"/> that are in one chunk or page.
-    /// If the first one is not in memory, returns none, and requests that it is read back.
+    /// Returns the entries from <paramref name="first"/> to at most <paramref name="last"/> that are in one chunk or page. If the
+    /// first one is not in memory, returns none, and queues a disk read.
     /// </summary>
     public ReadOnlyMemory<LogEntry> Slice(LogIndex first, LogIndex last)
     {

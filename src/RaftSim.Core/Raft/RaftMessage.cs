@@ -1,6 +1,8 @@
 namespace RaftSim.Raft;
 
-/// <summary>The kinds of Raft message. The numbers are sent, so members are only added, never renumbered.</summary>
+/// <summary>
+/// The kinds of Raft message. The values are part of the wire format, so members are only added, never renumbered.
+/// </summary>
 public enum RaftMessageKind : byte
 {
     /// <summary>Not a message.</summary>
@@ -11,19 +13,19 @@ public enum RaftMessageKind : byte
     /// </summary>
     PreVote = 1,
 
-    /// <summary>The answer to <see cref="PreVote"/>.</summary>
+    /// <summary>The reply to <see cref="PreVote"/>.</summary>
     PreVoteReply = 2,
 
     /// <summary>RequestVote (dissertation §3.4).</summary>
     Vote = 3,
 
-    /// <summary>The answer to <see cref="Vote"/>.</summary>
+    /// <summary>The reply to <see cref="Vote"/>.</summary>
     VoteReply = 4,
 
     /// <summary>AppendEntries, with or without entries (dissertation §3.5).</summary>
     Append = 5,
 
-    /// <summary>The answer to <see cref="Append"/>.</summary>
+    /// <summary>The reply to <see cref="Append"/>.</summary>
     AppendReply = 6,
 
     /// <summary>
@@ -32,16 +34,16 @@ public enum RaftMessageKind : byte
     /// </summary>
     Heartbeat = 7,
 
-    /// <summary>The answer to <see cref="Heartbeat"/>.</summary>
+    /// <summary>The reply to <see cref="Heartbeat"/>.</summary>
     HeartbeatReply = 8,
 
-    /// <summary>The leader hands over and asks the receiver to campaign immediately (dissertation §3.10).</summary>
+    /// <summary>The leader transfers leadership and tells the receiver to campaign immediately (dissertation §3.10).</summary>
     TimeoutNow = 9,
 
     /// <summary>
-    /// Asks the receiver to fetch the snapshot that ends at <see cref="RaftMessage.Index"/>, because the leader no
-    /// longer has the entries that the receiver needs. Once it has the snapshot, it answers with
-    /// <see cref="AppendReply"/>. This is InstallSnapshot without the data (dissertation §5.2).
+    /// Asks the receiver to fetch the snapshot that ends at <see cref="RaftMessage.Index"/>, because the leader no longer has the
+    /// entries that the receiver needs. Once it has the snapshot, it replies with <see cref="AppendReply"/>. This is
+    /// InstallSnapshot without the data (dissertation §5.2).
     /// </summary>
     Snapshot = 10,
 
@@ -66,8 +68,9 @@ public readonly record struct RaftMessage
     public required ServerId To { get; init; }
 
     /// <summary>
-    /// In a received message: the sender's data folder. In a reply: the data folder of the server that asked, because
-    /// the reply is meant for no other. It belongs to the address, not to the message itself. Default: none.
+    /// In a received message: the sender's disk ID (the identity of its data directory). In a reply: the disk ID of the
+    /// requester, because the reply is valid only for that data directory. It is part of the addressing, not of the message body.
+    /// Default: none.
     /// </summary>
     public DiskId Disk { get; init; }
 
@@ -78,8 +81,8 @@ public readonly record struct RaftMessage
     public required Term Term { get; init; }
 
     /// <summary>
-    /// Votes: the last index of the candidate's log. Append: the index before the first entry. AppendReply: the last
-    /// index known to match the leader's log or, if rejected, the index before the entries that did not fit.
+    /// Votes: the last index of the candidate's log. Append: the index before the first entry. AppendReply: the last index known
+    /// to match the leader's log or, if rejected, the index before the entries that did not match.
     /// </summary>
     public LogIndex Index { get; init; }
 
@@ -105,14 +108,14 @@ public readonly record struct RaftMessage
     public LogIndex AddedAt { get; init; }
 
     /// <summary>
-    /// Vote: whether the leader itself asked for this election. If so, servers that still hear from the leader take
-    /// part, too. Source: dissertation §4.2.3, last paragraph.
+    /// Vote: whether the leader requested this election (leadership transfer). If so, servers that still hear from the leader
+    /// take part, too. Source: dissertation §4.2.3, last paragraph.
     /// </summary>
     public bool IsTransfer { get; init; }
 
     /// <summary>
-    /// Heartbeat and its reply: the number of the round, which confirms reads. 0 if there has been no round yet. PreVote and
-    /// its reply: a number for the time without a leader in which the candidate asks.
+    /// Heartbeat and its reply: the sequence number of the heartbeat round, which confirms reads. 0 if there has been no round
+    /// yet. PreVote and its reply: identifies the leaderless period in which the candidate sent the request.
     /// </summary>
     public ulong Round { get; init; }
 

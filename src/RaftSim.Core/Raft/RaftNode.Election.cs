@@ -6,16 +6,16 @@ public sealed partial class RaftNode
     private MonoTime _electionDeadline;
     private MonoTime _hurriesUntil;
 
-    // Identifies the time without a leader in which this server asks for pre-votes: when it began.
+    // Identifies the current leaderless period in pre-vote requests: the time at which it began.
     private ulong _leaderlessRound;
     private MonoTime _quorumDeadline;
     private OwnDiskWatch _ownDisk = new(default);
     private MonoTime[] _contacts = new MonoTime[8];
 
     /// <summary>
-    /// Whether this server may start elections: if it votes in the latest configuration, committed or not (§4.1), or if
-    /// it lost its vote through a change that is not known to be committed. Without the second rule, a server that
-    /// alone stored its own removal could neither win an election nor let another server win (§4.2.2 and figure 4.6).
+    /// Whether this server may start elections: if it is a voter in the latest configuration, committed or not (§4.1), or if it
+    /// lost its vote through a change that is not known to be committed. Without the second rule, a server that alone stored its
+    /// own removal could neither win an election nor let another server win (§4.2.2 and figure 4.6).
     /// </summary>
     private bool MayCampaign => !IsDisplaced && (VotesIn(_configurations.Latest)
         || (_configurations.LatestIndex > _commit && VotesIn(_configurations.Previous)));
@@ -23,14 +23,15 @@ public sealed partial class RaftNode
     /// <inheritdoc/>
     public bool IsDisplaced { get; set; }
 
-    // A wiped server that returns under its id catches up through old configurations. A vote in those is that of its former self,
-    // which had another data folder. If that was the only voter, this server would elect itself with a fraction of the log.
+    // A wiped server that rejoins under the same ID replays old configurations while it catches up. The voter listed in those is
+    // its earlier identity, which had a different data directory. If that was the only voter, this server would elect itself with
+    // a fraction of the log.
     private bool VotesIn(Configuration configuration) =>
         configuration.TryFind(_options.Self, out ConfiguredServer own) && own.Suffrage == Suffrage.Voter
         && (own.Disk == _options.Disk || _options.Disk.IsNone);
 
-    // §4.2.3: while a leader is alive, a request for votes comes from a server that is cut off or was removed. Acting
-    // on it would depose a working leader. A request from the leader itself means that it no longer leads.
+    // §4.2.3: while a leader is alive, a request for votes comes from a server that is partitioned or was removed. Acting on it
+    // would depose a working leader. A request from the leader itself means that it no longer leads.
     private bool IsDisturbance(in RaftMessage message)
     {
         if (message.Kind is not (RaftMessageKind.PreVote or RaftMessageKind.Vote) || message.Term <= _term)
@@ -44,7 +45,7 @@ public sealed partial class RaftNode
             _votesBarredUntil = null;
         }
 
-        // An election that the leader itself asked for is no disturbance: it wants to hand over.
+        // An election that the leader requested is not disruptive: it is a leadership transfer.
         return !message.IsTransfer && (_role == RaftRole.Leader || AreVotesBarred
             || (!_leader.IsNone && _leaderContact is { } contact && _now - contact < _options.ElectionTimeout));
     }
@@ -56,7 +57,7 @@ public sealed partial class RaftNode
         _electionDeadline = _now + _prng.Between(timeout, timeout * 2);
     }
 
-    // Called when the leader was silent for an election timeout. A server that cannot campaign just forgets the leader;
+    // Called when the leader was silent for an election timeout. A server that cannot campaign only clears its known leader;
     // otherwise one removed without knowing it would keep contacting a dead leader forever.
     private void LoseLeader()
     {
@@ -86,7 +87,8 @@ public sealed partial class RaftNode
         }
     }
 
-    // For an election timeout after a leader's process has ended, a lost attempt is repeated after a few heartbeat intervals.
+    // For one election timeout after the leader's process has exited, a failed election is retried within a few heartbeat
+    // intervals.
     private void Hurry(Duration delayMin)
     {
         if (_now < _hurriesUntil)
@@ -96,7 +98,7 @@ public sealed partial class RaftNode
         }
     }
 
-    // §9.6: ask first whether an election could be won. This changes neither term nor vote.
+    // §9.6: a pre-vote first checks whether an election could be won. This changes neither term nor vote.
     private void BecomePreCandidate()
     {
         _leaderlessRound = _role == RaftRole.PreCandidate ? _leaderlessRound : (ulong)_now.Nanos;
@@ -115,16 +117,16 @@ public sealed partial class RaftNode
         RequestVotes(RaftMessageKind.PreVote, _term.Next);
     }
 
-    // §3.4: start a new term and vote for itself. The requests to the other voters leave once term and vote are durable.
+    // §3.4: start a new term and vote for itself. The requests to the other voters are sent once term and vote are durable.
     private void BecomeCandidate(bool isTransfer = false)
     {
-        // A vote for itself is a vote, too. The election timer is long enough to keep this server from voting before
-        // its promise ends.
+        // A vote for itself is a vote, too. The election timer is long enough to keep this server from voting before its lease
+        // promise expires.
         Invariant.Require(isTransfer || !AreVotesBarred, "a server that has promised not to vote must not campaign");
         SetRole(RaftRole.Candidate);
         SetTerm(_term.Next, _options.Self);
 
-        // The server that asked for this election led the previous term. The new term has no leader yet, and this
+        // In a transfer, the server that requested this election led the previous term. The new term has no leader yet, and this
         // server must be free to follow whichever server wins it.
         SetLeader(default);
         ResetElectionTimer();
@@ -170,8 +172,8 @@ public sealed partial class RaftNode
 
     private void HandlePreVoteReply(in RaftMessage message)
     {
-        // A late answer from before this server heard from a leader says nothing about now. Servers of older releases answer
-        // without a round.
+        // A delayed reply from before this server last heard from a leader is stale. Servers running older releases reply with
+        // round 0.
         if (_role != RaftRole.PreCandidate || message.Reject || message.Term != _term.Next
             || (message.Round != _leaderlessRound && message.Round != 0))
         {
@@ -185,8 +187,8 @@ public sealed partial class RaftNode
         }
     }
 
-    // §4.2.1, §4.2.2: neither this server nor the candidate has to be a voter in the configuration that this server
-    // knows, because a newer configuration may be on its way.
+    // §4.2.1, §4.2.2: neither this server nor the candidate has to be a voter in the configuration that this server knows,
+    // because a newer configuration may be in flight.
     private void HandleVote(in RaftMessage message)
     {
         // A vote that was already granted stays valid, even if the server has since promised not to vote.
@@ -288,7 +290,7 @@ public sealed partial class RaftNode
         _quorumDeadline = deadline;
     }
 
-    // Returns when a quorum was last in contact. This server counts if it votes.
+    // Returns when a quorum was last in contact. This server counts if it is a voter.
     private MonoTime QuorumContact() => ReachedByMajority(ref _contacts, _now, static p => p.LastContact);
 
     private void HandleWritten(LogIndex match)
@@ -301,7 +303,7 @@ public sealed partial class RaftNode
         _ownDisk.Compare(_durability.DurableIndex, match, _now);
     }
 
-    // Whether a write is under way, and no majority can be supplied from the entries in memory.
+    // Whether a write is in progress, and a quorum needs entries that are no longer in memory.
     private bool IsMajorityWaitingForDisk() => _durability.DurableIndex < _log.LastIndex
         && ReachedByMajority(ref _matches, _log.LastIndex.Next, static p => p.Next) <= _log.UnloadedThrough;
 

@@ -1,13 +1,13 @@
 namespace RaftSim.Raft;
 
-// Lease reads: the leader answers reads without a heartbeat round, trusting the clocks. Dissertation §6.4.1. Off by
-// default. For why no read is stale, and under which conditions, see docs/RAFT.md, "Leases".
+// Lease reads: the leader serves reads without a heartbeat round, trusting the clocks. Dissertation §6.4.1. Off by default. For
+// why no read is stale, and under which conditions, see docs/RAFT.md, "Leases".
 public sealed partial class RaftNode
 {
     private readonly Duration _leaseSpan;
 
-    // On the leader: the heartbeat round that renews the lease (0 for none), and when it was sent. The leader tracks
-    // one round at a time; an answer to a later round counts for it, too.
+    // On the leader: the heartbeat round that renews the lease (0 for none), and when it was sent. The leader tracks one round at
+    // a time; a reply to a later round counts for it, too.
     private ulong _leaseRound;
     private MonoTime _leaseRoundAt;
     private MonoTime? _leaseUntil;
@@ -16,17 +16,18 @@ public sealed partial class RaftNode
     // On every server: the time until which it has promised not to vote.
     private MonoTime? _votesBarredUntil;
 
-    // §6.4.1: there is no lease during a transfer, because the servers that made this leader a promise may elect the
-    // target at any time.
+    // §6.4.1: there is no lease during a transfer, because the servers that granted the lease may elect the target at any time.
     private bool HoldsLease => _now < _leaseUntil && _transferTarget.IsNone;
 
-    // §6.4.1: a server that hears from a leader grants no vote for an election timeout, whatever else it hears in the
-    // meantime. A newer term makes it forget that leader, but the leader still relies on the promise.
+    // §6.4.1: a server that hears from a leader grants no vote for an election timeout, whatever else it receives in the
+    // meantime. A newer term clears its known leader, but the leader still relies on the promise.
     private bool AreVotesBarred => _now < _votesBarredUntil;
 
     // ---- Leader ----
 
-    /// <summary>Like <see cref="RequestRead"/>, but a majority is asked even while this server holds a lease.</summary>
+    /// <summary>
+    /// Like <see cref="RequestRead"/>, but confirms leadership with a quorum even while this server holds a lease.
+    /// </summary>
     internal ProposeResult RequestReadWithoutLease(ulong context, MonoTime now)
     {
         (MonoTime? lease, _leaseUntil) = (_leaseUntil, null);
@@ -44,8 +45,8 @@ public sealed partial class RaftNode
         }
     }
 
-    // §6.4.1: the lease starts when the round was sent. The other servers count from when it arrived, which was later.
-    // The time at which their answers came back proves nothing.
+    // §6.4.1: the lease starts when the round was sent. The other servers count from when it arrived, which was later. The time
+    // at which their replies arrived proves nothing.
     private void RenewLease(ulong heard)
     {
         if (_leaseRound != 0 && heard >= _leaseRound)
@@ -55,16 +56,16 @@ public sealed partial class RaftNode
         }
     }
 
-    // Ends the lease. The answers so far came from servers of another configuration, or were meant for a leader that no
-    // longer leads.
+    // Ends the lease. The replies so far came from servers of another configuration, or were meant for a leader that no longer
+    // leads.
     private void DropLease()
     {
         _leaseRound = 0;
         _leaseUntil = null;
     }
 
-    // §3.10, §6.4.1: servers that promised not to vote still take part in an election that this leader asks for, and the
-    // request may arrive at any time. So this leader has no lease for the rest of the term, even if it gives up the transfer.
+    // §3.10, §6.4.1: servers that promised not to vote still take part in an election that this leader requests, and the request
+    // may arrive at any time. So this leader has no lease for the rest of the term, even if it aborts the transfer.
     private void ForfeitLease()
     {
         DropLease();
@@ -73,7 +74,8 @@ public sealed partial class RaftNode
 
     // ---- Every server ----
 
-    // Also called at the start, because a server does not remember what it promised before it stopped, or how long ago.
+    // Also called at startup, because promises are not persisted: the server cannot know whether or when it made one before it
+    // stopped.
     private void BarVotes()
     {
         if (_options.ReadLease)

@@ -2,10 +2,10 @@ using System.Runtime.CompilerServices;
 
 namespace RaftSim.Raft;
 
-// The engine's output: messages that depend on nothing that could still be lost, one batch to write, and committed entries.
+// The engine's output: messages that depend only on durable state, one batch to write, and committed entries.
 public sealed partial class RaftNode
 {
-    // A batch is written as one frame of the log. Half of the frame limit leaves room for everything besides the payloads.
+    // A batch is written as one frame of the log. Half of the frame limit leaves room for the non-payload overhead.
     private const long BatchBytesMax = Limits.LogFrameBytesMax / 2;
 
     private readonly Inflights _unapplied;
@@ -13,7 +13,7 @@ public sealed partial class RaftNode
     private ReadOnlyMemory<LogEntry>[] _committedSlices = new ReadOnlyMemory<LogEntry>[4];
     private LogIndex _handedOut;
 
-    /// <summary>Returns what the shell has to carry out; false if there is nothing to do.</summary>
+    /// <summary>Returns the effects that the host must execute; false if there is nothing to do.</summary>
     public bool TryTakeReady(out Ready ready)
     {
         if (_role == RaftRole.Leader)
@@ -24,9 +24,9 @@ public sealed partial class RaftNode
 
         bool hasWrite = _durability.HasWork(_log.LastIndex);
 
-        // A commit index or snapshot offer from a leader is valid only together with its term, so both wait until the
-        // term is durable. Otherwise a snapshot could survive a crash that loses the term, and this server would meet
-        // an earlier leader that has not yet heard that it is deposed.
+        // A commit index or snapshot offer from a leader is valid only together with its term, so both wait until the term is
+        // durable. Otherwise a snapshot could survive a crash that loses the term, and this server could then follow a stale
+        // leader that does not yet know that it was deposed.
         bool isTermDurable = _durability.HardStateIsDurable;
         bool hasCommitted = isTermDurable && !NextToHandOut().IsEmpty;
         bool hasOffer = isTermDurable && _offer is not null;
@@ -62,8 +62,8 @@ public sealed partial class RaftNode
         }
     }
 
-    // A message must not leave before the term in it is durable. A leader's term was durable before it led, so its
-    // messages never wait.
+    // A message must not be sent before the term in it is durable. A leader's term was durable before it led, so its messages
+    // never wait.
     private void Post(in RaftMessage message) => _outbox.Post(message, _durability.AfterHardState, _durability.Durable);
 
     // Puts everything since the last batch into one batch: this is the group commit.
@@ -132,7 +132,7 @@ public sealed partial class RaftNode
         return _committedSlices.AsSpan(0, count);
     }
 
-    // Returns no entries while the state machine has enough to do, or while the next ones are read back.
+    // Returns no entries while the apply window is full (backpressure), or while the next ones are being read from disk.
     private ReadOnlyMemory<LogEntry> NextToHandOut()
     {
         LogIndex last = _options.HandsOutOnlyDurable ? LogIndex.Min(_commit, _durability.DurableIndex) : _commit;

@@ -1,14 +1,14 @@
 namespace RaftSim.Raft;
 
-// The log in memory has a budget, and the shell reads older entries back from the disk. What could break, and why it does not:
-// 1. An entry is lost. It leaves the memory only when it is durable, and its segment stays until the log starts after it.
+// Log paging: the in-memory log has a budget, and the host reads older entries from disk. The risks, and why each is safe:
+// 1. An entry is lost. It is evicted only when it is durable, and its segment stays until the log starts after it.
 // 2. Log Matching and State Machine Safety, if a replaced entry is sent or applied. A truncation or restart drops all pages,
 //    including one that is being read, and each entry that is read must have the term that this log has there.
 // 3. Elections and the commit rule. They need only terms and configurations, which always stay in memory.
-// 4. Linearizability, because committed entries are handed out later than reads are confirmed. A read waits for its index, and a
-//    new leader acts only once it has been handed an entry of its term (Reads, Leadership). Autopilot pauses while newer
-//    settings are committed but not handed out.
-// 5. Liveness, if an entry is larger than its share of the budget. Every share takes at least one entry.
+// 4. Linearizability, because committed entries are delivered later than reads are confirmed. A read waits for its index, and a
+//    new leader acts only once it has received a committed entry of its term (Reads, Leadership). Autopilot pauses while newer
+//    settings are committed but not delivered.
+// 5. Liveness, if an entry is larger than its share of the budget. Every share holds at least one entry.
 public sealed partial class RaftNode
 {
     /// <summary>Whether this server's disk has kept up, so that more commands may be proposed within the budget.</summary>
@@ -17,22 +17,24 @@ public sealed partial class RaftNode
     /// <inheritdoc/>
     bool IConsensus.HasRoom => HasRoom;
 
-    /// <summary>Whether this server leads, and has handed out an entry of its term.</summary>
+    /// <summary>Whether this server is the leader and has delivered a committed entry of its term.</summary>
     internal bool HasHandedOutThisTerm => _role == RaftRole.Leader && _handedOut >= _termStart;
 
-    /// <summary>Whether committed entries wait for the state machine or the disk before they are handed out.</summary>
+    /// <summary>Whether committed entries wait for the state machine or the disk before they are delivered.</summary>
     bool IConsensus.IsHoldingCommitted => _handedOut < _commit;
 
-    /// <summary>The last index whose entry is only on the disk; <see cref="EntryAt"/> returns later ones.</summary>
+    /// <summary>The last index whose entry is only on disk; <see cref="EntryAt"/> returns later ones.</summary>
     internal LogIndex UnloadedThrough => _log.UnloadedThrough;
 
     /// <summary>All entries that the log keeps in memory.</summary>
     internal IEnumerable<ReadOnlyMemory<LogEntry>> EntriesInMemory => _log.InMemory;
 
-    /// <summary>Returns durable entries to read back. Answer with <see cref="ReadCompleted"/>.</summary>
+    /// <summary>
+    /// Returns a range of durable entries to read from disk. Report the result with <see cref="ReadCompleted"/>.
+    /// </summary>
     internal bool TryTakeRead(out LogIndex first, out LogIndex last) => _log.TryBeginRead(out first, out last);
 
-    /// <summary>Takes the first entries of those that <see cref="TryTakeRead"/> has asked for; at least one.</summary>
+    /// <summary>Accepts a non-empty prefix of the entries that <see cref="TryTakeRead"/> requested.</summary>
     internal void ReadCompleted(LogEntry[] entries)
     {
         _log.EndRead(entries);

@@ -3,11 +3,11 @@ namespace RaftSim.Raft;
 // Linearizable reads that write nothing to the log: dissertation §6.4.
 public sealed partial class RaftNode
 {
-    // For this long after a read round has gone to all servers, further rounds go only to the majority that answered first.
+    // For this long after a read round has gone to all servers, further rounds go only to the majority that replied first.
     private static readonly Duration _narrowSpan = Duration.Milliseconds(5);
 
-    // The rounds of heartbeats are numbered for as long as this server lives, so an answer can never be mistaken for
-    // the answer to a later round.
+    // Heartbeat round numbers increase monotonically for the lifetime of this node, so a reply can never be mistaken for the
+    // reply to a later round.
     private ulong _readRound;
     private ulong _confirmedRound;
     private bool _isReadRoundDue;
@@ -18,12 +18,12 @@ public sealed partial class RaftNode
     private ulong[] _rounds = new ulong[8];
 
     /// <summary>
-    /// Requests a read that reflects everything that was committed before this call. <see cref="Ready.Reads"/> answers
-    /// it once a majority has confirmed that this server still leads, or immediately while this server holds a lease
-    /// (<see cref="RaftOptions.ReadLease"/>). If the server loses leadership first, there is no answer, and
+    /// Requests a read that reflects everything that was committed before this call. <see cref="Ready.Reads"/> returns it once a
+    /// majority has confirmed that this server still leads, or immediately while this server holds a lease
+    /// (<see cref="RaftOptions.ReadLease"/>). If the server loses leadership first, the read is dropped, and
     /// <see cref="RaftChanges.Role"/> reports the loss. Source: dissertation §6.4.
     /// </summary>
-    /// <param name="context">The caller's number for this read. It must be unique for the lifetime of this server.</param>
+    /// <param name="context">The caller's ID for this read. It must be unique for the lifetime of this server.</param>
     /// <param name="now">The current time.</param>
     /// <returns>
     /// <see cref="ProposeResult.Accepted"/>, <see cref="ProposeResult.NotLeader"/>, or
@@ -51,16 +51,16 @@ public sealed partial class RaftNode
             return ProposeResult.Accepted;
         }
 
-        // Answers to heartbeats that were already sent prove nothing about the present, so the read waits for the next round.
+        // Replies to heartbeats that were already sent do not prove current leadership, so the read waits for the next round.
         _waitingReads.Enqueue(new WaitingRead(_readRound + 1, new ReadReady(context, _commit)));
         _isReadRoundDue = true;
         return ProposeResult.Accepted;
     }
 
     /// <summary>
-    /// Like <see cref="RequestRead"/>, for reads that another server had received before it sent a request in
-    /// this term. That request proves as much as the answer to a heartbeat: when the reads began, its sender had not voted in a
-    /// later term. If the two servers are a majority, no later leader existed then, and no round is needed.
+    /// Like <see cref="RequestRead"/>, for reads that another server had received before it sent a request in this term. That
+    /// request proves as much as a heartbeat reply: when the reads began, its sender had not voted in a later term. If the two
+    /// servers are a majority, no later leader existed then, and no round is needed.
     /// </summary>
     internal ProposeResult RequestReadFor(ServerId sender, ulong context, MonoTime now)
     {
@@ -117,7 +117,7 @@ public sealed partial class RaftNode
         }
     }
 
-    // §6.4, step 3: answer the reads once a majority has heard from this leader since they were requested.
+    // §6.4, step 3: complete the reads once a majority has heard from this leader since they were requested.
     private void ConfirmReads()
     {
         if (_confirmedRound == _readRound)

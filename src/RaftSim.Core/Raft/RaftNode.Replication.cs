@@ -34,14 +34,14 @@ public sealed partial class RaftNode
             SendHeartbeat(p);
         }
 
-        // If this leader is the only voter, the round is answered immediately.
+        // If this leader is the only voter, the round is confirmed immediately.
         ConfirmReads();
     }
 
     private void SendHeartbeat(Progress p) => Post(new()
     {
         Kind = RaftMessageKind.Heartbeat, From = _options.Self, To = p.Id, Term = _term, AddedAt = p.AddedAt,
-        // After the match, the receiver's log may differ, so it must not treat those entries as committed.
+        // After the match index, the receiver's log may differ, so it must not treat those entries as committed.
         Commit = LogIndex.Min(p.Match, _commit), Round = _readRound,
     });
 
@@ -101,7 +101,7 @@ public sealed partial class RaftNode
         {
             if (p.MaySend)
             {
-                // Nothing is read back for a mere guess.
+                // A probe may be rejected, so it is not worth a disk read.
                 SendAppend(p, p.Next > _log.UnloadedThrough ? NextEntries(p) : default);
             }
         }
@@ -121,7 +121,7 @@ public sealed partial class RaftNode
         }
     }
 
-    // Returns no entries if the server has all, or while the next ones are read back.
+    // Returns no entries if the server is up to date, or while the next ones are being read from disk.
     private ReadOnlyMemory<LogEntry> NextEntries(Progress p)
     {
         ReadOnlyMemory<LogEntry> entries = p.Next <= _log.LastIndex ? _log.Slice(p.Next, _log.LastIndex) : default;
@@ -181,8 +181,8 @@ public sealed partial class RaftNode
         }
     }
 
-    // §3.5: each refusal skips whole terms. The follower names its last entry with a term no newer than that of the
-    // entry it lacked. Its log has no newer term up to there, so the leader skips its own entries with newer terms.
+    // §3.5: each rejection skips whole terms. The follower reports its last entry with a term no newer than that of the entry it
+    // lacked. Its log has no newer term up to there, so the leader skips its own entries with newer terms.
     private void HandleRejection(Progress p, in RaftMessage message)
     {
         LogIndex meeting = _log.LastWithTermAtMost(LogIndex.Min(message.Hint, message.Index), message.LogTerm);
@@ -305,7 +305,7 @@ public sealed partial class RaftNode
 
         if (!entries.IsEmpty && _log.BytesAfter(_durability.DurableIndex) >= _options.Budget.Received)
         {
-            // The disk has not kept up. The leader repeats the entries, as if the message had been lost.
+            // The disk has not kept up. The leader resends the entries, as if the message had been lost.
             return;
         }
 

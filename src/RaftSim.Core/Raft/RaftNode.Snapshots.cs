@@ -9,8 +9,8 @@ public sealed partial class RaftNode
 
     /// <summary>
     /// Describes a snapshot of the state after the entry at <paramref name="index"/>; its length is still 0. Throws
-    /// <see cref="ArgumentOutOfRangeException"/> if the entry was not handed out to be applied yet, or if later ones
-    /// are already applied: the configuration at that index may be forgotten.
+    /// <see cref="ArgumentOutOfRangeException"/> if the entry was not yet delivered to be applied, or if later ones are already
+    /// applied: the configuration at that index may have been discarded.
     /// </summary>
     public SnapshotHandle DescribeSnapshot(LogIndex index)
     {
@@ -145,8 +145,8 @@ public sealed partial class RaftNode
         var last = new LogPosition(message.Index, message.LogTerm);
         if (message.Index <= _commit)
         {
-            // The offer is late. The leader has the same committed entries, so they must not be dropped for a snapshot
-            // (etcd issue 2808).
+            // The offer is stale. The leader has the same committed entries, so they must not be dropped for a snapshot (etcd
+            // issue 2808).
             Acknowledge(message, message.Index);
         }
         else if (_log.Has(last))

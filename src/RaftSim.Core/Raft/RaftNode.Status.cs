@@ -1,6 +1,6 @@
 namespace RaftSim.Raft;
 
-// What a server reports about itself.
+// Read-only status of the node.
 public sealed partial class RaftNode
 {
     /// <summary>The server's view of its own state.</summary>
@@ -26,7 +26,7 @@ public sealed partial class RaftNode
         Snapshot = SnapshotEnd,
     };
 
-    /// <summary>Whether anything that the checkers look at differs from an earlier status of this node.</summary>
+    /// <summary>Whether anything that the checkers inspect differs from an earlier status of this node.</summary>
     internal bool HasMovedSince(in RaftStatus status) => _role != status.Role
         || _term != status.Term
         || _commit != status.Commit

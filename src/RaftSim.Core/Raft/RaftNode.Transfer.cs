@@ -7,12 +7,12 @@ public sealed partial class RaftNode
     private MonoTime _transferDeadline = MonoTime.Never;
 
     /// <summary>
-    /// Transfers leadership to another voter. The leader stops accepting proposals, brings the target up to date and
-    /// asks it to campaign immediately. If there is no new leader after one election timeout, it gives up the transfer
-    /// and accepts proposals again. Source: dissertation §3.10.
+    /// Transfers leadership to another voter. The leader stops accepting proposals, brings the target up to date and asks it to
+    /// campaign immediately. If there is no new leader after one election timeout, it aborts the transfer and accepts proposals
+    /// again. Source: dissertation §3.10.
     /// </summary>
     /// <param name="target">
-    /// The voter that is to lead; <see langword="null"/> for the voter in contact that has most of the log.
+    /// The new leader; <see langword="null"/> selects the most up-to-date voter that has replied recently.
     /// </param>
     /// <param name="now">The current time.</param>
     /// <returns>
@@ -64,7 +64,7 @@ public sealed partial class RaftNode
         return _configurations.Latest.IsVoter(target) ? ProposeResult.Accepted : ProposeResult.TargetNonVoter;
     }
 
-    // Returns the voter with the least to catch up, among those that have replied recently.
+    // Returns the voter with the highest match index, among those that have replied recently.
     private Progress? FindSuccessor()
     {
         Progress? best = null;
@@ -80,8 +80,8 @@ public sealed partial class RaftNode
         return best;
     }
 
-    // Only a server with the complete log is asked to campaign; any other would lose the election. The request is
-    // repeated with every answer to a heartbeat, because the message may be lost.
+    // Only a server with the complete log is asked to campaign; any other would lose the election. The request is resent on every
+    // heartbeat reply, because the message may be lost.
     private void AdvanceTransferTo(Progress p)
     {
         if (p.Id == _transferTarget && p.Match == _log.LastIndex)
@@ -99,8 +99,8 @@ public sealed partial class RaftNode
         });
     }
 
-    // Asks a successor to campaign when this leader steps down for good, so that the cluster need not wait for an
-    // election timeout.
+    // Asks a successor to campaign when this leader steps down voluntarily (removed, demoted or stalled disk), so that the
+    // cluster need not wait for an election timeout.
     private void HandOver()
     {
         if (FindSuccessor() is { } successor)
@@ -122,7 +122,7 @@ public sealed partial class RaftNode
         _transferDeadline = deadline;
     }
 
-    // Skips the pre-vote: it would be refused, because the others still hear from the leader that wants to hand over.
+    // Skips the pre-vote: it would be rejected, because the others still hear from the leader that requested the transfer.
     private void HandleTimeoutNow(in RaftMessage message)
     {
         if (_role == RaftRole.Follower && message.From == _leader && MayCampaign)

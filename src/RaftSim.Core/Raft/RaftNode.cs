@@ -104,8 +104,8 @@ public sealed partial class RaftNode : IConsensus
     public bool IsOfTerm(LogIndex index, Term term) => index < _log.Start.Index || _log.TermAt(index) == term;
 
     /// <summary>
-    /// Returns the entry at an index after the log's start; throws <see cref="ArgumentOutOfRangeException"/> for any
-    /// other index. In a real server with a limit for its log in memory, that includes entries that are only on the disk.
+    /// Returns the entry at an index after the log's start; throws <see cref="ArgumentOutOfRangeException"/> for any other index.
+    /// In a real server with a memory limit for its log, that includes entries that are only on disk.
     /// </summary>
     public LogEntry EntryAt(LogIndex index)
     {
@@ -119,7 +119,7 @@ public sealed partial class RaftNode : IConsensus
         return _log[index];
     }
 
-    /// <summary>Advances the time and does what is due. Calling it early is harmless.</summary>
+    /// <summary>Advances the time and fires expired timers. Calling it early is harmless.</summary>
     public void Tick(MonoTime now)
     {
         SetNow(now);
@@ -170,8 +170,7 @@ public sealed partial class RaftNode : IConsensus
             return;
         }
 
-        // Dissertation §3.3: a server adopts a newer term and refuses an older one. The term of a pre-vote is only
-        // hypothetical.
+        // Dissertation §3.3: a server adopts a newer term and rejects an older one. The term of a pre-vote is only hypothetical.
         if (message.Term > _term && !IsHypothetical(message))
         {
             BecomeFollower(message.Term);
@@ -260,7 +259,7 @@ public sealed partial class RaftNode : IConsensus
     public void Applied(LogIndex through, MonoTime now)
     {
         SetNow(now);
-        Invariant.Require(through <= _handedOut, "only entries that were handed out can be applied");
+        Invariant.Require(through <= _handedOut, "only entries that were delivered can be applied");
         _applied = LogIndex.Max(_applied, through);
         _unapplied.FreeThrough(through);
         _configurations.ForgetBefore(_applied);
@@ -315,7 +314,7 @@ public sealed partial class RaftNode : IConsensus
         }
     }
 
-    // Keeps time from running backwards, even if the shell passes an earlier time.
+    // Keeps time from running backwards, even if the host passes an earlier time.
     private void SetNow(MonoTime now) => _now = MonoTime.Max(_now, now);
 
     private bool IsPlausible(in RaftMessage message)
@@ -326,8 +325,8 @@ public sealed partial class RaftNode : IConsensus
             return false;
         }
 
-        // Replies come from servers that this one has asked. A reply from a server that was removed since must not
-        // change the term.
+        // Replies only come from servers that this one has sent a request to. A reply from a server that was removed since must
+        // not change the term.
         return message.Kind is RaftMessageKind.PreVote or RaftMessageKind.Vote or RaftMessageKind.Append
             or RaftMessageKind.Heartbeat or RaftMessageKind.TimeoutNow or RaftMessageKind.Snapshot
             || _configurations.Latest.Contains(message.From);
@@ -336,8 +335,8 @@ public sealed partial class RaftNode : IConsensus
     private static bool IsHypothetical(in RaftMessage message) => message.Kind == RaftMessageKind.PreVote
         || message is { Kind: RaftMessageKind.PreVoteReply, Reject: false };
 
-    // Dissertation §3.3: a stale leader or candidate learns the newer term from the reply. With pre-vote and leader
-    // stickiness, this is also the only way back for a server with a term ahead of the cluster's.
+    // Dissertation §3.3: a stale leader or candidate learns the newer term from the reply. With pre-vote and leader stickiness,
+    // this is also the only way to rejoin for a server whose term is ahead of the cluster's.
     private void AnswerOldTerm(in RaftMessage message)
     {
         switch (message.Kind)
@@ -364,7 +363,7 @@ public sealed partial class RaftNode : IConsensus
     private RaftMessage ReplyTo(in RaftMessage message, RaftMessageKind kind) =>
         new() { Kind = kind, From = _options.Self, To = message.From, Disk = message.Disk, Term = _term };
 
-    // Returns the highest value that a majority of the voters has reached. A leader counts itself only while it votes
+    // Returns the highest value that a majority of the voters has reached. A leader counts itself only while it is a voter
     // (§4.2.2). The buffer is reused so that handling a reply allocates nothing.
     private T ReachedByMajority<T>(ref T[] buffer, T own, Func<Progress, T> reached)
         where T : struct, IComparable<T>

@@ -21,7 +21,7 @@ public sealed record RaftOptions
     // by one tick at each end.
     private static readonly Duration _clockTicks = Duration.Microseconds(1);
 
-    /// <summary>The id of this server.</summary>
+    /// <summary>The ID of this server.</summary>
     public required ServerId Self { get; init; }
 
     /// <summary>Converts configurations to and from the payload of log entries.</summary>
@@ -55,8 +55,8 @@ public sealed record RaftOptions
     public int InflightAppendsMax { get; init; } = 64;
 
     /// <summary>
-    /// Maximum number of entries that wait to be committed; beyond it, proposals are refused. Positive; default 65,536.
-    /// They are also refused while the waiting entries total 1 GiB or more.
+    /// Maximum number of entries that wait to be committed; beyond it, proposals are rejected. Positive; default 65,536. They are
+    /// also rejected while the waiting entries total 1 GiB or more.
     /// </summary>
     [Description("Maximum number of uncommitted entries; further ones are refused")]
     public int UncommittedEntriesMax { get; init; } = 65_536;
@@ -79,39 +79,38 @@ public sealed record RaftOptions
     public ulong PromoteLagMax { get; init; } = 250;
 
     /// <summary>
-    /// Whether a leader may answer reads without asking a majority, for as long as the clocks rule out that another
-    /// server was elected. This relies on <see cref="ClockDriftPpmMax"/>, and on all servers having this enabled with
-    /// the same <see cref="ElectionTimeout"/>. A server then grants no vote for one election timeout after its start.
-    /// Default: off. Source: dissertation §6.4.1.
+    /// Whether a leader may serve reads without a quorum round trip, for as long as the clocks rule out that another server was
+    /// elected. This relies on <see cref="ClockDriftPpmMax"/>, and on all servers having this enabled with the same
+    /// <see cref="ElectionTimeout"/>. A server then grants no vote for one election timeout after its start. Default: off.
+    /// Source: dissertation §6.4.1.
     /// </summary>
-    [Description("Answer reads without asking a majority, trusting the clocks")]
+    [Description("Serve reads without a quorum round trip, trusting the clocks")]
     public bool ReadLease { get; init; }
 
     /// <summary>
-    /// With <see cref="ReadLease"/>: by how many millionths a server's monotonic clock may run fast or slow compared
-    /// with true time. If a clock drifts more, jumps or stops, reads may be stale. The lease gets shorter by twice this
-    /// value. 0 to 200,000; default 100,000 (10 percent), which is more than time services use to correct clocks
-    /// gradually (chrony: up to 83,333).
+    /// With <see cref="ReadLease"/>: by how many parts per million a server's monotonic clock may run fast or slow compared with
+    /// true time. If a clock drifts more, jumps or stops, reads may be stale. The lease gets shorter by twice this value. 0 to
+    /// 200,000; default 100,000 (10 percent), which is more than time services use to slew clocks (chrony: up to 83,333).
     /// </summary>
     [Description("Maximum clock drift in parts per million, for read leases and the cluster's time")]
     public int ClockDriftPpmMax { get; init; } = ClockDriftPpmDefault;
 
     /// <summary>
-    /// Whether a new commit index waits for the next entries or heartbeat, except for servers that need it earlier. This saves a
-    /// message and its reply for each commit. For callers of <see cref="RaftNode.AnnounceCommit"/>.
+    /// Whether a new commit index is piggybacked on the next Append or heartbeat, except for servers that need it earlier. This
+    /// saves a message and its reply for each commit. For callers of <see cref="RaftNode.AnnounceCommit"/>.
     /// </summary>
     internal bool HoldsCommitBack { get; init; }
 
-    /// <summary>The memory for the log. With a limit, the shell must serve <see cref="RaftNode.TryTakeRead"/>.</summary>
+    /// <summary>The memory budget for the log. With a limit, the host must serve <see cref="RaftNode.TryTakeRead"/>.</summary>
     internal LogBudget Budget { get; init; } = LogBudget.Unlimited;
 
-    /// <summary>Returns an entry that is only on the disk, if the shell can do that without waiting.</summary>
+    /// <summary>Returns an entry that is only on disk, if the host can do that without blocking.</summary>
     internal Func<LogIndex, LogEntry>? UnloadedEntryAt { get; init; }
 
-    /// <summary>Whether committed entries are handed out only when this server's own log has them durably.</summary>
+    /// <summary>Whether committed entries are delivered only once they are durable in the local log.</summary>
     internal bool HandsOutOnlyDurable { get; init; }
 
-    /// <summary>The identity of this server's data folder. Default: none, so that only its id identifies it.</summary>
+    /// <summary>The identity of this server's data directory. Default: none, so that only its server ID identifies it.</summary>
     internal DiskId Disk { get; init; }
 
     /// <summary>

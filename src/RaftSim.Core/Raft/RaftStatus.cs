@@ -7,17 +7,17 @@ public enum RaftRole : byte
     /// <summary>The server follows a leader, or waits for one.</summary>
     Follower,
 
-    /// <summary>The server asks whether it could win an election, without disturbing the others.</summary>
+    /// <summary>The server runs a pre-vote: it checks whether it could win an election, without disrupting the others.</summary>
     PreCandidate,
 
-    /// <summary>The server asks for votes.</summary>
+    /// <summary>The server requests votes.</summary>
     Candidate,
 
     /// <summary>The server leads.</summary>
     Leader,
 }
 
-/// <summary>What changed since the flags were last taken. Checkers use it to look only where necessary.</summary>
+/// <summary>What changed since the flags were last taken. Checkers use it to check only what changed.</summary>
 [Flags]
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum RaftChanges
@@ -84,7 +84,7 @@ public readonly record struct ProgressStatus(
 /// <summary>A server's view of its own state at one moment.</summary>
 public readonly record struct RaftStatus
 {
-    /// <summary>The id of this server.</summary>
+    /// <summary>The ID of this server.</summary>
     public required ServerId Self { get; init; }
 
     /// <summary>The server's role.</summary>
@@ -117,7 +117,9 @@ public readonly record struct RaftStatus
     /// <summary>The last index known to be committed.</summary>
     public required LogIndex Commit { get; init; }
 
-    /// <summary>The last index handed out to be applied. It reaches <see cref="Commit"/> once the term is durable.</summary>
+    /// <summary>
+    /// The last index delivered to the host to be applied. It reaches <see cref="Commit"/> once the term is durable.
+    /// </summary>
     public LogIndex HandedOut { get; init; }
 
     /// <summary>The last index reported as applied.</summary>

@@ -1,6 +1,6 @@
 namespace RaftSim.Raft;
 
-/// <summary>What the shell has to carry out. Valid until the next call to the node that returned it.</summary>
+/// <summary>The effects that the host must execute. Valid until the next call to the node that returned it.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly ref struct Ready
 {
@@ -20,12 +20,12 @@ public readonly ref struct Ready
     public ReadOnlySpan<ReadOnlyMemory<LogEntry>> Committed { get; init; }
 
     /// <summary>
-    /// A snapshot to fetch from the leader; <see langword="null"/> if there is none. The offer is repeated while the
-    /// snapshot is needed. Report its installation with <see cref="RaftNode.SnapshotInstalled"/>.
+    /// A snapshot to fetch from the leader; <see langword="null"/> if there is none. The offer is resent while the snapshot is
+    /// needed. Report its installation with <see cref="RaftNode.SnapshotInstalled"/>.
     /// </summary>
     public SnapshotOffer? Install { get; init; }
 
-    /// <summary>The reads that may be carried out as soon as the entries up to their index are applied.</summary>
+    /// <summary>The reads that may be executed as soon as the entries up to their index are applied.</summary>
     public ReadOnlySpan<ReadReady> Reads { get; init; }
 }
 
@@ -36,7 +36,7 @@ public readonly ref struct Ready
 public readonly record struct SnapshotOffer(ServerId From, LogPosition Last);
 
 /// <summary>A confirmed read. Source: dissertation §6.4.</summary>
-/// <param name="Context">The number that the caller gave the read.</param>
-/// <param name="Index">The index up to which entries must be applied before the read is carried out.</param>
+/// <param name="Context">The ID that the caller gave the read.</param>
+/// <param name="Index">The index up to which entries must be applied before the read is executed.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ReadReady(ulong Context, LogIndex Index);

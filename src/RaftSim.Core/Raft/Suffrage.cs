@@ -1,7 +1,8 @@
 namespace RaftSim.Raft;
 
 /// <summary>
-/// Whether a server counts in elections and commits. The numbers are stored and sent. Source: dissertation §4.2.1.
+/// Whether a server counts in elections and commits. The values are part of the storage and wire formats. Source: dissertation
+/// §4.2.1.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum Suffrage : byte

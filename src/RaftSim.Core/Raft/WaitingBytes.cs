@@ -22,7 +22,7 @@ internal sealed class WaitingBytes
         }
     }
 
-    /// <summary>Forgets the commands up to an index, and returns whether the later ones have reached the limit.</summary>
+    /// <summary>Releases the commands up to an index, and returns whether the later ones have reached the limit.</summary>
     public bool IsFullAfter(LogIndex settled)
     {
         while (_ends.TryPeek(out LogIndex end) && end <= settled)
@@ -33,7 +33,7 @@ internal sealed class WaitingBytes
         return _ends.Count >= MebibytesMax;
     }
 
-    /// <summary>Forgets all commands.</summary>
+    /// <summary>Resets the count.</summary>
     public void Clear()
     {
         _ends.Clear();

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace RaftSim.Server;
 
-/// <summary>Formats text as Go's <c>%q</c> does, for error messages that clients of Nomad know.</summary>
+/// <summary>Formats text as Go's <c>%q</c> does, for error messages that must match Nomad's.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class GoText
 {

@@ -6,7 +6,7 @@ public enum ServerEventKind : byte
     /// <summary>Not an event.</summary>
     None,
 
-    /// <summary>The data folder was read, and the server takes part from now on.</summary>
+    /// <summary>The data directory was read, and the server is now running.</summary>
     Started,
 
     /// <summary>The server wrote the first configuration of a new cluster.</summary>
@@ -24,16 +24,18 @@ public enum ServerEventKind : byte
     /// <summary>The autopilot configuration was applied.</summary>
     AutopilotConfigChanged,
 
-    /// <summary>On the leader: the health of a server or the cluster changed. On any server: its own state differs.</summary>
+    /// <summary>
+    /// On the leader: the health of a server or the cluster changed. On any server: its own state has diverged.
+    /// </summary>
     HealthChanged,
 
     /// <summary>On the leader: autopilot did something, or explains why it did not.</summary>
     Autopilot,
 
-    /// <summary>On the leader: a server was added, or was found to answer or not to answer.</summary>
+    /// <summary>On the leader: a server was added, or was found to be reachable or unreachable.</summary>
     Membership,
 
-    /// <summary>A message or a peer was refused, with the reason.</summary>
+    /// <summary>A message or a peer was rejected, with the reason.</summary>
     Refused,
 
     /// <summary>A snapshot was taken, restored or fetched from the leader, or this failed.</summary>
@@ -42,11 +44,11 @@ public enum ServerEventKind : byte
     /// <summary>The disk is full, or has space again.</summary>
     Disk,
 
-    /// <summary>The server cannot continue, and the shell must stop it. The text says why.</summary>
+    /// <summary>The server cannot continue, and the host must stop it. The message gives the reason.</summary>
     Fatal,
 }
 
-/// <summary>Something that an operator would want to know.</summary>
+/// <summary>An event of interest to operators.</summary>
 /// <param name="Kind">The kind of event.</param>
 /// <param name="Text">One human-readable line. It may change, so programs read <see cref="Code"/>.</param>
 /// <param name="Subject">The server that the event is about; none if it is about this server or the cluster.</param>

@@ -13,7 +13,7 @@ public enum ServerInputKind : byte
     /// <summary>A message arrived.</summary>
     Received,
 
-    /// <summary>A disk operation ended.</summary>
+    /// <summary>A disk operation completed.</summary>
     DiskCompleted,
 
     /// <summary>The user's state machine has applied entries.</summary>
@@ -22,19 +22,19 @@ public enum ServerInputKind : byte
     /// <summary>An operator or a program has made a request.</summary>
     Requested,
 
-    /// <summary>The user's state machine has answered a query.</summary>
+    /// <summary>The user's state machine has executed a query.</summary>
     Queried,
 
-    /// <summary>A step of taking or restoring a snapshot of the user's state machine ended.</summary>
+    /// <summary>A step of taking or restoring a snapshot of the user's state machine completed.</summary>
     SnapshotStep,
 
     /// <summary>The server is asked to stop gracefully: see <see cref="ServerNode.IsReadyToStop"/>.</summary>
     StopRequested,
 
-    /// <summary>The system of another server has refused a connection.</summary>
+    /// <summary>The operating system of another server has refused a connection.</summary>
     Refused,
 
-    /// <summary>A job waits for a tenure, in which it may act as the leader.</summary>
+    /// <summary>A job waits for a leadership session, in which it may act as the leader.</summary>
     TenureWanted,
 }
 
@@ -45,19 +45,21 @@ public enum ApplyOutcome : byte
     /// <summary>The entry was applied.</summary>
     Applied,
 
-    /// <summary>Not applied again: an earlier entry has already applied this command of a session.</summary>
+    /// <summary>Duplicate, not applied again: an earlier entry has already applied this command of a session.</summary>
     Repeated,
 
     /// <summary>Not applied: the session is not open, because it expired, was closed or never existed.</summary>
     SessionNotOpen,
 
-    /// <summary>Not applied: the command's number was answered before, or given up, and is forgotten.</summary>
+    /// <summary>
+    /// Not applied: the command's sequence number was completed or abandoned earlier, and the session has evicted it.
+    /// </summary>
     Forgotten,
 
     /// <summary>Not applied: there would be more than <see cref="Limits.SessionsMax"/> sessions.</summary>
     TooManySessions,
 
-    /// <summary>The state machine refused a step of a restore. The result is the reason, as text in UTF-8.</summary>
+    /// <summary>The state machine rejected a step of a restore. The result is the reason, as a UTF-8 string.</summary>
     RestoreRefused,
 
     /// <summary>Not applied: the command is skipped, because of <see cref="ServerOptions.SkipCommands"/>.</summary>
@@ -66,9 +68,9 @@ public enum ApplyOutcome : byte
 
 /// <summary>The result of one entry that was passed to the apply stage.</summary>
 /// <param name="Index">The index of the entry.</param>
-/// <param name="Result">The answer of the user's state machine; empty if it was never asked.</param>
+/// <param name="Result">The result from the user's state machine; empty if it was not called.</param>
 /// <param name="Outcome">Whether the entry was applied, and if not, why.</param>
-/// <param name="RepeatOf">For a repeated command: the index of the entry that was applied.</param>
+/// <param name="RepeatOf">For a duplicate command: the index of the entry that was applied.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ApplyResult(
     LogIndex Index,
@@ -79,17 +81,17 @@ public readonly record struct ApplyResult(
     /// <summary>The <see cref="IStateMachine.WakeAt"/> after the entry.</summary>
     internal TimeSpan? WakeAt { get; init; }
 
-    /// <summary>What the state machine has published; <see langword="null"/> for nothing.</summary>
+    /// <summary>The events that the state machine has published; <see langword="null"/> for none.</summary>
     internal EventBatch? Events { get; init; }
 }
 
 /// <summary>The result of a query to the user's state machine.</summary>
-/// <param name="Result">The answer; <see langword="null"/> after a failure.</param>
+/// <param name="Result">The result; <see langword="null"/> after a failure.</param>
 /// <param name="Error">The human-readable reason for the failure; empty on success.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record QueryResult(ReadOnlyMemory<byte>? Result, string Error);
 
-/// <summary>One thing that has happened to a server.</summary>
+/// <summary>One input to a server's event loop.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly struct ServerInput
 {
@@ -132,7 +134,7 @@ public readonly struct ServerInput
     /// <summary>A message arrived.</summary>
     public static ServerInput Received(in Envelope envelope) => new(envelope);
 
-    /// <summary>A disk operation has ended.</summary>
+    /// <summary>A disk operation has completed.</summary>
     public static ServerInput DiskCompleted(in DiskCompletion completion) => new(completion);
 
     /// <summary>
@@ -141,13 +143,11 @@ public readonly struct ServerInput
     public static ServerInput Applied(LogIndex through, IReadOnlyList<ApplyResult> results) =>
         new(ServerInputKind.Applied, through.Value, results);
 
-    /// <summary>The user's state machine has answered the query with this number.</summary>
+    /// <summary>The user's state machine has executed the query with this ID.</summary>
     public static ServerInput Queried(ulong number, QueryResult result) =>
         new(ServerInputKind.Queried, number, result);
 
-    /// <summary>
-    /// A step of taking or restoring a snapshot has ended. The number is that of the <see cref="SnapshotOp"/>.
-    /// </summary>
+    /// <summary>A step of taking or restoring a snapshot has completed. The ID is that of the <see cref="SnapshotOp"/>.</summary>
     public static ServerInput SnapshotStep(ulong number, SnapshotOpResult result) =>
         new(ServerInputKind.SnapshotStep, number, result);
 
@@ -164,12 +164,12 @@ public readonly struct ServerInput
     public static ServerInput Refused(ServerAddress address) => new(ServerInputKind.Refused, 0, address.Value);
 
     /// <summary>
-    /// A request. Its one answer arrives at <see cref="IServerEvents.Replied"/> with the same
-    /// <paramref name="requestId"/>, which the caller must never use again in this incarnation.
+    /// A request. Its single reply arrives at <see cref="IServerEvents.Replied"/> with the same <paramref name="requestId"/>,
+    /// which the caller must never use again in this incarnation.
     /// </summary>
     public static ServerInput Requested(ulong requestId, ServerRequest request) =>
         new(ServerInputKind.Requested, requestId, request);
 
-    /// <summary>A job waits for a tenure.</summary>
+    /// <summary>A job waits for a leadership session.</summary>
     internal static ServerInput TenureWanted(ITenureHolder holder) => new(ServerInputKind.TenureWanted, 0, holder);
 }

@@ -5,18 +5,18 @@ using RaftSim.Storage;
 namespace RaftSim.Server;
 
 /// <summary>
-/// One server: Raft, its log, the replicated state, autopilot and the requests of callers. It is synchronous and
-/// deterministic: everything that happens arrives as an input, and everything that it does leaves through the interfaces passed
-/// to the constructor. Not thread-safe.
+/// One server: Raft, its log, the replicated state, autopilot and client requests. It is synchronous and deterministic:
+/// everything that happens arrives as an input, and every effect goes through the interfaces passed to the constructor. Not
+/// thread-safe.
 /// </summary>
 /// <remarks>
-/// This class passes each input to the part that it concerns, orders the effects, and finds the earliest deadline. The parts own
-/// all state that changes. Each one knows only parts that were created before it.
+/// This class passes each input to the responsible component, orders the effects, and finds the earliest deadline. The components
+/// own all mutable state. Each one references only components that were created before it.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ServerNode
 {
-    // The numbers of the random streams. Each concern has its own stream, so none depends on how often another one is read.
+    // The IDs of the random streams. Each consumer has its own stream, so none depends on how often another one is read.
     private const ulong IdentityStream = 1;
     private const ulong RaftStream = 2;
 
@@ -45,14 +45,14 @@ public sealed class ServerNode
     private readonly Waits _waits;
 
     /// <summary>
-    /// Starts to read the data folder. If an option is out of range, it throws an <see cref="ArgumentException"/> that
-    /// names the value and the rule.
+    /// Starts to read the data directory. If an option is out of range, it throws an <see cref="ArgumentException"/> that names
+    /// the value and the rule.
     /// </summary>
     /// <param name="options">The settings.</param>
     /// <param name="transport">Sends messages to other servers.</param>
-    /// <param name="disk">The data folder.</param>
+    /// <param name="disk">The data directory.</param>
     /// <param name="apply">Applies commands to the user's state machine.</param>
-    /// <param name="events">Receives answers and events.</param>
+    /// <param name="events">Receives replies and events.</param>
     /// <param name="prng">Random numbers, which must differ between servers and between starts.</param>
     /// <param name="now">The time, not later than that of the first <see cref="Handle"/>.</param>
     public ServerNode(
@@ -64,12 +64,12 @@ public sealed class ServerNode
     /// <inheritdoc cref="ServerNode(ServerOptions, ITransport, IDisk, IApplyStage, IServerEvents, Prng, MonoTime)"/>
     /// <param name="options">The settings.</param>
     /// <param name="transport">Sends messages to other servers.</param>
-    /// <param name="disk">The data folder.</param>
+    /// <param name="disk">The data directory.</param>
     /// <param name="apply">Applies commands to the user's state machine.</param>
-    /// <param name="events">Receives answers and events.</param>
+    /// <param name="events">Receives replies and events.</param>
     /// <param name="prng">Random numbers, which must differ between servers and between starts.</param>
     /// <param name="now">The time, not later than that of the first <see cref="Handle"/>.</param>
-    /// <param name="engine">Creates the consensus; <see langword="null"/> for a <see cref="RaftNode"/>.</param>
+    /// <param name="engine">Creates the consensus module; <see langword="null"/> for a <see cref="RaftNode"/>.</param>
     public ServerNode(
         ServerOptions options,
         ITransport transport,
@@ -82,7 +82,7 @@ public sealed class ServerNode
     {
         options.Validate();
 
-        // A program that has not asked for a limit may read every entry with RaftNode.EntryAt.
+        // A program that has not set a limit may read every entry with RaftNode.EntryAt.
         options = options.HasLogMemoryBytes ? options : options with { LogMemoryBytes = LogBudget.Unlimited.Bytes };
         _engine = engine;
         _prng = prng;
@@ -129,24 +129,22 @@ public sealed class ServerNode
         _log.Open();
     }
 
-    /// <summary>Whether the data folder has been read and the server takes part.</summary>
+    /// <summary>Whether the data directory has been read and the server is running.</summary>
     public bool IsStarted => _self.IsStarted;
 
-    /// <summary>After the start: the server's id.</summary>
+    /// <summary>After startup: the server's ID.</summary>
     public ServerId Id => _self.Id;
 
-    /// <summary>After the start: the identity of its data folder.</summary>
+    /// <summary>After startup: the identity of its data directory.</summary>
     public DiskId Disk => _self.Disk;
 
     /// <summary>The cluster it belongs to; none before it has joined one.</summary>
     public ClusterId Cluster => _self.Cluster;
 
-    /// <summary>
-    /// After the start: the built-in Raft engine, for reading only; <see langword="null"/> with another engine.
-    /// </summary>
+    /// <summary>After startup: the built-in Raft engine, for reading only; <see langword="null"/> with another engine.</summary>
     public RaftNode? Raft => _self.BuiltIn;
 
-    /// <summary>After the start: the consensus of any engine, for reading only.</summary>
+    /// <summary>After startup: the consensus module of any engine, for reading only.</summary>
     public IConsensus? Consensus => _self.HasConsensus ? _self.Raft : null;
 
     /// <summary>The replicated state, for reading only.</summary>
@@ -156,8 +154,8 @@ public sealed class ServerNode
     public AutopilotState? AutopilotState => _leadership.Autopilot.State;
 
     /// <summary>
-    /// After <see cref="ServerInput.StopRequested"/>: whether the server can be stopped now. It can if it no longer
-    /// leads and its requests are answered, if waiting for that is pointless, or after one election timeout.
+    /// After <see cref="ServerInput.StopRequested"/>: whether the server can be stopped now. It can if it no longer leads and its
+    /// requests have completed, if waiting for that is pointless, or after one election timeout.
     /// </summary>
     public bool IsReadyToStop => _shutdown.IsReady;
 
@@ -181,8 +179,8 @@ public sealed class ServerNode
     }
 
     /// <summary>
-    /// Handles all inputs, then does what is due, then carries out the effects. All writes go into one group commit.
-    /// Throws <see cref="InvariantException"/> if the state can no longer be trusted; the server must then be stopped.
+    /// Handles all inputs, then fires expired timers, then executes the effects. All writes go into one group commit. Throws
+    /// <see cref="InvariantException"/> if the state can no longer be trusted; the server must then be stopped.
     /// </summary>
     /// <param name="inputs">The inputs in order; may be empty.</param>
     /// <param name="now">The time; never earlier than in the previous call.</param>
@@ -198,7 +196,7 @@ public sealed class ServerNode
             return;
         }
 
-        // Inputs come before timers: after a pause, unread heartbeats must not lose against the election timer.
+        // Inputs come before timers: after a pause, unread heartbeats must be handled before the election timer fires.
         if (_self.HasConsensus)
         {
             MeetDeadlines(now);
@@ -222,7 +220,7 @@ public sealed class ServerNode
     }
 
     /// <summary>
-    /// Corrects the wall clock. The times that autopilot has recorded are corrected, too, so that no span of time changes.
+    /// Corrects the wall clock. The times that autopilot has recorded are corrected, too, so that no measured duration changes.
     /// </summary>
     /// <param name="origin">The corrected wall clock at <see cref="MonoTime"/> 0.</param>
     public void SetWallClock(WallTime origin)
@@ -230,7 +228,7 @@ public sealed class ServerNode
         _leadership.Autopilot.CorrectWallClock(_self.SetWallClock(origin));
     }
 
-    /// <summary>Whether this server's state was found to differ from that of the others.</summary>
+    /// <summary>Whether this server's state was found to diverge from that of the others.</summary>
     internal Divergence Divergence => _reports.Checksums.Latest.Divergence;
 
     /// <inheritdoc cref="LeaderAutopilot.Commits"/>
@@ -239,7 +237,7 @@ public sealed class ServerNode
     /// <summary>Lets the simulator start from a described state.</summary>
     internal LeaderAutopilot Autopilot => _leadership.Autopilot;
 
-    /// <summary>Whether an operator's restore is under way, as far as this server has applied the log.</summary>
+    /// <summary>Whether an operator's restore is in progress, as far as this server has applied the log.</summary>
     internal bool IsRestoring => _applier.Restores.Current is not null;
 
     /// <inheritdoc cref="LeaderAutopilot.StateAt"/>
@@ -389,7 +387,7 @@ public sealed class ServerNode
         _log.RetrySpaceIfDue(now);
     }
 
-    // Carries out the output of the consensus, until no part has a reaction that could cause more.
+    // Executes the output of the consensus module, and loops until no component causes further output.
     private void CarryOut(MonoTime now)
     {
         bool isSettling;
@@ -441,7 +439,7 @@ public sealed class ServerNode
         _reads.Confirm(ready.Reads);
         _tenures.Confirm(ready.Reads);
 
-        // The output has been read, so the consensus may be called again.
+        // The output has been read, so the consensus module may be called again.
         _outbox.ReportUnreachable(now);
         if (ready.Install is { } offer)
         {
@@ -453,12 +451,12 @@ public sealed class ServerNode
         _requests.AnswerReads();
     }
 
-    // Returns true if something was done that may have produced new output of the consensus.
+    // Returns true if something was done that may have produced new output from the consensus module.
     private bool Lead(MonoTime now)
     {
         if (_leadership.Term is null || _self.Raft.Role != RaftRole.Leader)
         {
-            // A leader that has just stepped down needs another round, which ends its term.
+            // A leader that has just stepped down needs another iteration, which cleans up its term.
             return _leadership.Term is not null;
         }
 
@@ -481,7 +479,7 @@ public sealed class ServerNode
         }
     }
 
-    // Starts the consensus after the log was read and the snapshot before it, if any, was restored.
+    // Starts the consensus module after the log was read and the snapshot before it, if any, was restored.
     private void StartIfRecovered(MonoTime now)
     {
         if (_self.HasConsensus || !_snapshots.IsRecovered(out SnapshotHandle? snapshot))
@@ -501,7 +499,7 @@ public sealed class ServerNode
         }
     }
 
-    // Starts the consensus again after this server has written the first configuration.
+    // Starts the consensus module again after this server has written the first configuration.
     private void StartAsFounder(RecoveredState formed, MonoTime now)
     {
         _self.EnterCluster(formed.Cluster, isSaved: true);
@@ -517,7 +515,7 @@ public sealed class ServerNode
     {
         ServerOptions options = _self.Options;
 
-        // The tools for a stopped server see only its log, so a crash must not leave a state on disk ahead of that.
+        // The offline tools see only its log, so a crash must not leave an on-disk state ahead of that.
         RaftOptions own = options.Raft with
         {
             Self = Id, Disk = Disk, HoldsCommitBack = true, HandsOutOnlyDurable = _self.HasStateOnDisk,

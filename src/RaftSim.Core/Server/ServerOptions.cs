@@ -6,7 +6,8 @@ using RaftSim.Wire;
 namespace RaftSim.Server;
 
 /// <summary>
-/// A server that the operator has listed. In a configuration, its text is <c>NAME=ADDRESS</c>, or only the address.
+/// An initial peer, configured by the operator. In configuration sources, it is written as <c>NAME=ADDRESS</c>, or only the
+/// address.
 /// </summary>
 /// <param name="Name">Its name; empty if not known.</param>
 /// <param name="Address">Its Raft address.</param>
@@ -27,15 +28,15 @@ public sealed record ServerOptions
     /// <summary>The Raft address at which other servers reach it.</summary>
     public required ServerAddress Address { get; init; }
 
-    /// <summary>Its id; if none is given, the id in its data folder, or a UUID created at its first start.</summary>
+    /// <summary>Its ID; if none is given, the ID in its data directory, or a UUID created at its first start.</summary>
     public ServerId Id { get; init; }
 
-    /// <summary>All servers of the cluster to form, including this one.</summary>
+    /// <summary>The initial peers: all servers of the cluster to bootstrap, including this one.</summary>
     public required IReadOnlyList<ListedPeer> Peers { get; init; }
 
     /// <summary>
-    /// The addresses of members of an existing cluster. A server that belongs to no cluster asks them for admission until it
-    /// is admitted. It forms no cluster itself, unless <see cref="Peers"/> lists it with others and no member answers within
+    /// The addresses of members of an existing cluster. A server that belongs to no cluster sends them join requests until it is
+    /// admitted. It forms no cluster itself, unless <see cref="Peers"/> lists it with others and no member responds within
     /// <see cref="FormationDelay"/>. So all servers can have the same settings. Default: none.
     /// </summary>
     public IReadOnlyList<ServerAddress> Join { get; init; } = [];
@@ -52,9 +53,7 @@ public sealed record ServerOptions
     /// <summary>Its tags (zone, upgrade version, …), in ordinal order of the keys.</summary>
     public IReadOnlyDictionary<string, string> Meta { get; init; } = SortedTags.Empty;
 
-    /// <summary>
-    /// The wall clock at <see cref="MonoTime"/> 0. It determines the time stamps of entries, and StableSince.
-    /// </summary>
+    /// <summary>The wall clock at <see cref="MonoTime"/> 0. It determines the timestamps of entries, and StableSince.</summary>
     public required WallTime WallClockOrigin { get; init; }
 
     /// <summary>
@@ -71,8 +70,8 @@ public sealed record ServerOptions
     public Duration AutopilotReconcileInterval { get; init; } = Duration.Seconds(10);
 
     /// <summary>
-    /// Whether this server's autopilot promotes, demotes and removes servers and moves leadership while this server
-    /// leads. It judges health in any case. Default: true. Source: raft-autopilot, EnableReconciliation.
+    /// Whether this server's autopilot promotes, demotes and removes servers and transfers leadership while this server leads. It
+    /// evaluates health in any case. Default: true. Source: raft-autopilot, EnableReconciliation.
     /// </summary>
     [Description("Let autopilot promote, demote and remove servers and transfer leadership; if false, it only checks health")]
     public bool ReconciliationEnabled { get; init; } = true;
@@ -134,26 +133,27 @@ public sealed record ServerOptions
     }
 
     /// <summary>
-    /// Time between announcements to the leader, or to all listed servers while there is no leader. Positive; default 1 s.
+    /// Time between announcements to the leader, or to all initial peers while there is no leader. Positive; default 1 s.
     /// </summary>
     [Description("Time between a server's announcements to its peers")]
     public Duration AnnounceInterval { get; init; } = Duration.Seconds(1);
 
     /// <summary>
-    /// How long a server with an empty folder listens before it forms a cluster. If a cluster writes to the server that had this
-    /// address before, the server joins that cluster instead. 3 s are enough with the default timing. Not negative; default 0.
+    /// How long a server with an empty data directory listens before it forms a cluster. If a cluster contacts the server that
+    /// had this address before, the server joins that cluster instead. 3 s are enough with the default timing. Not negative;
+    /// default 0.
     /// </summary>
-    [Description("How long a server with an empty folder listens for its former cluster before it forms one")]
+    [Description("How long a server with an empty data folder listens for its former cluster before it forms one")]
     public Duration FormationDelay { get; init; }
 
-    /// <summary>Silence after which the leader treats a server as failed. Positive; default 5 s.</summary>
+    /// <summary>Time without contact after which the leader treats a server as failed. Positive; default 5 s.</summary>
     [Description("Time without contact after which a server is treated as failed")]
     public Duration FailureTimeout { get; init; } = Duration.Seconds(5);
 
     /// <summary>
-    /// How long a request waits for a leader. Positive; default 4.5 s, so that clients that give up after 5 s, such as
-    /// python-nomad, still get the answer. A query that a lost leader had received waits for that long again. Source: Nomad's RPC
-    /// hold timeout, which is 5 s.
+    /// How long a request waits for a leader. Positive; default 4.5 s, so that clients that time out after 5 s, such as
+    /// python-nomad, still get the response. The timeout restarts for a query whose leader was lost after receiving it. Source:
+    /// Nomad's RPC hold timeout, which is 5 s.
     /// </summary>
     [Description("How long a request waits for a leader")]
     public Duration RpcHoldTimeout { get; init; } = Duration.Milliseconds(4_500);
@@ -169,9 +169,9 @@ public sealed record ServerOptions
     public long SegmentBytes { get; init; } = 64L << 20;
 
     /// <summary>
-    /// The memory for log entries, in bytes; each costs its size and 64 bytes. Older entries are read back from the disk when
-    /// they are needed. Four large entries may exceed it. At least 4 KiB; default 16 MiB. Only for the built-in engine.
-    /// A <see cref="ServerNode"/> that a program creates itself keeps the whole log in memory unless this is set.
+    /// The memory for log entries, in bytes; each counts as its size plus 64 bytes. Older entries are read back from disk when
+    /// they are needed. Four large entries may exceed it. At least 4 KiB; default 16 MiB. Only for the built-in engine. A
+    /// <see cref="ServerNode"/> that a program creates itself keeps the whole log in memory unless this is set.
     /// </summary>
     [Description("Bytes of log entries kept in memory; older ones are read back from the disk")]
     public long LogMemoryBytes
@@ -181,8 +181,8 @@ public sealed record ServerOptions
     }
 
     /// <summary>
-    /// The number of entries applied since the last snapshot that makes another one due. At least 1. By default 8,192, but
-    /// only once the entries are as large as the last snapshot; a value that is set applies whatever that size. Not used if the
+    /// The number of entries applied since the last snapshot that triggers the next one. At least 1. By default 8,192, but only
+    /// once the entries are as large as the last snapshot; an explicit value applies regardless of that size. Not used if the
     /// state machine does not support snapshots. Source: HashiCorp's SnapshotThreshold.
     /// </summary>
     [Description("Number of entries after which a snapshot is taken; unless set, they must also be as large as the last one")]
@@ -193,7 +193,7 @@ public sealed record ServerOptions
     } = 8_192;
 
     /// <summary>
-    /// The number of bytes in such entries that makes another snapshot due. At least 1. By default 64 MiB, or the size of the
+    /// The number of bytes in such entries that triggers the next snapshot. At least 1. By default 64 MiB, or the size of the
     /// last snapshot if that is larger.
     /// </summary>
     [Description("Bytes of entries after which a snapshot is taken; unless set, at least the size of the last one")]
@@ -229,10 +229,10 @@ public sealed record ServerOptions
     }
 
     /// <summary>
-    /// The way past a command at which the state machine throws on every server: the value that the error names. The command is
-    /// skipped only when all servers have been started with it. Default: empty.
+    /// Skips a poison command, at which the state machine throws on every server. Use the value given in the error message. The
+    /// command is skipped only when all servers have been started with it. Default: empty.
     /// </summary>
-    [Description("Skips a command that stops every server: the value that the error names")]
+    [Description("Skips a command that stops every server; use the value given in the error")]
     public string SkipCommands { get; init; } = "";
 
     /// <summary>Whether <see cref="SnapshotEntries"/> was set.</summary>
@@ -244,15 +244,16 @@ public sealed record ServerOptions
     /// <summary>Whether <see cref="LogMemoryBytes"/> was set.</summary>
     internal bool HasLogMemoryBytes { get; private init; }
 
-    /// <summary>Whether it is one of several servers that are listed to form a cluster.</summary>
+    /// <summary>Whether it is one of several initial peers that bootstrap a cluster.</summary>
     internal bool IsFounder => Peers is { Count: > 1 };
 
     /// <summary>
-    /// Whether the server stops at a command that is not for its state machine, which <see cref="IStateMachine.IsAddedLater"/>.
+    /// With <see cref="IStateMachine.IsAddedLater"/>: whether the server stops at a command that belongs to another state
+    /// machine.
     /// </summary>
     internal bool RefusesForeignCommands { get; init; }
 
-    /// <summary>What the operator calls <see cref="SkipCommands"/>, with its configuration section.</summary>
+    /// <summary>The operator-facing name of <see cref="SkipCommands"/>, including its configuration section.</summary>
     internal string SkipSetting { get; init; } = nameof(SkipCommands);
 
     /// <summary>The settings of the Raft engine, except its identity.</summary>
@@ -262,7 +263,9 @@ public sealed record ServerOptions
     /// <summary>Only the simulator changes these.</summary>
     internal StateLimits StateLimits { get; init; } = new();
 
-    /// <summary>Gets the number of each request and its identity in the log, so that the simulator can match them.</summary>
+    /// <summary>
+    /// Receives the ID of each request and its command ID in the log, so that the simulator can correlate them.
+    /// </summary>
     internal Action<ulong, CommandId>? Accepted { get; init; }
 
     /// <summary>
@@ -270,9 +273,7 @@ public sealed record ServerOptions
     /// </summary>
     public void Validate() => Check().Throw();
 
-    /// <summary>
-    /// Returns what is wrong with the settings. Each line names one value and its rule; empty if all settings are valid.
-    /// </summary>
+    /// <summary>Returns the validation errors. Each line names one value and its rule; empty if all settings are valid.</summary>
     public IReadOnlyList<string> Problems() => Check().Lines;
 
     private SettingProblems Check()

@@ -4,8 +4,8 @@ using System.Text;
 namespace RaftSim.Storage;
 
 /// <summary>
-/// The start of every file in a data folder: 8 bytes of magic, 4 bytes with the format version, and 4 bytes with the
-/// checksum of the whole head, which is computed with these last 4 bytes as zeros. See docs/STORAGE.md.
+/// The start of every file in a data directory: 8 bytes of magic, 4 bytes with the format version, and 4 bytes with the checksum
+/// of the whole header, which is computed with these last 4 bytes as zeros. See docs/STORAGE.md.
 /// </summary>
 internal static class FileHead
 {
@@ -13,7 +13,7 @@ internal static class FileHead
     private const int ChecksumOffset = 12;
 
     /// <summary>
-    /// Fills in magic, version and checksum. The rest of the head must be complete, and these bytes must still be zeros.
+    /// Fills in magic, version and checksum. The rest of the header must be complete, and these bytes must still be zeros.
     /// </summary>
     internal static void Seal(Span<byte> head, ulong magic, uint version)
     {
@@ -23,7 +23,7 @@ internal static class FileHead
     }
 
     /// <summary>
-    /// Checks the head of a file of the given kind; returns <see langword="null"/> if it is valid, or the rule that it breaks.
+    /// Checks the header of a file of the given kind; returns <see langword="null"/> if it is valid, or the validation error.
     /// </summary>
     internal static string? Check(ReadOnlySpan<byte> file, int headBytes, ulong magic, uint version, string kind)
     {

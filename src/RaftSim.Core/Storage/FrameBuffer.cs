@@ -4,7 +4,7 @@ using System.Text;
 namespace RaftSim.Storage;
 
 /// <summary>
-/// Batches that wait to be written, already encoded as consecutive frames. The heads of the frames are filled in last.
+/// Batches that wait to be written, already encoded as consecutive frames. The headers of the frames are filled in last.
 /// </summary>
 internal sealed class FrameBuffer
 {
@@ -70,7 +70,7 @@ internal sealed class FrameBuffer
         return count;
     }
 
-    /// <summary>Records the places of the first frames, which are about to be written at an offset of a segment.</summary>
+    /// <summary>Records the locations of the first frames, which are about to be written at an offset of a segment.</summary>
     internal void Place(int count, ulong segment, long offset, LogExtents extents)
     {
         for (int i = _next; i < _next + count; i++)
@@ -83,7 +83,7 @@ internal sealed class FrameBuffer
     }
 
     /// <summary>
-    /// Takes the first <paramref name="count"/> frames and completes their heads for the place where they will be written.
+    /// Takes the first <paramref name="count"/> frames and completes their headers for the offset at which they will be written.
     /// </summary>
     internal ReadOnlyMemory<byte> Take(
         int count, ulong firstOrdinal, ulong syncedThrough, long filledTo, uint salt, long offset, out Frame last)

@@ -1,6 +1,6 @@
 namespace RaftSim.Storage;
 
-/// <summary>A file in the data folder, identified by its name without a path.</summary>
+/// <summary>A file in the data directory, identified by its name without a path.</summary>
 /// <param name="Name">The name.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct FileId(string Name) : IComparable<FileId>
@@ -15,7 +15,7 @@ public readonly record struct FileId(string Name) : IComparable<FileId>
 /// <summary>The operations of a disk.</summary>
 public enum DiskOpKind : byte
 {
-    /// <summary>Lists the names of all files in the folder, in ordinal order.</summary>
+    /// <summary>Lists the names of all files in the directory, in ordinal order.</summary>
     List,
 
     /// <summary>Creates an empty file; fails if the file exists.</summary>
@@ -39,7 +39,7 @@ public enum DiskOpKind : byte
     /// <summary>Makes everything that was written to the file so far durable, including the file's length.</summary>
     Sync,
 
-    /// <summary>Makes creations, renames and deletions in the folder durable.</summary>
+    /// <summary>Makes creations, renames and deletions in the directory durable.</summary>
     SyncDirectory,
 
     /// <summary>
@@ -59,11 +59,11 @@ public enum DiskOpKind : byte
     Delete,
 }
 
-/// <summary>One disk operation. Operations are carried out in the order in which they were submitted.</summary>
+/// <summary>One disk operation. Operations are executed in the order in which they were submitted.</summary>
 /// <param name="Ticket">
-/// The submitter's number for the operation, which its completion returns. It also identifies a crash point.
+/// A correlation id chosen by the submitter and returned in the completion. It also identifies a crash point.
 /// </param>
-/// <param name="Kind">The operation to carry out.</param>
+/// <param name="Kind">The operation to execute.</param>
 /// <param name="File">The file to operate on.</param>
 /// <param name="Target">For <see cref="DiskOpKind.Rename"/>: the new name.</param>
 /// <param name="Offset">The position in the file, in bytes, for reads and writes.</param>

@@ -1,19 +1,19 @@
 namespace RaftSim.Storage;
 
 /// <summary>
-/// The state that a log describes up to some frame, without its entries. The head of each segment has one, so that
-/// earlier segments can be deleted once a snapshot covers their entries.
+/// The state that a log describes up to some frame, without its entries. The header of each segment has one, so that earlier
+/// segments can be deleted once a snapshot covers their entries.
 /// </summary>
 /// <param name="Cluster">The cluster that the server joined; none before it has joined one.</param>
 /// <param name="HardState">Term and vote.</param>
 /// <param name="Last">
-/// The end of the log. Its term is 0 if it is not known, which is the case after entries were cut off and not replaced.
+/// The end of the log. Its term is 0 if it is not known, which is the case after entries were truncated and not replaced.
 /// </param>
 internal readonly record struct LogCheckpoint(ClusterId Cluster, HardState HardState, LogPosition Last)
 {
     /// <summary>
-    /// The last index that a snapshot must cover for the log to start here. If the term at the end is not known, that
-    /// includes the next entry, which replaced the first one that was cut off. The log then starts after it.
+    /// The last index that a snapshot must cover for the log to start here. If the term at the end is not known, that includes
+    /// the next entry, which replaced the first one that was truncated. The log then starts after it.
     /// </summary>
     internal LogIndex HeldThrough =>
         Last.Index > LogIndex.Zero && Last.Term == Term.Zero ? Last.Index.Next : Last.Index;

@@ -9,7 +9,7 @@ namespace RaftSim.Storage;
 internal readonly record struct LogExtent(ulong Segment, long Offset, long End, LogIndex First, LogIndex Last);
 
 /// <summary>Finds the frames that hold an entry. It needs one record for each extent, not for each entry or frame.</summary>
-/// <param name="extentBytesMax">The size of an extent, unless it is a single frame.</param>
+/// <param name="extentBytesMax">The maximum size of an extent, unless it is a single frame.</param>
 internal sealed class LogExtents(long extentBytesMax)
 {
     private readonly List<LogExtent> _extents = [];
@@ -49,7 +49,7 @@ internal sealed class LogExtents(long extentBytesMax)
         }
     }
 
-    /// <summary>Forgets the extents that end at or before an index.</summary>
+    /// <summary>Removes the extents that end at or before an index.</summary>
     public void Release(LogIndex through) => _extents.RemoveAll(extent => extent.Last <= through);
 
     /// <summary>Returns the extent that holds an entry.</summary>

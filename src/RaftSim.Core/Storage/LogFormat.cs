@@ -15,12 +15,12 @@ internal enum FrameKind : byte
     Mark = 2,
 
     /// <summary>
-    /// A frame without content. It says that the log continues in the next segment, so that segment must exist.
+    /// A frame without content. It records that the log continues in the next segment, so that segment must exist.
     /// </summary>
     Continued = 3,
 }
 
-/// <summary>The head of a frame.</summary>
+/// <summary>The header of a frame.</summary>
 /// <param name="Kind">The kind of frame.</param>
 /// <param name="BodyLength">The length of the body in bytes.</param>
 /// <param name="BodyChecksum">The checksum of the body, including padding.</param>
@@ -33,20 +33,20 @@ internal enum FrameKind : byte
 internal readonly record struct FrameHeader(
     FrameKind Kind, int BodyLength, uint BodyChecksum, ulong Ordinal, ulong SyncedThrough, long FilledTo);
 
-/// <summary>The head of a segment.</summary>
+/// <summary>The header of a segment.</summary>
 /// <param name="Number">The segment's number, which is also in the file name; starts at 1.</param>
 /// <param name="Id">The server that the log belongs to.</param>
-/// <param name="Disk">The identity of the data folder.</param>
+/// <param name="Disk">The identity of the data directory.</param>
 /// <param name="FirstOrdinal">
-/// The ordinal of the segment's first frame. All earlier frames were synced when this head was written.
+/// The ordinal of the segment's first frame. All earlier frames were synced when this header was written.
 /// </param>
-/// <param name="FilledTo">The length of the file when this head was written.</param>
+/// <param name="FilledTo">The length of the file when this header was written.</param>
 /// <param name="Before">The state of the log after all earlier frames.</param>
 internal readonly record struct SegmentHeader(
     ulong Number, ServerId Id, DiskId Disk, ulong FirstOrdinal, long FilledTo, LogCheckpoint Before);
 
 /// <summary>
-/// The binary format of the log: segments, their heads, and the heads of frames. Little-endian. See docs/STORAGE.md.
+/// The binary format of the log: segments, their headers, and the headers of frames. Little-endian. See docs/STORAGE.md.
 /// </summary>
 internal static class LogFormat
 {
@@ -92,8 +92,8 @@ internal static class LogFormat
         checked(FrameHeaderBytes + ((bodyLength + FrameAlignment - 1) / FrameAlignment * FrameAlignment));
 
     /// <summary>
-    /// Returns the initial value for the checksums of a segment's frames. It makes sure that bytes written for another
-    /// disk, segment or place are never a valid frame here, whatever they contain.
+    /// Returns the initial value for the checksums of a segment's frames. It makes sure that bytes written for another disk,
+    /// segment or offset are never a valid frame here, whatever they contain.
     /// </summary>
     internal static uint SaltOf(DiskId disk, ulong number)
     {
@@ -118,7 +118,7 @@ internal static class LogFormat
         BinaryPrimitives.WriteUInt32LittleEndian(frame[4..], HeaderChecksum(frame, salt, offset));
     }
 
-    /// <summary>Reads the head of a frame; returns false if there is no head that was written for this place.</summary>
+    /// <summary>Reads the header of a frame; returns false if there is no header that was written for this offset.</summary>
     internal static bool TryReadFrameHeader(ReadOnlySpan<byte> frame, uint salt, long offset, out FrameHeader header)
     {
         header = default;
@@ -164,7 +164,7 @@ internal static class LogFormat
         FileHead.Seal(bytes, SegmentMagic, Version);
     }
 
-    /// <summary>Reads the head of a segment; returns null if it is valid, or the rule that it breaks.</summary>
+    /// <summary>Reads the header of a segment; returns null if it is valid, or the validation error.</summary>
     internal static string? ReadSegmentHeader(ReadOnlySpan<byte> bytes, out SegmentHeader header)
     {
         header = default;
@@ -197,7 +197,7 @@ internal static class LogFormat
         return null;
     }
 
-    // Covers the frame's place and everything in its head except the magic and the checksum itself.
+    // Covers the frame's offset and everything in its header except the magic and the checksum itself.
     private static uint HeaderChecksum(ReadOnlySpan<byte> frame, uint salt, long offset)
     {
         Span<byte> place = stackalloc byte[sizeof(long)];

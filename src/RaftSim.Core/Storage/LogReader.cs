@@ -8,8 +8,8 @@ namespace RaftSim.Storage;
 public readonly record struct LogProgress(int Segments, int Of, long Bytes);
 
 /// <summary>
-/// Reads a log by the same rules as a starting server, but writes nothing. Use it to inspect the folder of a stopped
-/// server. Not thread-safe.
+/// Reads a log by the same rules as a starting server, but writes nothing. Use it to inspect the directory of a stopped server.
+/// Not thread-safe.
 /// </summary>
 public sealed class LogReader
 {
@@ -38,7 +38,7 @@ public sealed class LogReader
     {
     }
 
-    /// <summary>Creates a reader that keeps only the outline of a long log, and shows each entry to a visitor.</summary>
+    /// <summary>Creates a reader that keeps only the outline of a long log, and passes each entry to a visitor.</summary>
     internal LogReader(IDisk disk, LogPaging? paging, Action<LogEntry>? visit)
     {
         ArgumentNullException.ThrowIfNull(disk);

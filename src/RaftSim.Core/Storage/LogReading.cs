@@ -8,10 +8,10 @@ namespace RaftSim.Storage;
 /// <param name="SyncedThrough">The highest ordinal that the segment records as synced.</param>
 /// <param name="End">The offset after the last batch or mark.</param>
 /// <param name="Rest">
-/// How far data that should be zeros reaches beyond the last valid frame, in bytes; 0 for none. A crash left it from a
-/// write that was never acknowledged.
+/// The length in bytes of a torn write: non-zero data after the last valid frame; 0 for none. A crash left it from a write that
+/// was never acknowledged.
 /// </param>
-/// <param name="RestRule">What is wrong with that data at <paramref name="End"/>; empty if it starts with zeros.</param>
+/// <param name="RestRule">The validation error for that data at <paramref name="End"/>; empty if it starts with zeros.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LogSegment(
     FileId File,
@@ -28,7 +28,7 @@ public sealed record LogSegment(
 /// <param name="Snapshot">The snapshot's identity and position in the log.</param>
 /// <param name="Chunks">The number of chunks.</param>
 /// <param name="Bytes">The length of the content.</param>
-/// <param name="Manifest">The encoded part that belongs to the server itself.</param>
+/// <param name="Manifest">The encoded manifest: the server's built-in state.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotReading(
     FileId File, StoredSnapshot Snapshot, ulong Chunks, long Bytes, ReadOnlyMemory<byte> Manifest);
@@ -45,11 +45,11 @@ public sealed class LogReading
     /// <summary>The server that the log belongs to; none if there is no log.</summary>
     public required ServerId Id { get; init; }
 
-    /// <summary>The identity of the folder; none if there is no log.</summary>
+    /// <summary>The identity of the directory; none if there is no log.</summary>
     public required DiskId Disk { get; init; }
 
     /// <summary>
-    /// The state that a server would start from. If there is <see cref="Damage"/>, only what comes before it.
+    /// The state that a server would start from. If the log is corrupt (see <see cref="Damage"/>), only what comes before it.
     /// </summary>
     public required RecoveredState State { get; init; }
 
@@ -68,10 +68,10 @@ public sealed class LogReading
     /// <summary>The highest ordinal that the log records as synced. Later frames may be synced, too.</summary>
     public required ulong SyncedThrough { get; init; }
 
-    /// <summary>Why a server would refuse this log; <see langword="null"/> if it would accept it.</summary>
+    /// <summary>The corruption for which a server would reject this log; <see langword="null"/> if it would accept it.</summary>
     public required LogDamage? Damage { get; init; }
 
-    /// <summary>Reads the log again, and shows every entry that was ever appended. Needed if it is too long for memory.</summary>
+    /// <summary>Rereads the log and visits every entry that was ever appended. Needed if it is too long for memory.</summary>
     internal Action<Action<LogEntry>>? ReadAgain { get; set; }
 
     /// <summary>Returns the term of an entry, or of the position before the first one.</summary>
@@ -82,7 +82,7 @@ public sealed class LogReading
         _ => State.Entries[(int)(index - State.LogStart.Index) - 1].Term,
     };
 
-    /// <summary>Shows the entries of the log to a visitor, in their order.</summary>
+    /// <summary>Visits the entries of the log in order.</summary>
     internal void ForEachEntry(Action<LogEntry> visit)
     {
         if (State.Unloaded is null)
@@ -91,7 +91,7 @@ public sealed class LogReading
             return;
         }
 
-        // Entries with the same index and term are the same, so the first one that fits is the one that has stayed.
+        // Entries with the same index and term are identical (Log Matching), so the first match is the surviving entry.
         LogIndex next = State.LogStart.Index.Next;
         ReadAgain!(entry =>
         {
@@ -103,7 +103,7 @@ public sealed class LogReading
         });
     }
 
-    /// <summary>Describes a problem with an entry, with the file and the offset of the frame that contains it.</summary>
+    /// <summary>Describes a corrupt entry, with the file and the offset of the frame that contains it.</summary>
     public LogDamage DamageAt(LogIndex index, string rule)
     {
         (FileId file, int offset) = _places.Find(index);
@@ -127,7 +127,7 @@ internal sealed class LogPlaces
 {
     private readonly List<(LogIndex First, FileId File, int Offset)> _places = [];
 
-    /// <summary>Records the place of a frame that was just applied.</summary>
+    /// <summary>Records the location of a frame that was just applied.</summary>
     internal void Add(FileId file, int offset, LogReplay replay)
     {
         while (_places.Count > 0 && _places[^1].First >= replay.AppendedFrom)

@@ -2,13 +2,13 @@ using System.Text;
 
 namespace RaftSim.Storage;
 
-/// <summary>Rebuilds the state from the log, frame by frame, and checks the rules that hold between frames.</summary>
+/// <summary>Rebuilds the state from the log, frame by frame, and checks the invariants across frames.</summary>
 /// <param name="paging">Limits the entries that are loaded; null to load all.</param>
 internal sealed class LogReplay(LogPaging? paging = null)
 {
     private const int EntryHeadBytes = sizeof(ulong) + sizeof(byte) + sizeof(uint);
 
-    // All entries while they fit into the memory. After that only the landmarks, and the outline describes all.
+    // All entries while they fit the memory budget. After that only the always-loaded ones; the outline describes all.
     private readonly List<LogEntry> _entries = [];
     private readonly PayloadCopier _copier = new();
     private LogOutline? _outline;
@@ -21,7 +21,7 @@ internal sealed class LogReplay(LogPaging? paging = null)
     private LogPosition _start;
     private LogIndex _startsAnewBehind;
 
-    /// <summary>Gets every entry as it is appended, even one that is replaced later.</summary>
+    /// <summary>Called for every entry as it is appended, even one that is replaced later.</summary>
     internal Action<LogEntry>? Visit { get; set; }
 
     /// <summary>The ordinal of the next frame.</summary>
@@ -55,9 +55,8 @@ internal sealed class LogReplay(LogPaging? paging = null)
 
     internal RecoveredState ToState()
     {
-        // Entries before the remaining log were cut off. Segments are released only when a snapshot covers them, so a
-        // snapshot also covers the entry that replaced the first one that was cut. That entry need not be kept, and it
-        // provides the unknown term.
+        // A truncation reached into released segments. Segments are released only when a snapshot covers them, so a snapshot also
+        // covers the entry that replaced the first truncated one. That entry need not be kept, and it provides the unknown term.
         if (_start.Index > LogIndex.Zero && _start.Term == Term.Zero && _count > 0)
         {
             _start = PositionAt(_start.Index.Next);
@@ -71,7 +70,7 @@ internal sealed class LogReplay(LogPaging? paging = null)
             : state with { Unloaded = new UnloadedLog(Checkpoint.Last, _outline.Runs, _entries) };
     }
 
-    /// <summary>Applies a frame with valid checksums; returns null, or the rule that the frame breaks.</summary>
+    /// <summary>Applies a frame with valid checksums; returns null, or the violated invariant.</summary>
     internal string? Apply(in FrameHeader header, ReadOnlySpan<byte> body)
     {
         AppendedFrom = LastIndex.Next;

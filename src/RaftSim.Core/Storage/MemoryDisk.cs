@@ -1,8 +1,8 @@
 namespace RaftSim.Storage;
 
 /// <summary>
-/// A disk in memory, for tests and for servers that keep nothing when the process ends. It carries out operations as
-/// soon as they are submitted; the owner fetches the completions with <see cref="TryTakeCompletion"/>. Not thread-safe.
+/// An in-memory disk, for tests and ephemeral servers. It executes operations as soon as they are submitted; the owner fetches
+/// the completions with <see cref="TryTakeCompletion"/>. Not thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MemoryDisk : IDisk

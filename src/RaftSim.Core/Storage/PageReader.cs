@@ -4,7 +4,7 @@ namespace RaftSim.Storage;
 /// Reads entries back from the segments of an open log, a page at a time. It returns only entries from frames with valid
 /// checksums. It does no I/O; the log reads the bytes for it.
 /// </summary>
-/// <param name="pageBytesMax">What the entries of a page may cost, unless it has only one.</param>
+/// <param name="pageBytesMax">The memory budget of a page. A single entry may exceed it.</param>
 internal sealed class PageReader(long pageBytesMax)
 {
     private readonly List<LogEntry> _entries = [];
@@ -16,7 +16,7 @@ internal sealed class PageReader(long pageBytesMax)
     private long _bytesLeft;
     private LogEntry[]? _page;
 
-    /// <summary>The places of all entries.</summary>
+    /// <summary>The file locations of all entries.</summary>
     public LogExtents Extents { get; } = new(pageBytesMax);
 
     /// <summary>Begins a page with entries from the first to at most the last index. Returns the read for it.</summary>
@@ -33,7 +33,9 @@ internal sealed class PageReader(long pageBytesMax)
         return (LogFormat.NameOf(_extent.Segment), _extent.Offset, _bytes.AsMemory(0, length));
     }
 
-    /// <summary>Decodes the bytes that were read. Returns the damage, or <see langword="null"/> if the page is ready.</summary>
+    /// <summary>
+    /// Decodes the bytes that were read. Returns any corruption, or <see langword="null"/> if the page is ready.
+    /// </summary>
     public LogDamage? End(DiskId disk, int length)
     {
         uint salt = LogFormat.SaltOf(disk, _extent.Segment);
@@ -72,7 +74,7 @@ internal sealed class PageReader(long pageBytesMax)
         return page;
     }
 
-    // The content of the frame is valid: this process wrote it, or checked it at the start.
+    // The content of the frame is valid: this process wrote it, or validated it at startup.
     private void TakeEntries(BodyReader reader)
     {
         var parts = (FrameBuffer.Parts)reader.Byte();

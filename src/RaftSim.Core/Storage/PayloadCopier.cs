@@ -1,8 +1,8 @@
 namespace RaftSim.Storage;
 
 /// <summary>
-/// Copies payloads out of a read buffer, so that the buffer can be used again. Small ones share an array, which is freed with
-/// the last of them.
+/// Copies payloads out of a read buffer, so that the buffer can be reused. Small ones share an array, which is freed with the
+/// last of them.
 /// </summary>
 internal sealed class PayloadCopier
 {
@@ -11,7 +11,7 @@ internal sealed class PayloadCopier
     private byte[] _shared = [];
     private int _used;
 
-    /// <summary>Returns a copy that never changes.</summary>
+    /// <summary>Returns an immutable copy.</summary>
     public ReadOnlyMemory<byte> Copy(ReadOnlySpan<byte> payload)
     {
         if (payload.Length > SharedBytes / 8)

@@ -1,9 +1,9 @@
 namespace RaftSim.Storage;
 
-/// <summary>Damage in a log that no crash can explain, so nothing may be built on the log.</summary>
-/// <param name="File">The damaged file.</param>
-/// <param name="Offset">The offset of the damage in the file.</param>
-/// <param name="Rule">The rule that is broken there.</param>
+/// <summary>Log corruption that no crash can explain, so the log must not be used.</summary>
+/// <param name="File">The corrupt file.</param>
+/// <param name="Offset">The offset of the corruption in the file.</param>
+/// <param name="Rule">The check that failed there.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct LogDamage(FileId File, long Offset, string Rule)
 {
@@ -12,8 +12,8 @@ public readonly record struct LogDamage(FileId File, long Offset, string Rule)
 }
 
 /// <summary>
-/// Checks the segments of a log in order, each against those before it, and decides what to trust and what to refuse.
-/// It does no I/O; its caller reads the files and passes the bytes.
+/// Validates the segments of a log in order, each against its predecessors, and distinguishes torn writes from corruption. It
+/// does no I/O; its caller reads the files and passes the bytes.
 /// </summary>
 /// <param name="requested">The server that the log must belong to; none to accept any.</param>
 /// <param name="paging">Limits the entries that are loaded; null to load all.</param>
@@ -29,10 +29,10 @@ internal sealed class SegmentChain(ServerId requested = default, LogPaging? pagi
     /// <summary>The server that the log belongs to; known once the first segment was read.</summary>
     internal ServerId Id { get; private set; }
 
-    /// <summary>The identity of the folder; known once the first segment was read.</summary>
+    /// <summary>The identity of the directory; known once the first segment was read.</summary>
     internal DiskId Disk { get; private set; }
 
-    /// <summary>Why the log is refused; null if it is not.</summary>
+    /// <summary>Why the log is rejected; null if it is not.</summary>
     internal LogDamage? Damage { get; private set; }
 
     /// <summary>The number of segments.</summary>
@@ -47,7 +47,7 @@ internal sealed class SegmentChain(ServerId requested = default, LogPaging? pagi
     /// <summary>Whether that segment is the last one.</summary>
     internal bool IsLast => _at == _numbers.Count - 1;
 
-    /// <summary>Takes the names of the files; returns false if the log is refused.</summary>
+    /// <summary>Validates the file names; returns false if the log is rejected.</summary>
     internal bool AcceptNames(ReadOnlySpan<FileId> files)
     {
         foreach (FileId file in files)
@@ -79,13 +79,13 @@ internal sealed class SegmentChain(ServerId requested = default, LogPaging? pagi
         return true;
     }
 
-    /// <summary>Takes the length of the current segment; returns false if the log is refused.</summary>
+    /// <summary>Validates the length of the current segment; returns false if the log is rejected.</summary>
     internal bool AcceptLength(long length) =>
         length <= Array.MaxLength || Refuse(File, 0, $"a length of {length} bytes is too large for a segment");
 
     /// <summary>
-    /// Takes the bytes of the current segment, <paramref name="read"/> of which could be read; returns false if the log
-    /// is refused. Calls <paramref name="applied"/> with the offset of each valid frame after applying it.
+    /// Validates and replays the bytes of the current segment, <paramref name="read"/> of which could be read; returns false if
+    /// the log is rejected. Calls <paramref name="applied"/> with the offset of each valid frame after applying it.
     /// </summary>
     internal bool AcceptSegment(
         ReadOnlySpan<byte> bytes, long read, out SegmentHeader header, out SegmentEnd end, Action<int>? applied = null)
@@ -117,7 +117,7 @@ internal sealed class SegmentChain(ServerId requested = default, LogPaging? pagi
 
     private bool CheckHeader(ReadOnlySpan<byte> bytes, out SegmentHeader header)
     {
-        // A segment gets its final name only after it is complete, so its head is never torn.
+        // A segment gets its final name only after it is complete, so its header is never torn.
         string? broken = LogFormat.ReadSegmentHeader(bytes, out header);
         if (broken is not null)
         {
@@ -178,7 +178,7 @@ internal sealed class SegmentChain(ServerId requested = default, LogPaging? pagi
             return Refuse(File, length, $"the file ends here, but {end.FilledTo} bytes had been synced");
         }
 
-        // Never cut off what was synced, because other servers rely on it. A cluster would forget what it has acknowledged.
+        // Never truncate synced data, because other servers rely on it. The cluster could lose acknowledged writes.
         if (end.SyncedThrough >= Replay.NextOrdinal)
         {
             string what = end.Damage ?? "there are only zeros";

@@ -3,10 +3,10 @@ namespace RaftSim.Storage;
 /// <summary>The result of reading a segment.</summary>
 /// <param name="Offset">The offset after the last batch or mark.</param>
 /// <param name="Damage">
-/// What is wrong at <paramref name="Offset"/>; null if only zeros follow, or if the file ends there.
+/// The validation error at <paramref name="Offset"/>; null if only zeros follow, or if the file ends there.
 /// </param>
-/// <param name="Broken">The rule that a frame with valid checksums breaks. A crash cannot cause that.</param>
-/// <param name="Continued">Whether the segment says that the log continues in the next one.</param>
+/// <param name="Broken">The invariant that a frame with valid checksums violates. A crash cannot cause that.</param>
+/// <param name="Continued">Whether the segment records that the log continues in the next one.</param>
 /// <param name="Unproven">The offset of the first frame that the segment does not record as synced.</param>
 /// <param name="SyncedThrough">The highest ordinal that the segment records as synced.</param>
 /// <param name="Witness">The offset at which this is recorded.</param>
@@ -18,8 +18,8 @@ internal readonly record struct SegmentEnd(
 internal static class SegmentReader
 {
     /// <summary>
-    /// Applies every valid frame of a segment with a head that was already read. Calls <paramref name="applied"/> with
-    /// the offset of each frame afterwards.
+    /// Applies every valid frame of a segment with a header that was already read. Calls <paramref name="applied"/> with the
+    /// offset of each frame afterwards.
     /// </summary>
     internal static SegmentEnd Read(
         ReadOnlySpan<byte> bytes, in SegmentHeader segment, LogReplay replay, Action<int>? applied = null)
@@ -67,7 +67,7 @@ internal static class SegmentReader
         return new(offset, damage, broken, continued, unproven, claims.SyncedThrough, claims.Witness, claims.FilledTo);
     }
 
-    // Returns null and a kind for a valid frame, null without a kind if nothing was written here, and otherwise what is wrong.
+    // Returns null and a kind for a valid frame, null without a kind if nothing was written here, and otherwise the error.
     private static string? Check(ReadOnlySpan<byte> bytes, int offset, uint salt, ulong ordinal, out FrameHeader header)
     {
         ReadOnlySpan<byte> rest = bytes[offset..];
@@ -85,7 +85,7 @@ internal static class SegmentReader
         return CheckBody(rest, header);
     }
 
-    /// <summary>Returns what is wrong with the body of the frame at the start of some bytes; null if it is valid.</summary>
+    /// <summary>Returns the validation error for the body of the frame at the start of some bytes; null if it is valid.</summary>
     internal static string? CheckBody(ReadOnlySpan<byte> rest, in FrameHeader header)
     {
         if (header.BodyLength < 0
@@ -99,8 +99,8 @@ internal static class SegmentReader
         return Crc32C.Compute(body) == header.BodyChecksum ? null : "the checksum of the frame body does not match";
     }
 
-    // The head of a frame has its own checksum, which depends on its place. So what the head says was true when it was
-    // written, whatever happened to its body and to the frames before it.
+    // A frame header has its own checksum, which depends on its offset. So a valid header is reliable evidence of what was synced
+    // when it was written, even if its body or earlier frames are corrupt.
     private static void ScanForClaims(ReadOnlySpan<byte> bytes, int offset, uint salt, ref Claims claims)
     {
         while (offset < bytes.Length)

@@ -3,17 +3,17 @@ using System.Globalization;
 
 namespace RaftSim.Storage;
 
-/// <summary>The head of a snapshot file.</summary>
-/// <param name="Server">The server that the folder belongs to.</param>
-/// <param name="Disk">The identity of the folder.</param>
+/// <summary>The header of a snapshot file.</summary>
+/// <param name="Server">The server that the directory belongs to.</param>
+/// <param name="Disk">The identity of the directory.</param>
 /// <param name="Snapshot">The snapshot's identity and position in the log.</param>
 internal readonly record struct SnapshotHeader(ServerId Server, DiskId Disk, StoredSnapshot Snapshot);
 
-/// <summary>The binary format of a snapshot file: a head, then chunks. Little-endian. See docs/STORAGE.md.</summary>
+/// <summary>The binary format of a snapshot file: a header, then chunks. Little-endian. See docs/STORAGE.md.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class SnapshotFormat
 {
-    /// <summary>The size of the head of each chunk, in bytes.</summary>
+    /// <summary>The size of the header of each chunk, in bytes.</summary>
     public const int ChunkHeaderBytes = 16;
 
     /// <summary>Minimum size of the content of a chunk other than the last, in bytes.</summary>
@@ -34,10 +34,10 @@ public static class SnapshotFormat
     private const int NumberDigits = 16;
 
     /// <summary>
-    /// Fills in the head of a chunk. The content must already follow the head. Throws <see cref="ArgumentException"/>
-    /// if the content is longer than <see cref="ChunkBytesMax"/>.
+    /// Fills in the header of a chunk. The content must already follow the header. Throws <see cref="ArgumentException"/> if the
+    /// content is longer than <see cref="ChunkBytesMax"/>.
     /// </summary>
-    /// <param name="chunk">The head and the content.</param>
+    /// <param name="chunk">The header and the content.</param>
     /// <param name="id">The snapshot that the chunk belongs to.</param>
     /// <param name="number">The number of the chunk, starting at 0.</param>
     /// <param name="isLast">Whether this is the last chunk.</param>
@@ -56,8 +56,8 @@ public static class SnapshotFormat
     }
 
     /// <summary>
-    /// Checks the chunk at the start of <paramref name="bytes"/>. Returns <see langword="null"/> if it is valid, along
-    /// with its length and whether it is the last one; otherwise returns the rule that it breaks.
+    /// Checks the chunk at the start of <paramref name="bytes"/>. Returns <see langword="null"/> if it is valid, along with its
+    /// length and whether it is the last one; otherwise returns the validation error.
     /// </summary>
     public static string? CheckChunk(
         ReadOnlySpan<byte> bytes, in StoredSnapshot snapshot, ulong number, out int length, out bool isLast)
@@ -91,7 +91,7 @@ public static class SnapshotFormat
 
     internal static bool TryParseName(FileId file, out LogPosition last) => TryParse(file, Suffix, out last);
 
-    /// <summary>Returns the snapshot that covers the most; <see langword="null"/> if there is no snapshot.</summary>
+    /// <summary>Returns the snapshot with the highest log position; <see langword="null"/> if there is no snapshot.</summary>
     internal static FileId? Latest(ReadOnlySpan<FileId> files)
     {
         FileId? latest = null;
@@ -127,7 +127,7 @@ public static class SnapshotFormat
     }
 
     /// <summary>
-    /// Reads the head of a snapshot file; returns <see langword="null"/> if it is valid, or the rule that it breaks.
+    /// Reads the header of a snapshot file; returns <see langword="null"/> if it is valid, or the validation error.
     /// </summary>
     internal static string? ReadHeader(ReadOnlySpan<byte> bytes, out SnapshotHeader header)
     {
@@ -141,7 +141,7 @@ public static class SnapshotFormat
         int chunkBytes = BinaryPrimitives.ReadInt32LittleEndian(bytes[80..]);
         if (length is < 0 or > Limits.ServerIdBytesMax || chunkBytes is < ChunkBytesMin or > ChunkBytesMax)
         {
-            return $"the snapshot header is damaged: it names a server id of {length} bytes and chunks of {chunkBytes} bytes";
+            return $"the snapshot header is corrupt: it declares a server id of {length} bytes and chunks of {chunkBytes} bytes";
         }
 
         header = new(
@@ -155,7 +155,7 @@ public static class SnapshotFormat
         return null;
     }
 
-    /// <summary>Returns why a snapshot with a valid head does not belong here; <see langword="null"/> if it does.</summary>
+    /// <summary>Returns why a snapshot with a valid header does not belong here; <see langword="null"/> if it does.</summary>
     internal static string? Misplaced(in SnapshotHeader header, FileId file, ServerId server, DiskId disk)
     {
         LogPosition last = header.Snapshot.Last;

@@ -3,13 +3,13 @@ using System.Buffers.Binary;
 namespace RaftSim.Storage;
 
 /// <summary>
-/// The start of a snapshot's content: a length in 4 bytes, then the part that the server itself needs, with that
-/// length. The client sessions follow in the same form, and then the state machine's content. The length is only a claim,
-/// so the memory grows with the bytes that arrive.
+/// Incrementally reads a length-prefixed section of a snapshot: a 4-byte length, then that many bytes. The manifest comes first,
+/// then the client sessions in the same form, then the state machine's content. The length is untrusted, so the buffer grows only
+/// with the bytes that arrive.
 /// </summary>
-/// <param name="name">What the part is, for <see cref="Broken"/>.</param>
-/// <param name="bytesMax">No server ever writes a longer part, so a larger length means damage.</param>
-/// <param name="keptMax">The bytes of a longer part are not kept.</param>
+/// <param name="name">The section's name, for <see cref="Broken"/>.</param>
+/// <param name="bytesMax">No server ever writes a longer section, so a larger length means corruption.</param>
+/// <param name="keptMax">A longer section is consumed but discarded.</param>
 internal sealed class SnapshotPrefix(string name = "manifest", int bytesMax = 64 << 20, int keptMax = int.MaxValue)
 {
     internal const int LengthBytes = sizeof(int);
@@ -32,18 +32,18 @@ internal sealed class SnapshotPrefix(string name = "manifest", int bytesMax = 64
     /// <summary>Whether the prefix is complete.</summary>
     internal bool IsWhole { get; private set; }
 
-    /// <summary>What is wrong with the prefix; <see langword="null"/> if nothing has been found so far.</summary>
+    /// <summary>The validation error; <see langword="null"/> if nothing has been found so far.</summary>
     internal string? Broken { get; private set; }
 
     /// <summary>The prefix without its length; empty until it is complete.</summary>
     internal ReadOnlyMemory<byte> Bytes => IsWhole ? _bytes.AsMemory(LengthBytes) : default;
 
-    /// <summary>Whether the part is too long to be kept. <see cref="Bytes"/> is then empty.</summary>
+    /// <summary>Whether the section is too long to be retained. <see cref="Bytes"/> is then empty.</summary>
     internal bool IsPassedOver => _length - LengthBytes > keptMax;
 
     /// <summary>
-    /// Takes the part of the next content that belongs to the prefix, or all of it if the prefix is damaged. Returns
-    /// how many bytes were taken.
+    /// Consumes the part of the content that belongs to the prefix, or all of it if the prefix is corrupt. Returns how many bytes
+    /// were consumed.
     /// </summary>
     internal int Consume(ReadOnlySpan<byte> content)
     {

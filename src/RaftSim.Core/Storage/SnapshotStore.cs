@@ -4,7 +4,7 @@ namespace RaftSim.Storage;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum SnapshotStoreEventKind : byte
 {
-    /// <summary>The folder was read, so <see cref="SnapshotStore.Current"/> is known.</summary>
+    /// <summary>The directory was read, so <see cref="SnapshotStore.Current"/> is known.</summary>
     Opened,
 
     /// <summary>The last chunk passed to the store is written; the next one may follow.</summary>
@@ -13,35 +13,33 @@ public enum SnapshotStoreEventKind : byte
     /// <summary>The snapshot is complete and durable, and has replaced the previous one.</summary>
     Finished,
 
-    /// <summary>The disk is full. The store has given up the snapshot that it was writing; nothing else is lost.</summary>
+    /// <summary>The disk is full. The store has aborted the snapshot that it was writing; nothing else is lost.</summary>
     Full,
 
     /// <summary>A chunk was read.</summary>
     Read,
 
-    /// <summary>A requested chunk cannot be read. The text gives the file, the offset and the rule.</summary>
+    /// <summary>A requested chunk is corrupt. The message gives the file, the offset and the failed check.</summary>
     Damaged,
 
-    /// <summary>
-    /// The disk can no longer be used, so the server must stop. The text gives the file and the operation.
-    /// </summary>
+    /// <summary>The disk can no longer be used, so the server must stop. The message gives the file and the operation.</summary>
     Failed,
 }
 
 /// <summary>An event of a snapshot store.</summary>
 /// <param name="Kind">The kind of event.</param>
-/// <param name="Tag">For read and damaged chunks: the number that the caller gave the request.</param>
-/// <param name="Chunk">For read chunks: the whole chunk, including its head.</param>
+/// <param name="Tag">For read and corrupt chunks: the tag of the read request.</param>
+/// <param name="Chunk">For read chunks: the whole chunk, including its header.</param>
 /// <param name="IsLast">For read chunks: whether this is the last one.</param>
-/// <param name="Text">For damaged chunks and failures: the reason.</param>
+/// <param name="Text">For corrupt chunks and failures: the reason.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SnapshotStoreEvent(
     SnapshotStoreEventKind Kind, ulong Tag = 0, ReadOnlyMemory<byte> Chunk = default, bool IsLast = false, string Text = "");
 
 /// <summary>
-/// Stores the snapshots of a data folder: a complete one and, at times, one that is being written. That one is synced
-/// while it grows, so that the log, which shares the disk, never waits long. Not thread-safe. Format
-/// and rules: docs/STORAGE.md. Source: dissertation §5.1, crash-safe replacement by rename.
+/// Stores the snapshots of a data directory: a complete one and, at times, one that is being written. That one is synced while it
+/// grows, so that the log, which shares the disk, never waits long. Not thread-safe. Format and rules: docs/STORAGE.md. Source:
+/// dissertation §5.1, crash-safe replacement by rename.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SnapshotStore
@@ -101,7 +99,7 @@ public sealed class SnapshotStore
     /// <summary>Whether a snapshot is being written.</summary>
     public bool IsWriting { get; private set; }
 
-    /// <summary>Reads the folder, which must belong to this server and have this identity.</summary>
+    /// <summary>Reads the directory, which must belong to this server and have this identity.</summary>
     public void Open(ServerId server, DiskId identity)
     {
         _server = server;
@@ -110,8 +108,7 @@ public sealed class SnapshotStore
     }
 
     /// <summary>
-    /// Starts to write a snapshot, and gives up one that is still being written. The caller then writes its chunks one
-    /// at a time.
+    /// Starts to write a snapshot, and aborts one that is still being written. The caller then writes its chunks one at a time.
     /// </summary>
     public void Create(in StoredSnapshot snapshot)
     {
@@ -146,7 +143,7 @@ public sealed class SnapshotStore
         }
     }
 
-    /// <summary>Gives up the snapshot that is being written, if any.</summary>
+    /// <summary>Aborts the snapshot that is being written, if any.</summary>
     public void Abandon()
     {
         if (!IsWriting)
@@ -180,9 +177,7 @@ public sealed class SnapshotStore
             buffer: buffer);
     }
 
-    /// <summary>
-    /// Deletes old snapshots that a crash left behind. Call it once the current snapshot has proved to be good.
-    /// </summary>
+    /// <summary>Deletes old snapshots that a crash left behind. Call it once the current snapshot has been verified.</summary>
     public void DropOld()
     {
         foreach (FileId file in _old)
@@ -230,8 +225,8 @@ public sealed class SnapshotStore
     /// <summary>Takes the next event; returns false if there is none.</summary>
     public bool TryTakeEvent(out SnapshotStoreEvent storeEvent) => _events.TryDequeue(out storeEvent);
 
-    // Whether a failure is harmless because its attempt was given up: the file may never have been created, may already
-    // be deleted, or may have found no space.
+    // Whether a failure is harmless because its attempt was aborted: the file may never have been created, may already be
+    // deleted, or the disk may have been full.
     private static bool IsForgiven(in Operation operation, DiskStatus status) => status switch
     {
         DiskStatus.NotFound => operation.Kind == DiskOpKind.Delete || SnapshotFormat.IsUnfinished(operation.File),
@@ -318,7 +313,7 @@ public sealed class SnapshotStore
             _old.Add(_currentFile);
         }
 
-        // An attempt that was given up may have left this name in the list before the snapshot was fetched again.
+        // An aborted attempt may have left this name in the list before the snapshot was fetched again.
         _old.RemoveAll(old => old == file);
         CurrentChunks = _nextChunk;
         Current = _writing;
@@ -364,7 +359,7 @@ public sealed class SnapshotStore
         _disk.Submit(new(_lastTicket, kind, file, target, offset, Data: data, Buffer: buffer));
     }
 
-    // The number is the attempt for a step of writing, and the tag for a read.
+    // Number is the attempt number for a write step, and the tag for a read.
     private readonly struct Context(
         Purpose purpose, ulong number = 0, in StoredSnapshot snapshot = default, ulong chunk = 0, byte[]? buffer = null)
     {

@@ -11,7 +11,7 @@ public sealed partial class WriteAheadLog
     private long _previousPosition;
     private long _previousFilled;
 
-    // The steps of reading the folder. Each one waits for the previous one.
+    // The steps of recovery. Each one waits for the previous one.
     private enum Reading : byte
     {
         List,
@@ -129,10 +129,10 @@ public sealed partial class WriteAheadLog
         _pages.Extents.Add(new(_chain.Number, offset, offset + replay.FrameBytes, replay.AppendedFrom, replay.LastIndex));
     }
 
-    // Repairs three things before anything builds on the log. Frames not proven to be synced may exist only in the page
-    // cache, where a failed sync can even have marked them clean, so they are written again. Zeros may be missing on
-    // the disk for the same reason, so they are cut off and allocated again. Anything after the last valid frame is
-    // overwritten, so that no later frame can ever connect to it.
+    // Repairs three things before the log is used. Frames not proven to be synced may exist only in the page cache, where a
+    // failed sync can even have marked them clean, so they are written again. Zeros may be missing on the disk for the same
+    // reason, so they are truncated and preallocated again. A torn write after the last valid frame is zeroed, so that it can
+    // never be read as a continuation of later frames.
     private void Repair(in SegmentHeader header, in SegmentEnd end)
     {
         EnterSegment(header.Number);

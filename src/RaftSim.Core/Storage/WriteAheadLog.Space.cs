@@ -1,21 +1,21 @@
 namespace RaftSim.Storage;
 
-// Handling of a full disk. Space is allocated in advance, so writes normally go into existing zeros. Copy-on-write file
-// systems (btrfs, ZFS) need free space even for that, and for a new name; they refuse both without changing anything.
+// Handling of a full disk. Space is preallocated, so writes normally go into existing zeros. Copy-on-write file systems (btrfs,
+// ZFS) need free space even for that, and for a rename; they reject both without changing anything.
 public sealed partial class WriteAheadLog
 {
-    // Operations that the disk refused, and later ones that depend on them, in order. Nothing becomes durable until
-    // they have been repeated.
+    // Operations that failed on a full disk, and later ones that depend on them, in order. Nothing becomes durable until they
+    // have been retried.
     private readonly Queue<Operation> _refused = new();
     private bool _isTriedAgain;
 
-    // The states of a full disk: an operation in progress found no space; the log requests no space until a retry; the
-    // log has reported that the disk is full, and not yet that there is space again.
+    // In order: a pending operation ran out of space; allocation is suspended until a retry; Full has been reported, and
+    // SpaceBack not yet.
     private bool _lacksSpace;
     private bool _waitsForSpace;
     private bool _isFull;
 
-    /// <summary>Tries again to get space after <see cref="WriteAheadLogEventKind.Full"/>.</summary>
+    /// <summary>Retries the allocation after <see cref="WriteAheadLogEventKind.Full"/>.</summary>
     public void RetrySpace()
     {
         _waitsForSpace = false;
@@ -34,8 +34,8 @@ public sealed partial class WriteAheadLog
         }
     }
 
-    // Whether an operation failed only for lack of space. That loses nothing, because space is requested in advance. A
-    // file that could not be created for lack of space cannot be synced either.
+    // Whether an operation failed only for lack of space. That loses nothing, because space is preallocated. A file that could
+    // not be created for lack of space cannot be synced either.
     private bool IsForWantOfSpace(in Operation operation, DiskStatus status) => operation.Purpose switch
     {
         Purpose.Space => status == DiskStatus.Full || (_lacksSpace && status == DiskStatus.NotFound),
@@ -44,7 +44,7 @@ public sealed partial class WriteAheadLog
         _ => false,
     };
 
-    // Holds back an operation that must be repeated, because the disk refused it or an operation before it.
+    // Defers an operation for a retry, because it or an earlier one failed on a full disk.
     private bool TryHold(in Operation operation, DiskStatus status)
     {
         bool isStep = operation.Purpose is Purpose.Step or Purpose.Mark or Purpose.Activate or Purpose.Flush
@@ -67,8 +67,8 @@ public sealed partial class WriteAheadLog
         return true;
     }
 
-    // Repeats the refused operations, but only when nothing else is in progress: an earlier sync could otherwise seem
-    // to cover what is written now.
+    // Retries the deferred operations, but only when nothing else is in progress: an earlier sync could otherwise seem to cover
+    // what is written now.
     private void RepeatRefused()
     {
         if (!_isTriedAgain || _operations.Count > 0)

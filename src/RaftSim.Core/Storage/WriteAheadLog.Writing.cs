@@ -2,8 +2,8 @@ namespace RaftSim.Storage;
 
 public sealed partial class WriteAheadLog
 {
-    // Zeros are written ahead of use in steps of this size. A step then delays a batch by a few milliseconds at most,
-    // and a new folder stays small.
+    // Segments are preallocated with zeros in steps of this size. A step then delays a batch by a few milliseconds at most, and a
+    // new directory stays small.
     private const long FillStepBytes = 1L << 20;
 
     // Each step costs a sync, so after a large write it has room for several more, but stays a fraction of a segment.
@@ -133,7 +133,7 @@ public sealed partial class WriteAheadLog
         WorkAhead();
     }
 
-    // Allocates space right after a write, when no batch is waiting for the disk.
+    // Preallocates space right after a write, when no batch is waiting for the disk.
     private void WorkAhead()
     {
         long step = Math.Min(_fillStep, _capacity);
@@ -165,9 +165,9 @@ public sealed partial class WriteAheadLog
         }
     }
 
-    // Written when the log is idle, to record that everything before it is synced. Recovery can then distinguish a
-    // damaged last batch from a torn one (Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST
-    // '18, §3.3). Nothing waits for the mark, and it is not synced: if it is lost, only that proof is lost.
+    // Written when the log is idle, to record that everything before it is synced. Recovery can then distinguish a corrupt last
+    // batch from a torn write (Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST '18, §3.3). Nothing
+    // waits for the mark, and it is not synced: if it is lost, only that proof is lost.
     private void WriteMark()
     {
         if (_markInFlight || _lastBatch <= _claimed || _position + (2 * LogFormat.FrameHeaderBytes) > _filled)
@@ -210,7 +210,7 @@ public sealed partial class WriteAheadLog
         _fillTarget = 0;
         if (_activation == Activation.Prepare && !_preparing)
         {
-            // The new segment may have been refused space before. There is space again now, so try again.
+            // The new segment may have run out of space earlier. There is space now, so retry.
             WriteHeader();
         }
     }
@@ -293,7 +293,7 @@ public sealed partial class WriteAheadLog
         }
     }
 
-    // Writes the head as soon as the new file has enough zeros for the waiting frame.
+    // Writes the header as soon as the new file has enough zeros for the waiting frame.
     private void WriteHeader()
     {
         long needed = LogFormat.SegmentHeaderBytes + WaitingFrameBytes + LogFormat.FrameHeaderBytes;

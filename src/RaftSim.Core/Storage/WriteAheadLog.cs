@@ -10,25 +10,27 @@ public sealed record WriteAheadLogOptions
     /// <summary>The id that an operator requested; none to use the stored one or <see cref="NewId"/>.</summary>
     public ServerId RequestedId { get; init; }
 
-    /// <summary>The id to store if the folder is empty and no id was requested.</summary>
+    /// <summary>The id to store if the directory is empty and no id was requested.</summary>
     public required ServerId NewId { get; init; }
 
-    /// <summary>The disk identity to store if the folder is empty.</summary>
+    /// <summary>The disk identity to store if the directory is empty.</summary>
     public required DiskId NewDisk { get; init; }
 
     /// <summary>
-    /// Whether marks are written only by <see cref="WriteAheadLog.MarkIfIdle"/>, and not whenever no batch is waiting. With one
-    /// caller after the other, that would be a mark for each batch.
+    /// Whether marks are written only by <see cref="WriteAheadLog.MarkIfIdle"/>, and not whenever no batch is waiting. With
+    /// sequential clients, that would write a mark after every batch.
     /// </summary>
     internal bool MarksOnRequest { get; init; }
 
-    /// <summary>Set if the owner reads entries back, so that a start need not load all of them.</summary>
+    /// <summary>Set if the owner reads entries back, so that startup need not load all of them.</summary>
     internal LogPaging? Paging { get; init; }
 }
 
 /// <summary>How much of a log is kept in memory.</summary>
 /// <param name="Budget">The memory for entries.</param>
-/// <param name="IsLandmark">Whether an entry of this kind and payload is loaded at a start in any case.</param>
+/// <param name="IsLandmark">
+/// Whether an entry of this kind and payload is always loaded at startup, regardless of the budget.
+/// </param>
 internal sealed record LogPaging(LogBudget Budget, Func<EntryKind, ReadOnlySpan<byte>, bool> IsLandmark);
 
 /// <summary>The kinds of event that a write-ahead log raises.</summary>
@@ -42,8 +44,8 @@ public enum WriteAheadLogEventKind : byte
     Durable,
 
     /// <summary>
-    /// The disk is full. Batches that do not fit into the space allocated earlier are waiting.
-    /// <see cref="WriteAheadLog.RetrySpace"/> tries again.
+    /// The disk is full. Batches that do not fit into the preallocated space are waiting. <see cref="WriteAheadLog.RetrySpace"/>
+    /// retries.
     /// </summary>
     Full,
 
@@ -51,8 +53,8 @@ public enum WriteAheadLogEventKind : byte
     SpaceBack,
 
     /// <summary>
-    /// The log cannot be used, or can no longer be used, so the server must stop. The text gives the file, the offset
-    /// and the rule.
+    /// The log cannot be used, or can no longer be used, so the server must stop. The message gives the file, the offset and the
+    /// failed check.
     /// </summary>
     Failed,
 }
@@ -65,8 +67,8 @@ public enum WriteAheadLogEventKind : byte
 public readonly record struct WriteAheadLogEvent(WriteAheadLogEventKind Kind, ulong Sequence = 0, string Text = "");
 
 /// <summary>
-/// A log of batches on a disk. Batches that arrive during a write are gathered and written together after it: one
-/// write, one sync. A disk failure is final. Not thread-safe. Format and rules: docs/STORAGE.md.
+/// A write-ahead log with group commit: batches that arrive during a write share the next write and sync. A disk failure is
+/// fatal. Not thread-safe. Format and rules: docs/STORAGE.md.
 /// </summary>
 /// <remarks>
 /// This file handles batches and events, .Writing.cs writes to the disk, .Recovery.cs reads the log back, and .Space.cs
@@ -133,7 +135,7 @@ public sealed partial class WriteAheadLog
         // One of several operations submitted together. Its completion matters only if it failed.
         Step,
 
-        // Needs space that nothing depends on yet.
+        // Preallocates space that nothing depends on yet.
         Space,
 
         // Needs space, but the log can do without this operation.
@@ -151,7 +153,7 @@ public sealed partial class WriteAheadLog
     /// <summary>The server's id, known after opening; none before.</summary>
     public ServerId Id { get; private set; }
 
-    /// <summary>The identity of the data folder, known after opening; none before.</summary>
+    /// <summary>The identity of the data directory, known after opening; none before.</summary>
     public DiskId Disk { get; private set; }
 
     /// <summary>
@@ -195,7 +197,7 @@ public sealed partial class WriteAheadLog
             throw new InvalidOperationException("the log is not open");
         }
 
-        // Apply the same rules as recovery, so that nothing is written that recovery would refuse.
+        // Apply the same rules as recovery, so that nothing is written that recovery would reject.
         Invariant.Require(batch.Sequence > _lastSequence, "a batch's sequence must be greater than the previous one");
         LogCheckpoint after = _appended.With(batch);
         _gathering.Add(batch, after);
@@ -208,7 +210,7 @@ public sealed partial class WriteAheadLog
     public void Flush() => Advance();
 
     /// <summary>
-    /// Starts to read a page of durable entries back, from the first index to at most the last. Damage makes the log fail.
+    /// Starts to read a page of durable entries back, from the first index to at most the last. Corruption fails the log.
     /// </summary>
     internal void ReadPage(LogIndex first, LogIndex last)
     {
@@ -238,8 +240,8 @@ public sealed partial class WriteAheadLog
         DeleteReleased();
     }
 
-    // Deletes one segment at a time, oldest first, and continues only after a success. So a crash or a failure always
-    // leaves the end of the log, without a gap.
+    // Deletes one segment at a time, oldest first, and continues only after a success. So a crash or a failure always leaves a
+    // contiguous suffix of the log.
     private void DeleteReleased()
     {
         if (!_isDeleting && _released.TryDequeue(out ulong number))

@@ -33,7 +33,9 @@ internal static class CommandWire
             ? bytes
             : throw new ArgumentException(problem, nameof(command));
 
-    /// <summary>Encodes a command, unless its payload is too large. A command without a payload counts as a whole.</summary>
+    /// <summary>
+    /// Encodes a command, unless its payload is too large. Without a payload, the limit applies to the entire body.
+    /// </summary>
     public static bool TryEncode(ClusterCommand command, out ReadOnlyMemory<byte> encoded, out string problem)
     {
         (int field, IMessage? body, ReadOnlyMemory<byte>? payload) = Body(command);
@@ -169,8 +171,8 @@ internal static class CommandWire
         }
     }
 
-    // A payload is the part of a command that comes from the user's program.
-    // Returns a field of bytes, and leaves the rest of the message. Generated code would copy the field.
+    // Returns a bytes field without copying it, as generated code would, and removes it from the message. Used for payloads: the
+    // part of a command that comes from the user's program.
     private static ReadOnlyMemory<byte> TakeOut(int wanted, ref ReadOnlyMemory<byte> message)
     {
         (Range value, int from, int to) = (default, 0, 0);

@@ -54,7 +54,7 @@ internal static class ConfigurationWire
 
     public static Configuration Decode(ReadOnlyMemory<byte> bytes) => Decode(bytes, static text => text);
 
-    /// <summary>Decodes a configuration. <paramref name="share"/> may replace an id or an address by an equal text.</summary>
+    /// <summary>Decodes a configuration. <paramref name="share"/> may intern the strings of ids and addresses.</summary>
     public static Configuration Decode(ReadOnlyMemory<byte> bytes, Func<string, string> share)
     {
         try

@@ -3,8 +3,8 @@ using Google.Protobuf.Reflection;
 namespace RaftSim.Wire;
 
 /// <summary>
-/// Limits the items of a message: inner messages, elements of lists and unknown fields. Two bytes are enough for each, but
-/// generated code makes an object of it, so the limits of a list can be checked only after its memory is used.
+/// Limits the number of items in a message: nested messages, repeated elements and unknown fields. Each can be as small as two
+/// bytes, but generated code allocates an object for it, so checking list limits after parsing would be too late.
 /// </summary>
 internal static class ProtoItems
 {
@@ -23,7 +23,7 @@ internal static class ProtoItems
         }
     }
 
-    // No message of the schema contains itself, which limits the depth.
+    // The schema has no recursive messages, which bounds the depth.
     private static int Count(ReadOnlySpan<byte> bytes, MessageDescriptor schema)
     {
         int count = 0;

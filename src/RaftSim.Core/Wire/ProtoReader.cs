@@ -73,7 +73,7 @@ internal ref struct ProtoReader
     }
 
     /// <summary>
-    /// Reads a text. Returns <see langword="null"/> for an empty one, because ids and addresses represent "none" that way.
+    /// Reads a string. Returns <see langword="null"/> for an empty one, because ids and addresses represent "none" that way.
     /// </summary>
     public string? Text(TextCache? cache)
     {
@@ -98,7 +98,7 @@ internal ref struct ProtoReader
         return text;
     }
 
-    /// <summary>Reads a server's id; none if the text is empty.</summary>
+    /// <summary>Reads a server's id; none if the string is empty.</summary>
     public ServerId Id(TextCache? cache)
     {
         int start = _at;

@@ -54,11 +54,11 @@ internal ref struct ProtoWriter
         }
     }
 
-    /// <summary>Writes a text field with presence, even if the text is empty.</summary>
+    /// <summary>Writes a string field with presence, even if it is empty.</summary>
     public void PresentText(int field, string value)
     {
         Tag(field, WireType.Bytes);
-        // Most texts are short and ASCII. Their length takes one byte, and writing the text already gives its length.
+        // Fast path: most strings are short ASCII. Their length takes one byte, and encoding them already yields it.
         if (value.Length < 0x80
             && Ascii.FromUtf16(value, _buffer[(_at + 1)..], out int written) == System.Buffers.OperationStatus.Done)
         {

@@ -8,7 +8,7 @@ namespace RaftSim.Wire;
 
 /// <summary>
 /// Converts forwarded requests and their replies to and from the generated classes. Each kind has one row, with its field in the
-/// schema and both directions. The first row that fits is used, so frequent kinds come first.
+/// schema and both directions. The first matching row is used, so frequent kinds come first.
 /// </summary>
 internal static class RequestMap
 {
@@ -203,7 +203,7 @@ internal static class RequestMap
         return new(command, reply) { Term = new(forwarded.Term) };
     }
 
-    /// <summary>Returns the size of a request on its way to the leader; 0 for one that never leaves its server.</summary>
+    /// <summary>Returns the size of a request when forwarded to the leader; 0 for one that is never forwarded.</summary>
     public static int SizeOf(ServerRequest request) => Write(_requests, request, new())?.CalculateSize() ?? 0;
 
     private static Proto.CommandId To(in CommandId id) =>
@@ -213,7 +213,7 @@ internal static class RequestMap
         ? throw new WireFormatException("the id of a request is missing")
         : new(WireText.Id(id.Origin), id.Incarnation, id.Sequence);
 
-    // An unknown kind from a later version is still an error, but this version cannot know whether anything was done.
+    // An unknown kind from a later version is still an error, but this version cannot know whether the request took effect.
     private static ErrorReply From(Proto.ErrorReply error) => new(
         error.Kind <= (uint)ServerErrorKind.SessionGone ? (ServerErrorKind)error.Kind : ServerErrorKind.OutcomeUnknown,
         error.Text,

@@ -2,7 +2,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Wire;
 
-/// <summary>Reads skips, which are sent and stored as text.</summary>
+/// <summary>Parses command skips, which are sent and stored as strings.</summary>
 internal static class SkipMap
 {
     public static Skip One(string text) => Skip.Parse(text) ?? throw new WireFormatException("a skip is invalid");

@@ -12,13 +12,14 @@ internal static class SnapshotMap
     // The format of a snapshot's content: client sessions, then the state machine's bytes.
     private const uint Content = 1;
 
-    // The same format. Releases that know no versions of state machines must not open a state that requires one.
+    // The same layout, with a different number so that releases without state machine versioning reject a state that requires
+    // it.
     private const uint VersionedContent = 2;
 
     // Nothing follows the manifest.
     private const uint NoContent = 3;
 
-    // An encoded record has its own tag and length, a name and two indexes.
+    // The minimum size of an encoded record: its tag and length, a name and two indexes.
     private const int RecordBytesMin = 8;
 
     public static Proto.SnapshotRequest To(SnapshotRequest request) => new()
@@ -122,7 +123,7 @@ internal static class SnapshotMap
     {
         try
         {
-            // Only their bytes limit the number of records.
+            // The record count is bounded only by the size of the input.
             Proto.SnapshotManifest manifest = EnvelopeWire.Parse(
                 Proto.SnapshotManifest.Parser, bytes, ProtoItems.Max + (bytes.Length / RecordBytesMin));
             if (manifest.Content != NoContent && manifest.Content != (manifest.UsedVersion > 0 ? VersionedContent : Content))

@@ -4,8 +4,8 @@ using System.Text;
 namespace RaftSim.Wire;
 
 /// <summary>
-/// Caches the few ids and addresses that recur in every message, to avoid creating new strings. Bounded: 64 sets of
-/// four texts each, with the least recently used text replaced first. Only ASCII texts of at most 64 bytes are cached.
+/// Caches the few ids and addresses that recur in every message, to avoid allocating new strings. It is a 4-way set-associative
+/// LRU cache with 64 sets. Only ASCII strings of at most 64 bytes are cached.
 /// </summary>
 internal sealed class TextCache
 {

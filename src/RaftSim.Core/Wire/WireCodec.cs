@@ -6,9 +6,9 @@ using RaftSim.Server;
 namespace RaftSim.Wire;
 
 /// <summary>
-/// Encodes and decodes messages, commands and configurations. The format is one byte with its version, then protobuf
-/// according to <c>raftsim.proto</c>. Decoding restores the original, with one exception: in text that is not valid
-/// Unicode, lone surrogates are replaced by U+FFFD.
+/// Encodes and decodes messages, commands and configurations. The format is a version byte, then protobuf according to
+/// <c>raftsim.proto</c>. Decoding restores the original, with one exception: in a string that is not valid Unicode, lone
+/// surrogates are replaced by U+FFFD.
 /// </summary>
 public static class WireCodec
 {
@@ -77,7 +77,9 @@ public static class WireCodec
     public static ClusterCommand DecodeCommand(ReadOnlyMemory<byte> payload) =>
         new WireDecoder(remember: false).DecodeCommand(payload);
 
-    /// <summary>Returns the body of a message; <see langword="null"/> for one of Raft, which is written by hand.</summary>
+    /// <summary>
+    /// Returns the protobuf body of a message; <see langword="null"/> for a Raft message, which has a hand-written encoder.
+    /// </summary>
     internal static IMessage? BodyOf(ServerMessage message) => message.Body switch
     {
         null when message.Kind == ServerMessageKind.Raft => null,

@@ -10,7 +10,7 @@ public sealed class WireDecoder
 {
     private readonly TextCache? _cache;
 
-    /// <summary>Creates a decoder that caches a bounded number of texts.</summary>
+    /// <summary>Creates a decoder that caches a bounded number of strings.</summary>
     public WireDecoder()
         : this(remember: true)
     {

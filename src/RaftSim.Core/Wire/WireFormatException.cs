@@ -1,6 +1,6 @@
 namespace RaftSim.Wire;
 
-/// <summary>Thrown for bytes that are not in the expected format. Never leaves this namespace.</summary>
+/// <summary>Thrown for bytes that are not in the expected format. Never escapes this namespace.</summary>
 internal sealed class WireFormatException : Exception
 {
     public WireFormatException(string message) : base(message) { }

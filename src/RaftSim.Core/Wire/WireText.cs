@@ -4,7 +4,7 @@ using Google.Protobuf.Collections;
 namespace RaftSim.Wire;
 
 /// <summary>
-/// Converts ids, addresses and tags to and from the text in generated classes, where an empty text means "none".
+/// Converts ids, addresses and tags to and from the strings in generated classes, where an empty string means "none".
 /// </summary>
 internal static class WireText
 {
@@ -21,7 +21,7 @@ internal static class WireText
 
     public static ServerAddress Address(string text) => text.Length == 0 ? default : new(text);
 
-    /// <summary>Refuses a list that is longer than a configuration can be.</summary>
+    /// <summary>Rejects a list with more items than the maximum number of servers in a configuration.</summary>
     public static void CheckCount(int count, string what)
     {
         if (count > Limits.ConfigurationServersMax)

@@ -4,19 +4,21 @@ using RaftSim.Server;
 
 namespace RaftSim.DotNext;
 
-/// <summary>Takes a server from an empty data folder, or from a restart, to a running node. Only its loop uses it.</summary>
+/// <summary>
+/// Brings a server from an empty data directory, or from a restart, to a running node. Used only by the server loop.
+/// </summary>
 /// <remarks>
-/// A server belongs to a cluster from the first <see cref="PeerHeartbeat"/> for it. While the cluster forms, that carries the
-/// first configuration. A server that stores it is a full member with an empty log, as in Raft, so any majority of the first
-/// servers can elect a leader. A server that joins later only learns which servers may get its vote, and does not campaign
-/// before the log has made it a member.
+/// A server joins a cluster when it receives its first <see cref="PeerHeartbeat"/>. During cluster formation, that heartbeat
+/// carries the initial configuration. A server that persists it is a full member with an empty log, as in Raft, so any majority
+/// of the initial servers can elect a leader. A server that joins later only learns which servers it may vote for, and does not
+/// campaign until the log has made it a member.
 /// </remarks>
 internal sealed class NodeBootstrap
 {
-    /// <summary>The term of the server's own hard state that means that DotNext's files exist.</summary>
+    /// <summary>Bootstrap state, stored as the term of the server's local hard state: DotNext's files exist.</summary>
     public const ulong HasFiles = 2;
 
-    // The term before that, which means that the server belongs to a cluster.
+    // The preceding bootstrap state: the server belongs to a cluster.
     private const ulong IsMember = 1;
 
     private readonly Queue<LogBatch> _toWrite = new();
@@ -28,16 +30,16 @@ internal sealed class NodeBootstrap
     private ulong _written;
     private LogEntry? _first;
 
-    // The names for which a server that joins later votes at first.
+    // The names of the candidates that a joining server may initially vote for.
     private string[]? _candidates;
 
-    // On the server that has just formed the cluster, until its node starts: the servers that have responded.
+    // The servers that have responded. Set only on the server that just formed the cluster, until its node starts.
     private HashSet<DiskId>? _firstResponses;
 
-    // The last entry that was known to be committed at the start, and the last one of these that agrees on a skip.
+    // The last entry known to be committed at startup, and the last skip entry up to it.
     private (LogIndex Last, LogIndex Skip)? _replayEnd;
 
-    /// <summary>Starts from the state that the server has on disk.</summary>
+    /// <summary>Initializes from the server's persisted state.</summary>
     public NodeBootstrap(ConsensusStart start, EngineServices services, DotNextEngine engine, CommittedConfiguration committed)
     {
         (_start, _services, _engine, _committed) = (start, services, engine, committed);
@@ -62,10 +64,11 @@ internal sealed class NodeBootstrap
     /// <summary>Whether this server has just formed the cluster, and its node has not started.</summary>
     public bool IsFirstLeader => _firstResponses is not null;
 
-    /// <summary>The configuration for a heartbeat.</summary>
+    /// <summary>The configuration to include in a heartbeat.</summary>
     /// <remarks>
-    /// An earlier release formed a cluster of one member, which committed entries alone. There, servers with the first
-    /// configuration and empty logs would be a second majority. The version of the members shows which kind it is.
+    /// An earlier release bootstrapped a single-member cluster, which committed entries alone. In such a cluster, servers with
+    /// the initial configuration and empty logs would form a second majority. The member list version distinguishes the two
+    /// cases.
     /// </remarks>
     public LogEntry? ConfigurationToSend => _first switch
     {
@@ -74,16 +77,16 @@ internal sealed class NodeBootstrap
         _ => null,
     };
 
-    /// <summary>Whether entries that must be handed out before the server continues are still in the log.</summary>
+    /// <summary>Whether the log still holds entries that must be delivered before the server continues.</summary>
     public bool IsReplaying(LogIndex handedOut) => Node is not null && (_replayEnd is not { } end || handedOut < end.Skip);
 
-    /// <summary>Makes this server the first leader. The server asks for that only after it has formed the cluster.</summary>
+    /// <summary>Makes this server the first leader. Called only after this server has formed the cluster.</summary>
     public void BecomeFirstLeader() => _firstResponses = Node is null && _first is not null ? [_start.Disk] : _firstResponses;
 
-    /// <summary>Records that a server has responded to a heartbeat, which proves that its node runs.</summary>
+    /// <summary>Records that a server has responded to a heartbeat, which proves that its node is running.</summary>
     public void NoteResponse(DiskId from) => _firstResponses?.Add(from);
 
-    /// <summary>Joins the cluster of the server that has sent a heartbeat, unless this one has a cluster.</summary>
+    /// <summary>Joins the cluster of a heartbeat's sender, unless this server already belongs to a cluster.</summary>
     public void Join(ServerId from, PeerHeartbeat heartbeat)
     {
         if (Node is not null || _first is not null)
@@ -119,7 +122,7 @@ internal sealed class NodeBootstrap
         OpenIfDue();
     }
 
-    /// <summary>Returns the next batch for the server's own log, if there is one.</summary>
+    /// <summary>Returns the next batch for the server's local log, if there is one.</summary>
     public LogBatch? TakeWrite()
     {
         if (Node is not null && _writing < HasFiles)
@@ -137,10 +140,10 @@ internal sealed class NodeBootstrap
         OpenIfDue();
     }
 
-    /// <summary>Creates DotNext's files once the server has stored that it belongs to a cluster.</summary>
+    /// <summary>Creates DotNext's files once the server has persisted its cluster membership.</summary>
     public void OpenIfDue()
     {
-        // The first leader waits for a majority, because DotNext would end its term at once without one.
+        // The first leader waits for a majority to respond, because DotNext would step down immediately without one.
         if (Node is not null || _written != IsMember || _firstResponses?.Count < _committed.Current.Configuration.Quorum)
         {
             return;
@@ -156,10 +159,10 @@ internal sealed class NodeBootstrap
         }
     }
 
-    /// <summary>Returns true once, when the log has replayed what was known to be committed at the start.</summary>
+    /// <summary>Returns true exactly once, when the log has replayed all entries known to be committed at startup.</summary>
     public bool TryEndReplay()
     {
-        // The node acknowledges nothing before the server knows that it has to open the files after a crash.
+        // The node must not acknowledge anything until StateHasFiles is durable, which makes a restart reopen the files.
         if (_replayEnd is not null || _written < HasFiles || Node?.Replay is not { IsCompleted: true, Result: true })
         {
             return false;
@@ -170,7 +173,8 @@ internal sealed class NodeBootstrap
     }
 
     /// <summary>
-    /// Starts the node when the log has shown its name, and again when a server that was removed is added under another one.
+    /// Starts the node once log replay has determined its name. Restarts it if the server was removed and re-added under
+    /// another name.
     /// </summary>
     public void StartIfDue(DotNextNode node, LogIndex handedOut, bool mayCampaign)
     {

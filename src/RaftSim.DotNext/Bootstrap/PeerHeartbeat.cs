@@ -3,34 +3,34 @@ using RaftSim.Raft;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// What a leader, or a server without one, tells every configured server beside DotNext's own protocol. It addresses a server by
-/// its identity, and so also reaches one that runs no node yet. On the wire it is a <see cref="RaftMessageKind.Heartbeat"/>,
-/// whose fields have other meanings than in the built-in engine; only this type knows which.
+/// An out-of-band heartbeat, separate from DotNext's protocol, that a leader or a leaderless server sends to every configured
+/// server. It is addressed by server identity, so it also reaches servers whose node is not running yet. On the wire it is a
+/// <see cref="RaftMessageKind.Heartbeat"/> with repurposed fields; only this type knows the mapping.
 /// </summary>
 internal sealed record PeerHeartbeat
 {
-    /// <summary>The protocol level from which a leader lets servers stay without a vote. Earlier releases send 0.</summary>
+    /// <summary>The lowest protocol level at which a leader supports non-voters. Earlier releases send 0.</summary>
     public const ulong NonVoterLevel = 1;
 
-    /// <summary>The term in which the sender leads; 0 if it does not.</summary>
+    /// <summary>The sender's term if it is the leader; otherwise 0.</summary>
     public Term LeaderTerm { get; init; }
 
-    /// <summary>The term whose election the sender has won, until it has committed an entry and leads; otherwise 0.</summary>
+    /// <summary>The term that the sender has won, until it commits an entry and becomes leader; otherwise 0.</summary>
     public Term ElectedTerm { get; init; }
 
     /// <summary>The entry with the sender's configuration. Leaders of the first release send none.</summary>
     public LogEntry? Configuration { get; init; }
 
-    /// <summary>From a server without a leader: its members. They are sent only with a configuration.</summary>
+    /// <summary>The member list of a leaderless sender. Sent only together with a configuration.</summary>
     public MemberAdvertisement? Members { get; init; }
 
     /// <summary>The sender's protocol level.</summary>
     public ulong Level { get; init; }
 
-    /// <summary>The time on the sender's clock, which the response returns.</summary>
+    /// <summary>The send time on the sender's clock, which the response echoes.</summary>
     public MonoTime SentAt { get; init; }
 
-    /// <summary>Reads a heartbeat.</summary>
+    /// <summary>Decodes a heartbeat.</summary>
     public static PeerHeartbeat From(in RaftMessage message) => new()
     {
         LeaderTerm = message.Term,
@@ -55,11 +55,13 @@ internal sealed record PeerHeartbeat
         Hint = heartbeat.Hint,
     };
 
-    /// <summary>Reads a response: its sender's level, and when the heartbeat was sent, which earlier releases omit.</summary>
+    /// <summary>
+    /// Decodes a response: the responder's protocol level, and the echoed send time, which earlier releases omit.
+    /// </summary>
     public static (ulong Level, MonoTime? SentAt) ReadResponse(in RaftMessage response) =>
         (response.Round, response.Hint == LogIndex.Zero ? null : new MonoTime((long)response.Hint.Value));
 
-    /// <summary>Returns the message for one server.</summary>
+    /// <summary>Encodes the heartbeat for one recipient.</summary>
     public RaftMessage ToMessage(ServerId from, ServerId to) => new()
     {
         Kind = RaftMessageKind.Heartbeat,

@@ -3,19 +3,19 @@ using RaftSim.Raft;
 
 namespace RaftSim.DotNext;
 
-/// <summary>What a server has learned from <see cref="PeerHeartbeat"/>s and their responses. Only its loop uses it.</summary>
+/// <summary>Tracks peer state from <see cref="PeerHeartbeat"/>s and their responses. Used only by the server loop.</summary>
 /// <param name="server">The name of the server.</param>
-/// <param name="logger">Gets the warnings.</param>
+/// <param name="logger">Receives the warnings.</param>
 /// <param name="electionTimeout">The election timeout.</param>
 internal sealed class PeerTracker(string server, ILogger logger, Duration electionTimeout)
 {
-    // With TLS, a connection takes five round trips, and has two election timeouts.
+    // With TLS, connecting takes five round trips and must finish within two election timeouts.
     private const int RoundTripsPerTimeout = 3;
     private const int LeaderlessTimeouts = 5;
 
     private readonly Dictionary<DiskId, ulong> _levels = [];
 
-    // Since when no leader is known, and the shortest round-trip time to each server since then.
+    // The minimum round-trip time to each server in the current leaderless period, and the start of that period.
     private readonly Dictionary<DiskId, Duration> _roundTrips = [];
     private MonoTime? _leaderlessSince;
     private bool _hasWarned;
@@ -23,7 +23,7 @@ internal sealed class PeerTracker(string server, ILogger logger, Duration electi
     /// <summary>The latest heartbeat of the leader with the highest term.</summary>
     public (ServerId From, Term Term, MonoTime At)? LeaderHeartbeat { get; private set; }
 
-    /// <summary>The last server that has reported an election won, before it has committed an entry and leads.</summary>
+    /// <summary>The last server to report that it won an election but has not yet committed an entry.</summary>
     public ServerId Elected { get; private set; }
 
     /// <summary>Records a heartbeat.</summary>
@@ -53,8 +53,8 @@ internal sealed class PeerTracker(string server, ILogger logger, Duration electi
     }
 
     /// <summary>
-    /// Whether all other servers support non-voters. For those that this server has not heard, the configuration has what an
-    /// earlier leader knew.
+    /// Whether all other servers support non-voters. For servers that this one has not heard from, it falls back to the flag
+    /// that an earlier leader recorded in the configuration.
     /// </summary>
     public bool AllSupportNonVoters(NamedConfiguration configuration, DiskId own) => configuration.Servers.All(one =>
         one.Server.Disk == own
@@ -63,8 +63,8 @@ internal sealed class PeerTracker(string server, ILogger logger, Duration electi
             : configuration.HasNonVoters));
 
     /// <summary>
-    /// Forgets the servers that are no longer configured. A follower forgets all: it seldom hears the others, so the leader's
-    /// record in the configuration is newer.
+    /// Evicts the protocol levels of servers that are no longer configured. A follower evicts all of them: it rarely hears from
+    /// the other servers, so the leader's flag in the configuration is more recent.
     /// </summary>
     public void NoteConfiguration(NamedConfiguration configuration, bool leads)
     {
@@ -74,7 +74,7 @@ internal sealed class PeerTracker(string server, ILogger logger, Duration electi
         }
     }
 
-    /// <summary>Warns once in a time without a leader, if the network is too slow for DotNext's elections.</summary>
+    /// <summary>Warns once per leaderless period if network latency is too high for DotNext's elections.</summary>
     public void WarnIfTooSlow(bool hasLeader, MonoTime now)
     {
         if (hasLeader)

@@ -4,8 +4,8 @@ using RaftSim.Server;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// Everything that a leader knows and does in one term. It is dropped with the leadership, so nothing of it can affect a
-/// later term. Only the server's loop uses it.
+/// A leader's state and operations for one term. It is discarded when leadership is lost, so it cannot affect a later term.
+/// Used only by the server loop.
 /// </summary>
 /// <param name="node">The node.</param>
 /// <param name="committed">The committed configuration.</param>
@@ -15,22 +15,22 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
 {
     private readonly ServerOptions _options = start.Options;
 
-    // The data folders of the servers that have responded to a heartbeat, which proves that their nodes run.
+    // The data directory ids of the servers that have responded to a heartbeat, which proves that their nodes are running.
     private readonly HashSet<DiskId> _responded = [];
 
-    // The target of a transfer, the time at which it is given up, and whether the other servers were asked to stand by.
+    // The transfer's target, its deadline, and whether standby requests were sent to the other servers.
     private (ServerId Target, MonoTime Until, bool HasYielded) _transfer;
 
     /// <summary>The term.</summary>
     public Term Term => term;
 
-    /// <summary>Whether the server has been handed an entry of this term, and so all earlier ones.</summary>
+    /// <summary>Whether an entry of this term, and therefore every earlier entry, has been delivered to the server.</summary>
     public bool HasCommitted { get; set; }
 
-    /// <summary>The reads.</summary>
+    /// <summary>The pending linearizable reads.</summary>
     public PendingReads Reads { get; } = new(() => node.ConfirmReadAsync(term));
 
-    /// <summary>The changes of the configuration.</summary>
+    /// <summary>The membership changes of this term.</summary>
     public MembershipChanges Membership { get; } = new(node, committed, term, start.Options);
 
     /// <summary>The latest configuration, committed or not.</summary>
@@ -42,7 +42,7 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
     /// <summary>Records that a server has responded to a heartbeat.</summary>
     public void NoteResponse(DiskId from) => _responded.Add(from);
 
-    /// <summary>Appends commands, unless too many wait to be committed or applied.</summary>
+    /// <summary>Appends commands, unless too many entries are uncommitted or unapplied.</summary>
     public ProposeOutcome Propose(ReadOnlySpan<Proposal> batch, LogIndex applied)
     {
         if (Membership.IsChangingMembers)
@@ -50,7 +50,7 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
             return new(ProposeResult.ChangePending, default, term, default);
         }
 
-        // The server never applies DotNext's own entries.
+        // The server never applies DotNext's internal entries.
         long settled = applied >= node.Entries.HandOver.Last ? node.Log.LastCommittedEntryIndex : (long)applied.Value;
         if (node.Log.LastEntryIndex - settled + batch.Length > _options.UncommittedEntriesMax && !batch[0].Unblocks)
         {
@@ -94,8 +94,8 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
     }
 
     /// <summary>
-    /// Returns true once in a transfer: when the target has the whole log, because no server with more entries votes for it
-    /// (dissertation §3.10).
+    /// Returns true once per transfer, when the target has caught up with the whole log. Before that, servers with longer logs
+    /// would not vote for it (dissertation §3.10).
     /// </summary>
     public bool TryYield(MonoTime now)
     {
@@ -110,10 +110,10 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
         return true;
     }
 
-    /// <summary>Makes the engine's own changes of the membership, and replicates to the servers without a vote.</summary>
+    /// <summary>Performs the engine's internal membership changes, and replicates to non-voters.</summary>
     public void Reconcile(bool hasNonVoters, MonoTime now)
     {
-        // Before an entry of its term, the leader may not have seen the latest configuration.
+        // Until it commits an entry in its term, the leader may not have seen the latest configuration.
         if (!HasCommitted)
         {
             return;
@@ -152,7 +152,7 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
     private MemberContact? ContactOfMember(in ConfiguredServer server) =>
         NameOfOther(server) is { } name && node.Members.List.Contains(name) ? node.ContactOf(name) : null;
 
-    // Returns the voter with the longest log among those that respond.
+    // Returns the responsive voter with the highest match index.
     private ServerId FindSuccessor(MonoTime now)
     {
         (ServerId Id, long Match) best = (default, -1);

@@ -1,12 +1,12 @@
 namespace RaftSim.DotNext;
 
-/// <summary>The linearizable reads that wait until a majority has confirmed the leader (dissertation §6.4).</summary>
-/// <param name="confirm">Begins a round of heartbeats. Its result says whether it has succeeded.</param>
+/// <summary>Linearizable reads that are waiting for a majority to confirm leadership (dissertation §6.4).</summary>
+/// <param name="confirm">Starts a heartbeat round and returns whether it succeeded.</param>
 internal sealed class PendingReads(Func<Task<bool>> confirm)
 {
     private readonly List<ulong> _reads = [];
 
-    // The round that confirms the first reads, and their number. Reads that arrive during a round need the next one.
+    // The round in flight, and how many of the queued reads it covers. Reads that arrive during a round need the next one.
     private Task<bool>? _round;
     private int _roundReads;
 
@@ -14,8 +14,7 @@ internal sealed class PendingReads(Func<Task<bool>> confirm)
     public void Add(ulong context) => _reads.Add(context);
 
     /// <summary>
-    /// Returns the reads that have been confirmed, and begins a round for the others. The reads of a round that has failed
-    /// are part of the next one.
+    /// Returns the confirmed reads, and starts a round for the rest. The reads of a failed round are retried in the next one.
     /// </summary>
     public ulong[] TakeConfirmed()
     {

@@ -1,13 +1,15 @@
 namespace RaftSim.DotNext;
 
-/// <summary>Keeps a node from campaigning: while it may not, and while leadership is transferred to another server.</summary>
+/// <summary>
+/// Prevents a node from campaigning while it is ineligible, and during a leadership transfer to another server.
+/// </summary>
 /// <param name="electionTimeout">The election timeout.</param>
 internal sealed class Standby(Duration electionTimeout)
 {
-    // The term of the leader that has asked for it, and the time at which that ends even if no server has taken over.
+    // The term of the leader that requested standby, and when the request expires even if no new leader was elected.
     private (Term Term, MonoTime Until)? _request;
 
-    /// <summary>Stands by at the request of a leader.</summary>
+    /// <summary>Enters standby at the request of a leader.</summary>
     public void Begin(DotNextNode? node, Term term, MonoTime now)
     {
         _request = (term, now + (electionTimeout * 3));
@@ -18,10 +20,10 @@ internal sealed class Standby(Duration electionTimeout)
     }
 
     /// <summary>Puts the node into standby or takes it out, as needed.</summary>
-    /// <param name="node">The node, which has started.</param>
-    /// <param name="ledTerm">The present term if it has a leader.</param>
-    /// <param name="mayCampaign">Whether the server may campaign apart from a transfer.</param>
-    /// <param name="now">The time.</param>
+    /// <param name="node">The running node.</param>
+    /// <param name="ledTerm">The current term if it has a leader.</param>
+    /// <param name="mayCampaign">Whether the server is eligible to campaign, ignoring any transfer.</param>
+    /// <param name="now">The current time.</param>
     public void Apply(DotNextNode node, Term? ledTerm, bool mayCampaign, MonoTime now)
     {
         if (_request is var (term, until) && (now >= until || ledTerm > term))

@@ -3,7 +3,7 @@ using DotNext.Net.Cluster.Consensus.Raft;
 
 namespace RaftSim.DotNext;
 
-/// <summary>An entry of any kind in memory. DotNext's own type for that cannot hold a list of members.</summary>
+/// <summary>An in-memory log entry of any kind. DotNext's equivalent type cannot hold a member list.</summary>
 /// <param name="Term">The term.</param>
 /// <param name="Content">The payload.</param>
 internal readonly record struct BufferedEntry(long Term, ReadOnlyMemory<byte> Content) : IInputLogEntry

@@ -5,9 +5,8 @@ using DotNextEntry = DotNext.Net.Cluster.Consensus.Raft.StateMachine.LogEntry;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// The state machine that DotNext sees. It passes committed entries on to the server, which applies them at its own
-/// pace. Snapshots belong to the server, too: DotNext only learns where the latest one ends, and informs a follower that
-/// it needs one.
+/// The state machine adapter for DotNext. It forwards committed entries to the server, which applies them asynchronously. The
+/// server also owns the snapshots: DotNext only knows the last index of the latest one, and notifies a follower that needs one.
 /// </summary>
 /// <param name="members">Stores the members of the cluster.</param>
 /// <param name="wake">Called when there are new entries or a snapshot to install.</param>
@@ -20,8 +19,7 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
     private LogPosition? _wanted;
     private long _restored;
 
-    // True in the tasks that DotNext's log starts. One of them flushes in rounds, and reads the snapshot at the start
-    // of each.
+    // True in the background tasks of DotNext's log. One of them runs flush rounds, and reads Snapshot at the start of each.
     private readonly AsyncLocal<bool> _isLogTask = new();
     private TaskCompletionSource? _round;
 
@@ -43,21 +41,21 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
         }
     }
 
-    /// <summary>The entries on their way to the server.</summary>
+    /// <summary>The committed entries awaiting delivery to the server.</summary>
     public HandOver HandOver { get; init; } = new(wake);
 
     /// <summary>
-    /// Whether a snapshot waits until nothing is being flushed. Tests turn this off to show what it prevents.
+    /// Whether installing a snapshot waits until no flush is in progress. Tests disable this to show what it prevents.
     /// </summary>
     public bool GuardsGap { get; set; } = true;
 
-    /// <summary>Flushes DotNext's log, and makes it begin another round even if there is nothing to flush.</summary>
+    /// <summary>Flushes DotNext's log, and forces another flush round even if there is nothing to flush.</summary>
     public Func<CancellationToken, Task> Flush { get; set; } = static _ => Task.CompletedTask;
 
-    /// <summary>The end of the snapshot from which the server started.</summary>
+    /// <summary>The last position of the snapshot from which the server started.</summary>
     public LogPosition Start { get; private set; }
 
-    /// <summary>The snapshot that the leader wants this server to install; <see langword="null"/> for none.</summary>
+    /// <summary>The snapshot that the leader requires this server to install; <see langword="null"/> for none.</summary>
     public LogPosition? Wanted
     {
         get
@@ -77,8 +75,8 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
     }
 
     /// <summary>
-    /// Waits until DotNext's log has flushed everything. Only then may a snapshot move the end of the log. A round that
-    /// began earlier would look for entries in the gap, and the log would fail.
+    /// Waits until DotNext's log has flushed everything. Only then may a snapshot advance the last log index: an earlier flush
+    /// round would look for entries in the resulting gap, and the log would fail.
     /// </summary>
     public async Task FlushAllAsync(CancellationToken token)
     {
@@ -100,9 +98,9 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
     }
 
     /// <summary>
-    /// Reports that a snapshot of this server's own state is durable. The entries before it are dropped once the log
-    /// has grown by <paramref name="trailing"/> more, so that followers that lag a little need no snapshot. Those before the
-    /// previous snapshot are dropped now at the latest.
+    /// Reports that a local snapshot is durable. The entries before it are compacted once the log has grown by
+    /// <paramref name="trailing"/> more entries, so that slightly lagging followers need no snapshot. Entries before the
+    /// previous snapshot are compacted now at the latest.
     /// </summary>
     public void Store(LogPosition snapshot, LogIndex commit, ulong trailing)
     {
@@ -111,7 +109,9 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
         PublishIfDue(commit, trailing);
     }
 
-    /// <summary>Drops the entries before the latest snapshot if it is time to.</summary>
+    /// <summary>
+    /// Publishes the latest snapshot to DotNext for log compaction, once enough trailing entries are committed.
+    /// </summary>
     public void PublishIfDue(LogIndex commit, ulong trailing)
     {
         if (_stored is { } stored && stored != _published && commit.Value >= (ulong)stored.Index + trailing)
@@ -121,7 +121,7 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
     }
 
     /// <summary>
-    /// Reports that a follower needs the entries from an index on. If some were dropped, it gets the server's latest
+    /// Reports that a follower needs the entries from an index on. If some were compacted, it is sent the server's latest
     /// snapshot.
     /// </summary>
     public void Offer(long startIndex)
@@ -132,7 +132,7 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
         }
     }
 
-    /// <summary>Reports that the server has installed a snapshot of the leader.</summary>
+    /// <summary>Reports that the server has installed a snapshot from the leader.</summary>
     public void Installed(LogPosition snapshot)
     {
         lock (_gate)
@@ -141,7 +141,7 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
             _restored = (long)snapshot.Index.Value;
             HandOver.DropThrough(_restored);
 
-            // The leader may want a newer one by now.
+            // The leader may have requested a newer one by now.
             _wanted = _wanted is { } wanted && wanted.Index > snapshot.Index ? wanted : null;
             foreach ((long index, TaskCompletionSource installed) in _installing)
             {
@@ -163,7 +163,7 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
 
         if (entry.IsConfiguration)
         {
-            // The log replays entries before it knows where to store the members.
+            // The log replays entries before its configuration storage is attached, so the member list is saved here.
             await ((IClusterConfigurationStorage)members).SaveConfigurationAsync(entry, entry.Index, token).ConfigureAwait(false);
         }
 
@@ -174,7 +174,7 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
     /// <summary>Does nothing, because the server deletes its own snapshots.</summary>
     public ValueTask ReclaimGarbageAsync(long watermark, CancellationToken token) => ValueTask.CompletedTask;
 
-    // The leader repeats its message until the snapshot is installed. The installation continues even if this wait is
+    // The leader retries its request until the snapshot is installed. The installation continues even if this wait is
     // cancelled.
     private async ValueTask<long> InstallAsync(DotNextEntry entry, CancellationToken token)
     {
@@ -205,13 +205,13 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
             }
         }
 
-        // This must not happen earlier: until DotNext has moved the end of its log, it would treat the gap as entries.
+        // Do not publish earlier: until DotNext has advanced its last log index, it would treat the gap as entries.
         await BeginRoundAsync(publishes: true, token).ConfigureAwait(false);
         return Math.Max(_restored, entry.Index);
     }
 
-    // Publishes the latest snapshot if asked to, and waits until a round of flushing has begun after that. Every
-    // earlier round has then ended.
+    // Optionally publishes the latest snapshot, then waits for a new flush round to begin. All earlier rounds have ended by
+    // then.
     private async Task BeginRoundAsync(bool publishes, CancellationToken token)
     {
         TaskCompletionSource round = new(TaskCreationOptions.RunContinuationsAsynchronously);

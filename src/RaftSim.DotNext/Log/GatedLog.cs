@@ -7,20 +7,19 @@ using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// The log of DotNext with safeguards. It acknowledges only entries that are on disk, and commits only entries that a
-/// true majority has. It never drops entries that a late copy of a message repeats, and accepts no entries from a
-/// leader that has been deposed in the meantime.
+/// DotNext's write-ahead log with safety guards. It acknowledges only durable entries, and commits only entries that a majority
+/// really has. It never truncates the log for a delayed duplicate message, and accepts no entries from a leader that has since
+/// been deposed.
 /// </summary>
 /// <remarks>
-/// DotNext calls its log through the interfaces that this class implements again. The members of the base class are the
-/// log itself.
+/// DotNext calls its log through the interfaces that this class re-implements. The base class members are the unguarded log.
 /// </remarks>
 internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IRaftLogEntry>, IAuditTrail
 {
-    // Held during each change of the log's end, so that checking the term and writing the entry are one step.
+    // Held whenever the log tail changes, so that the term check and the write are atomic.
     private readonly SemaphoreSlim _appending = new(1, 1);
 
-    // The log's signal after a flush wakes only one waiter.
+    // Serializes flushes, because the log's flush signal wakes only one waiter.
     private readonly SemaphoreSlim _flushing = new(1, 1);
     private readonly AsyncLocal<SentEntries?> _sent = new();
 
@@ -35,8 +34,8 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     private int _overwrites;
     private LogGuards _disabled;
 
-    /// <summary>Opens the log in a folder.</summary>
-    /// <param name="folder">The folder.</param>
+    /// <summary>Opens the log in a directory.</summary>
+    /// <param name="folder">The log directory.</param>
     /// <param name="entries">Receives the committed entries, and knows the snapshot at which the log begins.</param>
     public GatedLog(LogFolder folder, CommittedEntries entries) : base(folder.Open(entries.Start), entries.StartingLog(true))
     {
@@ -48,7 +47,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
         _lastTerm = folder.LastTerm;
     }
 
-    /// <summary>Returns the last index that a majority has, on the leader; <see langword="null"/> on others.</summary>
+    /// <summary>On the leader, returns the highest index replicated on a majority; otherwise <see langword="null"/>.</summary>
     public Func<long?> Majority { get; set; } = static () => null;
 
     /// <summary>Called whenever the leader has written to this server.</summary>
@@ -57,13 +56,13 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     /// <summary>Called before a term from another server is stored.</summary>
     public Action<long> UpdatingTerm { get; init; } = static _ => { };
 
-    /// <summary>The size of a message to a follower.</summary>
+    /// <summary>The size limits of a message to a follower.</summary>
     public AppendLimits Limits { get; init; } = AppendLimits.None;
 
-    /// <summary>Called when a member has confirmed a part of what it lacks, so that the rest need not wait.</summary>
+    /// <summary>Called when a member has acknowledged a partial batch, so that the rest is sent without waiting.</summary>
     public Action MemberLags { get; init; } = static () => { };
 
-    /// <summary>The guards that are off. Tests turn them off to show what each one prevents.</summary>
+    /// <summary>The disabled guards. Tests disable them to show what each one prevents.</summary>
     public LogGuards Disabled
     {
         get => _disabled;
@@ -84,21 +83,21 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     public long DurableIndex => Volatile.Read(ref _durable);
 
     /// <summary>
-    /// The end of the log that a member has just confirmed, or 0. It is meant for the member's failure detector, which
-    /// DotNext calls right after the answer.
+    /// The last index that a member has just acknowledged, or 0. Read by the member's failure detector, which DotNext calls
+    /// right after the response.
     /// </summary>
     public long Confirmed => _sent.Value?.Confirmed ?? 0;
 
     /// <summary>Begins a term in which this server leads without an election.</summary>
     public async Task LeadAloneAsync(ClusterMemberId self, CancellationToken token)
     {
-        // Without a new term, other servers could have copies of entries lost in a crash, with the same index and term
-        // as new ones.
+        // Without a new term, other servers could hold entries that this one lost in a crash, with the same index and term as
+        // new entries.
         long term = await ((IPersistentState)this).IncrementTermAsync(self, token).ConfigureAwait(false);
         Volatile.Write(ref _ledTerm, term);
     }
 
-    /// <summary>Sends a follower the entries from an index on, or the latest snapshot if some of them were dropped.</summary>
+    /// <summary>Sends a follower the entries from an index on, or the latest snapshot if some of them were compacted.</summary>
     public async ValueTask<Result<ReplicationStatus>> SendAsync(SentEntries message, long from, long to, CancellationToken token)
     {
         _entries.Offer(from);
@@ -116,12 +115,14 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     }
 
     /// <summary>
-    /// Returns the size of a sender's next message. After a failed request it is empty, or the leader would read the same entries
-    /// in every round while a follower is down.
+    /// Returns the size limits for a sender's next message. After a failed request, only an empty probe is sent; otherwise the
+    /// leader would re-read the same entries in every round while a follower is down.
     /// </summary>
     public AppendLimits LimitsFor(object sender) => _unresponsive.TryGetValue(sender, out _) ? AppendLimits.Probe : Limits;
 
-    /// <summary>Waits until the committed entries have been applied. <see cref="LogFolder"/> has checked them.</summary>
+    /// <summary>
+    /// Waits until the committed entries have been applied. <see cref="LogFolder"/> has already validated them.
+    /// </summary>
     public override Task InitializeAsync(CancellationToken token = default) =>
         WaitForApplyAsync(LastCommittedEntryIndex, token).AsTask();
 
@@ -180,7 +181,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
         }
     }
 
-    // Appends a leader's own entries: commands, changes of the members, and the empty entry that begins its term.
+    // Appends a leader's own entries: commands, member lists, and the empty entry that begins its term.
     async ValueTask<long> IAuditTrail<IRaftLogEntry>.AppendAsync<TEntry>(TEntry entry, CancellationToken token)
     {
         Proposed? proposed = (entry as IInputLogEntry)?.Context as Proposed;
@@ -246,15 +247,16 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     {
         if (!Disabled.HasFlag(LogGuards.Majority) && Majority() is { } majority && majority < endIndex)
         {
-            // The next heartbeat tries again. A part of the entries cannot be committed alone, because the last one
-            // must be of the leader's own term.
+            // The next heartbeat retries. Committing only a prefix is unsafe, because the last committed entry must be from the
+            // leader's current term.
             return 0;
         }
 
         await _flushing.WaitAsync(token).ConfigureAwait(false);
         try
         {
-            // The next call flushes first, but it lets the entries be applied before the cache of the drive could be emptied.
+            // CommitAsync below also flushes, but it would let the entries be applied before the drive's write cache is
+            // flushed.
             if (_folder.HasDriveCache && endIndex > DurableIndex)
             {
                 await FlushLockedAsync(token).ConfigureAwait(false);
@@ -270,9 +272,9 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
         }
     }
 
-    // A leader sends entries to a member inside a read, and the result of that read is the member's answer. This method
-    // is not async, because the value set here must stay visible to the caller, which calls the failure detector of the
-    // same member next.
+    // A leader replicates to a member inside a log read, whose result is the member's response. This method is not async,
+    // because the AsyncLocal value set here must stay visible to the caller, which calls the same member's failure detector
+    // next.
     ValueTask<TResult> IAuditTrail<IRaftLogEntry>.ReadAsync<TResult>(
         ILogEntryConsumer<IRaftLogEntry, TResult> reader, long startIndex, long endIndex, CancellationToken token)
     {
@@ -314,7 +316,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
         }
         finally
         {
-            // This is not cancelled, because a later message may acknowledge the entries that have arrived.
+            // Not cancellable, because a later message may acknowledge the entries that have arrived.
             if (replaces)
             {
                 await FlushOnceAsync(CancellationToken.None).ConfigureAwait(false);
@@ -323,8 +325,8 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
         }
     }
 
-    // DotNext writes overwritten entries to disk again only after the whole message. If the message breaks off, it would keep the
-    // old ones there. An empty message from the same index makes up for it.
+    // DotNext schedules overwritten entries for flushing only after the whole message. If the message is interrupted, the old
+    // entries would stay on disk. An empty append at the same index forces the rewrite.
     private async ValueTask AppendWholeAsync<TEntry>(NewEntries<TEntry> news, bool skipCommitted, CancellationToken token)
         where TEntry : IRaftLogEntry
     {
@@ -397,18 +399,18 @@ internal enum LogGuards
     /// <summary>No guard.</summary>
     None = 0,
 
-    /// <summary>A follower answers only after its log is on disk.</summary>
+    /// <summary>A follower responds only after its log is durable.</summary>
     Durability = 1,
 
     /// <summary>A leader commits only entries that a majority has.</summary>
     Majority = 2,
 
-    /// <summary>Entries that the log already has change nothing.</summary>
+    /// <summary>Duplicate entries do not modify the log.</summary>
     Repeats = 4,
 
-    /// <summary>A snapshot moves the end of the log only while nothing is being flushed.</summary>
+    /// <summary>A snapshot advances the last log index only while no flush is in progress.</summary>
     Gap = 8,
 
-    /// <summary>A server without a vote gets only committed entries.</summary>
+    /// <summary>A non-voter receives only committed entries.</summary>
     CommittedOnly = 16,
 }

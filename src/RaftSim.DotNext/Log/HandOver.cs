@@ -5,20 +5,21 @@ using DotNextEntry = DotNext.Net.Cluster.Consensus.Raft.StateMachine.LogEntry;
 
 namespace RaftSim.DotNext;
 
-// What could break, and why it does not:
-// 1. The order of entries. One is copied only if it is the next that the server lacks, whether it is offered or read back.
-// 2. A read that misses a committed write. The server holds a confirmed read until it has taken the entries through Last.
-// 3. A deadlock. DotNext never waits for room, because it would hold a lock of its log that the server's loop may need. And a
-//    state machine that waits for a skip gets the entries up to the one that agrees on it, whatever their size.
+// Safety argument (each hazard, and what prevents it):
+// 1. Out-of-order delivery. An entry is copied only if it is the next one for the server, whether DotNext pushes it or it is
+//    read back from the log.
+// 2. A stale read. The server defers a confirmed read until it has received the entries through Last.
+// 3. A deadlock. DotNext never blocks on capacity, because it would hold a log lock that the server loop may need. A state
+//    machine that is blocked on a skip receives all entries up to the skip entry, regardless of their size.
 
 /// <summary>
-/// Brings committed entries from DotNext's log to the server. Only a bounded number of bytes is copied and not yet applied.
-/// Further entries stay in the log, and are read back when there is room. Thread-safe.
+/// A bounded queue that delivers committed entries from DotNext's log to the server. It limits the bytes that are copied but
+/// not yet applied. Further entries stay in the log, and are read back when there is capacity. Thread-safe.
 /// </summary>
 /// <param name="wake">Called when there are new entries.</param>
 internal sealed class HandOver(Action wake)
 {
-    // What an entry costs in memory beside its payload.
+    // The memory overhead of an entry, in addition to its payload.
     private const int EntryBytes = 256;
     private const int SkipBytesMax = 1_024;
 
@@ -33,24 +34,26 @@ internal sealed class HandOver(Action wake)
     private long _lastSkip;
     private long _applied;
 
-    /// <summary>No entry is copied while this many bytes are not yet applied.</summary>
+    /// <summary>No entry is copied while this many bytes are unapplied.</summary>
     public long BytesMax { get; init; } = 16 << 20;
 
-    /// <summary>The last index that the server's settings ask to skip. There is no bound until it is applied.</summary>
+    /// <summary>
+    /// The highest index that the server is configured to skip. The byte limit is lifted until it is applied.
+    /// </summary>
     public long SkipWanted { get; init; }
 
     /// <summary>The last committed entry for the server.</summary>
     public LogIndex Last => new((ulong)Volatile.Read(ref _last));
 
-    /// <summary>The last entry that agrees on a skip and had to stay in the log.</summary>
+    /// <summary>The last skip entry that could not be copied and stayed in the log.</summary>
     public LogIndex LastSkip => new((ulong)Volatile.Read(ref _lastSkip));
 
-    /// <summary>The latest reading from the log. It must have ended before the log is closed.</summary>
+    /// <summary>The latest read from the log. It must complete before the log is closed.</summary>
     public Task Reading { get; private set; } = Task.CompletedTask;
 
     private bool HasRoom => _bytes < BytesMax || _done < _lastSkip || _applied < SkipWanted;
 
-    /// <summary>Takes the next committed entry from DotNext.</summary>
+    /// <summary>Accepts the next committed entry from DotNext.</summary>
     public void Offer(in DotNextEntry entry)
     {
         if (!IsForServer(entry, out ReadOnlySequence<byte> payload))
@@ -86,11 +89,11 @@ internal sealed class HandOver(Action wake)
         }
     }
 
-    /// <summary>Moves the copied entries into a list. Only the server's loop may call this.</summary>
+    /// <summary>Moves the copied entries into a list. Only the server loop may call this.</summary>
     /// <param name="entries">The list.</param>
     /// <param name="applied">The last entry that the server has applied.</param>
-    /// <param name="log">The log, for the entries that have stayed there.</param>
-    /// <param name="stopping">Ends a reading.</param>
+    /// <param name="log">The log, from which entries that were not copied are read back.</param>
+    /// <param name="stopping">Cancels a read from the log.</param>
     public void TakeTo(List<LogEntry> entries, LogIndex applied, WriteAheadLog log, CancellationToken stopping)
     {
         (long From, long To) lacking;

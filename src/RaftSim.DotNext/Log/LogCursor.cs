@@ -3,32 +3,32 @@ using RaftSim.Raft;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// How far the server has been handed the log, and its snapshots: where one may end, and which one it must fetch. Only its loop
-/// uses it.
+/// Tracks the server's delivery position in the log, the positions at which it may take a snapshot, and the snapshot that it
+/// must fetch. Used only by the server loop.
 /// </summary>
-/// <param name="committed">The committed configuration, which moves with the position.</param>
+/// <param name="committed">The committed configuration, which advances with the cursor.</param>
 internal sealed class LogCursor(CommittedConfiguration committed)
 {
     private readonly List<LogEntry> _batch = [];
     private LogPosition _handedOut;
 
-    // The configuration before the entries that were handed out last.
+    // The configuration in effect before the last delivered batch.
     private (LogIndex Index, ReadOnlyMemory<byte> Payload) _configurationBefore;
     private LogPosition? _offered;
 
-    /// <summary>The last entry that the server has been handed.</summary>
+    /// <summary>The last entry delivered to the server.</summary>
     public LogIndex HandedOut => _handedOut.Index;
 
     /// <summary>The last entry that the server has applied.</summary>
     public LogIndex Applied { get; set; }
 
-    /// <summary>The end of the server's latest snapshot.</summary>
+    /// <summary>The last position of the server's latest snapshot.</summary>
     public LogPosition Snapshot { get; set; }
 
-    /// <summary>Whether the next offer is made even if it repeats the last one.</summary>
+    /// <summary>Whether the next snapshot offer is emitted even if it equals the previous one.</summary>
     public bool IsOfferDue { get; set; }
 
-    /// <summary>Moves over the next committed entries, and returns them.</summary>
+    /// <summary>Advances over the next committed entries, and returns them.</summary>
     public LogEntry[] Advance(DotNextNode? node)
     {
         _batch.Clear();
@@ -63,14 +63,16 @@ internal sealed class LogCursor(CommittedConfiguration committed)
         }
 
         int last = _batch.FindIndex(entry => entry.Index == index);
-        Invariant.Require(last >= 0, "a snapshot must end among the entries that were handed out last");
+        Invariant.Require(last >= 0, "a snapshot must end within the last delivered batch");
         int change = _batch.FindLastIndex(last, static entry => entry.Kind == EntryKind.Configuration);
         (LogIndex at, ReadOnlyMemory<byte> configuration) =
             change < 0 ? _configurationBefore : (_batch[change].Index, _batch[change].Payload);
         return new SnapshotHandle(new LogPosition(index, _batch[last].Term), at, configuration, Length: 0);
     }
 
-    /// <summary>Returns the snapshot that the leader wants this server to fetch from a source, if it is time to.</summary>
+    /// <summary>
+    /// Returns the snapshot that the leader requires this server to fetch, if the offer is new or must be re-sent.
+    /// </summary>
     public SnapshotOffer? TakeOffer(DotNextNode? node, ServerId source)
     {
         // A later leader may have sent the entries instead.

@@ -7,45 +7,45 @@ using RaftSim.Runtime;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// Keeps the files of DotNext's log safe from a power failure. It creates each file before DotNext would, because DotNext
-/// neither makes the name durable nor restricts the mode. It also records when entries are being replaced, because DotNext
-/// overwrites them in place. Only one thread at a time may use it, apart from <see cref="EmptyDriveCache"/>.
+/// Makes the files of DotNext's log safe against power loss. It pre-creates each file, because DotNext neither syncs the
+/// directory entry nor restricts file permissions. It also writes a marker while entries are being replaced, because DotNext
+/// overwrites them in place. Not thread-safe, except for <see cref="EmptyDriveCache"/>.
 /// </summary>
-/// <param name="path">The folder of the log.</param>
+/// <param name="path">The log directory.</param>
 internal sealed class LogFolder(string path)
 {
-    // Each sync of the folder then serves about 1,000 entries.
+    // Pages are created in batches, so that one directory sync covers about 1,000 entries.
     private const int MetadataPagesAtOnce = 16;
 
     private readonly string _replacingFile = Path.Combine(path, "replacing");
     private volatile Exception? _fault;
     private bool _isReplacing;
 
-    // DotNext writes the next entry at this address or, after a message that broke off, at a lower one.
+    // DotNext writes the next entry at this address or, after an interrupted message, at a lower one.
     private long _address;
     private long _nextDataPage;
     private (long From, long To) _metadataPages;
 
-    /// <summary>Makes the names in a folder durable. Tests replace it to see when that happens.</summary>
+    /// <summary>Syncs a directory, which makes its entries durable. Tests replace it to observe the syncs.</summary>
     public Action<string> SyncFolder { get; init; } = FileSync.SyncFolder;
 
-    /// <summary>Whether DotNext's own writes leave the data in the cache of the drive, as on macOS.</summary>
+    /// <summary>Whether DotNext's flushes leave data in the drive's write cache, as on macOS.</summary>
     public bool HasDriveCache { get; init; } = OperatingSystem.IsMacOS();
 
-    /// <summary>The reason why a file could not be written; <see langword="null"/> if all could.</summary>
+    /// <summary>The first write failure; <see langword="null"/> if there was none.</summary>
     public Exception? Fault => _fault;
 
     /// <summary>After <see cref="Open"/>: the term of the last entry that was found.</summary>
     public long LastTerm { get; private set; }
 
-    /// <summary>Whether the folder has the files that every log has.</summary>
+    /// <summary>Whether the directory contains the files that every log requires.</summary>
     public bool Exists => File.Exists(Path.Combine(path, "state")) && File.Exists(Path.Combine(path, StoredEntries.Checkpoint));
 
     /// <summary>
-    /// Creates the folder, or checks its entries and drops what a crash has left of a replacement. Returns the settings with
-    /// which DotNext opens it. Throws <see cref="ServerFailedException"/> if an entry is damaged.
+    /// Creates the directory, or validates its entries and truncates a replacement that a crash interrupted. Returns the
+    /// options with which DotNext opens it. Throws <see cref="ServerFailedException"/> if an entry is corrupt.
     /// </summary>
-    /// <param name="snapshot">The end of the server's latest snapshot.</param>
+    /// <param name="snapshot">The last position of the server's latest snapshot.</param>
     public WriteAheadLog.Options Open(LogPosition snapshot)
     {
         OpenPages(StoredEntries.Metadata, StoredEntries.MetadataPageBytes);
@@ -55,7 +55,7 @@ internal sealed class LogFolder(string path)
         long? replacing = ReadReplacing();
         (LastTerm, _address) = new StoredEntries(path).Recover(snapshot, replacing);
 
-        // Only now, because its absence shows that an earlier release has written the entries.
+        // Created only after recovery, because its absence shows that an earlier release wrote the entries.
         Create(_replacingFile, 0);
         SyncFolder(path);
         _nextDataPage = _address / StoredEntries.DataPageBytes;
@@ -67,8 +67,8 @@ internal sealed class LogFolder(string path)
             ChunkSize = StoredEntries.DataPageBytes,
             HashAlgorithm = WriteAheadLog.IntegrityHashAlgorithm.Crc32,
 
-            // Otherwise the whole log is in memory. The system may write a page before DotNext flushes it, which is harmless:
-            // entries count only up to the checkpoint, and none is overwritten before BeginReplacing.
+            // Memory-mapped, or the whole log would be kept in memory. The OS may write a page back before DotNext flushes it,
+            // which is harmless: entries are valid only up to the checkpoint, and none is overwritten before BeginReplacing.
             MemoryManagement = WriteAheadLog.MemoryManagementStrategy.SharedMemory,
         };
     }
@@ -81,7 +81,9 @@ internal sealed class LogFolder(string path)
     /// <summary>Creates the files that an entry will need. Must be called before each entry is appended.</summary>
     /// <param name="index">The index of the entry.</param>
     /// <param name="bytes">Its length.</param>
-    /// <param name="isStreamed">Whether DotNext copies it from a stream. It then avoids the end of a page if it can.</param>
+    /// <param name="isStreamed">
+    /// Whether DotNext copies it from a stream, in which case it avoids crossing a page boundary if it can.
+    /// </param>
     public void Reserve(long index, long bytes, bool isStreamed)
     {
         long room = StoredEntries.DataPageBytes - (_address % StoredEntries.DataPageBytes);
@@ -122,7 +124,9 @@ internal sealed class LogFolder(string path)
         }
     }
 
-    /// <summary>Makes durable what DotNext has flushed. A full sync of any name empties the cache of the whole drive.</summary>
+    /// <summary>
+    /// Makes DotNext's flushed data durable. A full sync (F_FULLFSYNC) of any path flushes the whole drive's write cache.
+    /// </summary>
     public void EmptyDriveCache()
     {
         if (HasDriveCache)
@@ -142,7 +146,7 @@ internal sealed class LogFolder(string path)
         }
     }
 
-    // A crash can leave a page empty that was never written. DotNext would read it as random bytes.
+    // A crash can leave a zero-length page file that was never written. DotNext would read it as garbage.
     private void OpenPages(string kind, int bytes)
     {
         string folder = Path.Combine(path, kind);
@@ -152,7 +156,7 @@ internal sealed class LogFolder(string path)
             Create(page.FullName, bytes);
         }
 
-        // DotNext would create the first page at once.
+        // DotNext would create the first page immediately.
         CreatePages(kind, bytes, 0, Directory.EnumerateFiles(folder).Any() ? 0 : 1);
     }
 
@@ -163,7 +167,7 @@ internal sealed class LogFolder(string path)
             string file = Path.Combine(path, kind, page.ToString(CultureInfo.InvariantCulture));
             if (!File.Exists(file))
             {
-                // A mapped page that finds no space when it is written would end the process.
+                // Preallocate, because writing to a mapped page on a full disk would crash the process.
                 using FileStream created = PrivateFiles.Open(file, new()
                 {
                     Mode = FileMode.CreateNew,
@@ -187,7 +191,7 @@ internal sealed class LogFolder(string path)
         FileSync.Sync(file, _replacingFile);
     });
 
-    // DotNext would only close the connection and go on, but the server has to stop.
+    // Latches the first write failure. DotNext would just close the connection and continue, but the server has to stop.
     private void Write(Action write)
     {
         if (_fault is { } earlier)

@@ -5,10 +5,10 @@ using DotNextEntry = DotNext.Net.Cluster.Consensus.Raft.StateMachine.LogEntry;
 
 namespace RaftSim.DotNext;
 
-/// <summary>DotNext keeps every page of its log mapped. This returns the memory of those that were used.</summary>
+/// <summary>Releases the resident memory of log pages after use, because DotNext keeps every page mapped.</summary>
 internal static class MappedPages
 {
-    // Small entries release their page only once in this many bytes.
+    // With small entries, a page is released only once per this many bytes.
     private const int StepBytes = 64 << 10;
 
     /// <summary>Releases the pages of an entry. Must be called within the read that has returned it.</summary>

@@ -4,13 +4,13 @@ using DotNext.Net.Cluster.Consensus.Raft;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// The entries of a leader's message without those that the log already has. DotNext would write all of them again and
-/// truncate the rest of the log. A late message would then remove entries that have been acknowledged since
-/// (dissertation §3.5).
+/// The entries of an AppendEntries request, minus those that the log already has. DotNext would rewrite all of them and
+/// truncate the rest of the log, so a delayed message would remove entries that have since been acknowledged (dissertation
+/// §3.5).
 /// </summary>
 /// <typeparam name="TEntry">The type of the entries.</typeparam>
 /// <param name="entries">The entries.</param>
-/// <param name="startIndex">The index of the first.</param>
+/// <param name="startIndex">The index of the first entry.</param>
 /// <param name="folder">Creates the files for each entry before it is read.</param>
 internal sealed class NewEntries<TEntry>(ILogEntryProducer<TEntry> entries, long startIndex, LogFolder folder)
     : ILogEntryProducer<TEntry>

@@ -6,8 +6,8 @@ using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// The only private members of DotNext that are called. Its log implements these methods of <see cref="IPersistentState"/>
-/// explicitly, so C# gives <see cref="GatedLog"/> no way to call them from its own implementations.
+/// Accessors for the only private DotNext members in use. Its log implements these <see cref="IPersistentState"/> methods
+/// explicitly, so C# gives <see cref="GatedLog"/> no way to call the base implementations from its own.
 /// </summary>
 internal static class PrivateLogMethods
 {

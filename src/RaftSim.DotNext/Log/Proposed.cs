@@ -1,8 +1,8 @@
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// An entry that the server's loop has passed to DotNext. The loop waits until the entry is in the log or was rejected,
-/// which takes no longer than writing to memory.
+/// An append that the server loop has submitted to DotNext. The loop blocks until the entry is in the log or is rejected, which
+/// takes no longer than an in-memory write.
 /// </summary>
 internal sealed class Proposed
 {

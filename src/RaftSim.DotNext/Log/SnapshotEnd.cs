@@ -4,8 +4,8 @@ using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// A snapshot as DotNext sees it: a place in the log, without content. A follower that receives it fetches the content
-/// from the leader's server in chunks, as with the built-in engine.
+/// A placeholder snapshot for DotNext: a log position without content. A follower that receives it fetches the content from the
+/// leader in chunks, as with the built-in engine.
 /// </summary>
 /// <param name="last">The last entry that it includes.</param>
 internal sealed class SnapshotEnd(LogPosition last) : ISnapshot

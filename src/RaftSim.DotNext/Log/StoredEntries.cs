@@ -6,17 +6,17 @@ using RaftSim.Runtime;
 
 namespace RaftSim.DotNext;
 
-/// <summary>Checks and reads the entries in the files of DotNext's log while DotNext does not have them open.</summary>
-/// <param name="path">The folder of the log.</param>
+/// <summary>Validates and reads the entries in DotNext's log files while DotNext does not have them open.</summary>
+/// <param name="path">The log directory.</param>
 internal sealed class StoredEntries(string path)
 {
-    /// <summary>The file with the version 1 of its format, the commit index and the last index.</summary>
+    /// <summary>The file that holds its format version (1), the commit index and the last index.</summary>
     public const string Checkpoint = "checkpoint";
 
-    /// <summary>The folder of pages with a slot for each index: term, length, address, kind and checksum.</summary>
+    /// <summary>The directory of pages with a slot for each index: term, length, address, kind and checksum.</summary>
     public const string Metadata = "metadata";
 
-    /// <summary>The folder of pages with the contents of the entries, in the order in which they were written.</summary>
+    /// <summary>The directory of pages with the entry payloads, in write order.</summary>
     public const string Data = "data";
 
     /// <summary>The size of a file in <see cref="Metadata"/>.</summary>
@@ -38,14 +38,14 @@ internal sealed class StoredEntries(string path)
     private const int CommitOffset = 4;
     private const int LastOffset = 12;
 
-    // The page that was read last from each folder.
+    // Caches the most recently read page of each directory.
     private readonly Dictionary<string, (long Page, byte[] Bytes)> _pages = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// Ends the log before what a crash has left of a replacement. Returns the term of the last entry and the address after
-    /// it. Throws <see cref="ServerFailedException"/> for other damage, because the entry may have been acknowledged.
+    /// Truncates a replacement that a crash interrupted. Returns the term of the last entry and the address after it. Throws
+    /// <see cref="ServerFailedException"/> for any other corruption, because the entry may have been acknowledged.
     /// </summary>
-    /// <param name="snapshot">The end of the server's latest snapshot. Earlier entries are not needed.</param>
+    /// <param name="snapshot">The last position of the server's latest snapshot. Earlier entries are not needed.</param>
     /// <param name="replacing">
     /// The index from which entries were being replaced; 0 if none were, <see langword="null"/> if that is not known.
     /// </param>
@@ -67,8 +67,8 @@ internal sealed class StoredEntries(string path)
     }
 
     /// <summary>
-    /// Makes the checks of <see cref="Recover"/>, and writes nothing. Returns the commit index, the last index that a server
-    /// would keep, and the last index in the files.
+    /// Runs the validation of <see cref="Recover"/> without writing anything. Returns the commit index, the last index that a
+    /// server would keep, and the last index in the files.
     /// </summary>
     public (long Commit, long Last, long Stored) Check(LogPosition snapshot, long? replacing)
     {
@@ -94,8 +94,8 @@ internal sealed class StoredEntries(string path)
     /// <summary>
     /// Returns the position after which the files have all entries. It is later than the snapshot if pages were deleted.
     /// </summary>
-    /// <param name="snapshot">The end of the server's latest snapshot.</param>
-    /// <param name="currentTerm">The upper bound that stands in for the last term if no entry is left.</param>
+    /// <param name="snapshot">The last position of the server's latest snapshot.</param>
+    /// <param name="currentTerm">The upper bound used as the last term if no entry is left.</param>
     public LogPosition FindStart(LogPosition snapshot, Term currentTerm)
     {
         (long commit, long last) = ReadCheckpoint();
@@ -117,8 +117,8 @@ internal sealed class StoredEntries(string path)
     }
 
     /// <summary>
-    /// Reads an entry that <see cref="Check"/> has accepted. DotNext's own entries, which are member lists and the empty first
-    /// entry of each term, have the kind <see cref="EntryKind.Noop"/>.
+    /// Reads an entry that <see cref="Check"/> has accepted. DotNext's internal entries, which are member lists and the empty
+    /// first entry of each term, have the kind <see cref="EntryKind.Noop"/>.
     /// </summary>
     public LogEntry Read(long index)
     {
@@ -135,16 +135,16 @@ internal sealed class StoredEntries(string path)
         return new(new((ulong)index), new((ulong)slot.Term), kind, payload);
     }
 
-    /// <summary>Whether an entry is a list of DotNext's members.</summary>
+    /// <summary>Whether an entry is a DotNext member list.</summary>
     public bool IsMemberList(long index) => SlotOf(index).Has(MemberListFlag);
 
     private static long NumberAt(ReadOnlySpan<byte> bytes, int offset) => BinaryPrimitives.ReadInt64LittleEndian(bytes[offset..]);
 
     private static ServerFailedException Damaged(string what) =>
-        new($"{what} is damaged. Empty the whole data folder, so that this server joins as a new one");
+        new($"{what} is corrupt. Empty the whole data folder, so that this server joins as a new one");
 
-    // Returns the last index to keep. Earlier releases did not record a replacement, so it is also recognized by its traces:
-    // the contents of new entries follow those of all old ones, and terms never decrease in a log.
+    // Returns the last index to keep. Earlier releases wrote no replacement marker, so a replacement is also inferred from two
+    // invariants: the payloads of new entries are stored after all old ones, and terms never decrease in a log.
     private long CheckThrough(LogPosition snapshot, long commit, long last, bool mayBeReplacement)
     {
         long start = (long)snapshot.Index.Value;
@@ -207,7 +207,7 @@ internal sealed class StoredEntries(string path)
     private Slot SlotOf(long index) => new(
         PageOf(Metadata, index / EntriesPerPage, MetadataPageBytes).AsMemory((int)(index % EntriesPerPage) * SlotBytes));
 
-    // What is missing reads as zeros.
+    // Missing files and missing bytes read as zeros.
     private byte[] PageOf(string kind, long page, int size)
     {
         if (_pages.TryGetValue(kind, out (long Page, byte[] Bytes) read) && read.Page == page)
@@ -217,7 +217,7 @@ internal sealed class StoredEntries(string path)
 
         string file = Path.Combine(path, kind, page.ToString(CultureInfo.InvariantCulture));
 
-        // Slots keep their page, but nothing keeps the large one with contents.
+        // Slots reference their metadata page, so only the buffer of the large data page can be reused.
         byte[] bytes = kind is Data && read.Bytes is not null ? read.Bytes : new byte[size];
         using Stream content = File.Exists(file) ? File.OpenRead(file) : Stream.Null;
         bytes.AsSpan(content.ReadAtLeast(bytes, size, throwOnEndOfStream: false)).Clear();

@@ -3,10 +3,9 @@ using RaftSim.Raft;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// The latest configuration that the server has been handed, and what is still needed of earlier ones. Only the server's loop
-/// uses it.
+/// The latest configuration delivered to the server, and the data still needed from earlier ones. Used only by the server loop.
 /// </summary>
-/// <param name="own">The data folder of this server.</param>
+/// <param name="own">The id of this server's data directory.</param>
 internal sealed class CommittedConfiguration(DiskId own)
 {
     private const int TermsMax = 64;
@@ -14,11 +13,14 @@ internal sealed class CommittedConfiguration(DiskId own)
     // The terms of the latest configurations, by index.
     private readonly SortedDictionary<LogIndex, Term> _terms = [];
 
-    // The servers of all configurations so far, by name. An earlier release removed a server from the configuration first, so
-    // one that is no longer listed may still be a member.
+    // The servers of all configurations so far, by name. An earlier release removed a server from the configuration first, so a
+    // server that is no longer configured may still be a DotNext member.
     private readonly Dictionary<string, ConfiguredServer> _servers = new(StringComparer.Ordinal);
 
-    /// <summary>The index of the first configuration in the server's own log. In DotNext's log, each has a higher one.</summary>
+    /// <summary>
+    /// The index of the initial configuration in the server's local log. Every configuration in DotNext's log has a higher
+    /// index.
+    /// </summary>
     public static LogIndex FirstIndex => new(1);
 
     /// <summary>The configuration.</summary>
@@ -27,13 +29,13 @@ internal sealed class CommittedConfiguration(DiskId own)
     /// <summary>The index of its entry.</summary>
     public LogIndex Index { get; private set; }
 
-    /// <summary>Whether it comes from DotNext's log, and is not only the one with which the cluster was formed.</summary>
+    /// <summary>Whether it comes from DotNext's log, as opposed to being the initial configuration.</summary>
     public bool IsReplicated => Index > FirstIndex;
 
-    /// <summary>The name of this server in the latest configuration that has it.</summary>
+    /// <summary>The name of this server in the latest configuration that contains it.</summary>
     public string? OwnName { get; private set; }
 
-    /// <summary>Takes the next configuration.</summary>
+    /// <summary>Applies the next committed configuration.</summary>
     public void Adopt(LogIndex index, Term term, ReadOnlyMemory<byte> payload)
     {
         (Current, Index) = (NamedConfiguration.Decode(payload), index);
@@ -53,9 +55,9 @@ internal sealed class CommittedConfiguration(DiskId own)
     /// <summary>Returns the term of a recent configuration; <see langword="null"/> if none is known at this index.</summary>
     public Term? TermAt(LogIndex index) => _terms.TryGetValue(index, out Term term) ? term : null;
 
-    /// <summary>Returns where the servers and the members are.</summary>
+    /// <summary>Builds the routing table for the configured servers and DotNext's members.</summary>
     /// <param name="members">The names of the members.</param>
-    /// <param name="addressOf">Decides from which address a configured server counts, as with the built-in engine.</param>
+    /// <param name="addressOf">Resolves the address accepted for a configured server, as with the built-in engine.</param>
     /// <param name="ownAddress">The address at which this server runs.</param>
     public Routes RoutesTo(IEnumerable<string> members, Func<ServerId, ServerAddress> addressOf, ServerAddress ownAddress)
     {

@@ -2,19 +2,21 @@ using RaftSim.Server;
 
 namespace RaftSim.DotNext;
 
-// DotNext learns of a new member only from a leader, and refuses its requests for votes until then. If that member has the
-// longest log, no server could be elected. So servers without a leader advertise their members.
+// DotNext learns of a new member only from a leader, and rejects its vote requests until then. If that member has the longest
+// log, no server could be elected. So leaderless servers advertise their member lists.
 //
-// What could break, and why it does not:
-// 1. Two majorities. Newer members are used only if their entry is committed, so every majority of them has a server with that
-//    entry, which votes for no shorter log.
-// 2. A server that lacks an offline recovery is elected by the recovered members. It stores them as provisional, and only in
-//    standby: it votes, and does not campaign before the log has brought members.
-// 3. Advertised members outlive a recovery. Their version is the index of an entry that the recovered log may not have, and would
-//    hide that log's lists. So members that are ahead of the log become provisional before the recovery's term is stored.
-// 4. A server that lacks a recovery brings the lost members back. Whoever has heard of the recovery ignores its advertisements.
+// Safety argument (each hazard, and what prevents it):
+// 1. Disjoint majorities. A newer member list is used only if its entry is committed, so every majority of it includes a server
+//    with that entry, which will not vote for a shorter log.
+// 2. The recovered members elect a server that missed an offline recovery. Such a server stores them as provisional, and only
+//    in standby: it votes, but does not campaign until it receives a member list through the log.
+// 3. An advertised list outlives a recovery. Its version is the index of an entry that the recovered log may not have, and
+//    would shadow that log's lists. So a list that is ahead of the log becomes provisional before the recovery's term is
+//    stored.
+// 4. A server that missed a recovery reintroduces the lost members. Servers that know of the recovery ignore its
+//    advertisements.
 
-/// <summary>The members that a server without a leader sends to the others.</summary>
+/// <summary>The member list that a leaderless server sends to its peers.</summary>
 /// <param name="List">The encoded <see cref="MemberList"/>.</param>
 /// <param name="Version">
 /// The index of its entry; <see cref="MemberFile.Provisional"/> unless that is known to be committed.
@@ -22,7 +24,9 @@ namespace RaftSim.DotNext;
 /// <param name="LastTerm">The term of the sender's last entry. Earlier releases send 0.</param>
 internal sealed record MemberAdvertisement(ReadOnlyMemory<byte> List, long Version, long LastTerm)
 {
-    /// <summary>Returns what a node advertises; <see langword="null"/> until the log has changed its first members.</summary>
+    /// <summary>
+    /// Returns what a node advertises; <see langword="null"/> until the log has replaced its initial member list.
+    /// </summary>
     public static MemberAdvertisement? Of(DotNextNode node) =>
         node.Members.Current is (var list, > MemberFile.First and var version)
         ? new(list.Bytes, version <= node.Log.LastCommittedEntryIndex ? version : MemberFile.Provisional, node.Log.LastTerm)
@@ -38,7 +42,7 @@ internal sealed record MemberAdvertisement(ReadOnlyMemory<byte> List, long Versi
         }
     }
 
-    /// <summary>Stores the members on a running node that does not lead, if they are newer than its own.</summary>
+    /// <summary>Stores the member list on a running non-leader node, if it is newer than the node's list.</summary>
     public void ApplyTo(DotNextNode node)
     {
         if (MemberList.TryDecode(List) is not { } advertised || SpansRecovery(LastTerm, node.NoteLastTerm(LastTerm)))
@@ -46,7 +50,7 @@ internal sealed record MemberAdvertisement(ReadOnlyMemory<byte> List, long Versi
             return;
         }
 
-        // The version is read first, so that a list that the log brings after the comparison of the terms is never replaced.
+        // Read the version first, so that a list that arrives through the log after the term comparison is never overwritten.
         (MemberList stored, long version) = node.Members.Current;
         if (!SpansRecovery(node.Log.LastTerm, LastTerm))
         {
@@ -62,6 +66,7 @@ internal sealed record MemberAdvertisement(ReadOnlyMemory<byte> List, long Versi
         }
     }
 
-    // A recovery skips more terms than elections ever use. Half of them allow for elections that the recovered server has missed.
+    // A recovery skips more terms than elections ever use. Half of that gap is slack for elections that the recovered server
+    // missed.
     private static bool SpansRecovery(long earlier, long later) => later - earlier >= (long)MembershipRecovery.TermGap / 2;
 }

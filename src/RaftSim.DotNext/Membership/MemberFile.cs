@@ -7,15 +7,20 @@ using RaftSim.Runtime;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// Stores the members of the cluster for DotNext, in the format of its own class for this: the version, then the list. That
-/// class can leave an empty file after a crash, does not make the name of a new file durable, and lets all users read it.
+/// Persists DotNext's member list, in the format of DotNext's own storage class: the version, then the list. That class is not
+/// used because it can leave an empty file after a crash, does not sync the directory entry of a new file, and makes the file
+/// world-readable.
 /// </summary>
 internal sealed class MemberFile : IClusterConfigurationStorage<EndPoint>
 {
-    /// <summary>The version of a list that only names the candidates for this server's vote until it has the log.</summary>
+    /// <summary>
+    /// The version of a list that only names the candidates that this server may vote for until it has received the log.
+    /// </summary>
     public const long Provisional = 0;
 
-    /// <summary>The version of the first members. Every later version is the index of an entry, which is higher.</summary>
+    /// <summary>
+    /// The version of the initial member list. Every later version is the index of an entry, which is higher.
+    /// </summary>
     public const long First = 1;
 
     private readonly Lock _gate = new();
@@ -23,7 +28,7 @@ internal sealed class MemberFile : IClusterConfigurationStorage<EndPoint>
     private volatile Stored _stored = new(MemberList.Of([]), -1);
     private volatile MemberList? _shown;
 
-    /// <summary>Reads the file. One that is missing or damaged stores nothing.</summary>
+    /// <summary>Loads the file. A missing or corrupt file counts as no stored list.</summary>
     public MemberFile(string file)
     {
         _file = file;
@@ -73,17 +78,17 @@ internal sealed class MemberFile : IClusterConfigurationStorage<EndPoint>
         }
     }
 
-    /// <summary>Lets a node that starts find other members than the stored ones, until <see cref="ShowStored"/>.</summary>
+    /// <summary>Overrides the member list that a starting node loads, until <see cref="ShowStored"/> is called.</summary>
     public void Show(MemberList list) => _shown = list;
 
-    /// <summary>Reports the stored members to the running node.</summary>
+    /// <summary>Clears any override and publishes the stored member list to the running node.</summary>
     public void ShowStored()
     {
         lock (_gate)
         {
             _shown = null;
 
-            // The handler only puts the list into a queue, and fails only if the node is stopping.
+            // The handler only enqueues the list, and fails only if the node is stopping.
             _ = ConfigurationChanged?.Invoke(List, CancellationToken.None).AsTask().Exception;
         }
     }

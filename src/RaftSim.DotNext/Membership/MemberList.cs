@@ -9,8 +9,8 @@ using DotNext.Net.Cluster.Consensus.Raft.Membership;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// The members of a cluster as DotNext stores and sends them: their number, then their endpoints. An endpoint only holds the
-/// name of a member (see <see cref="NamedConfiguration"/>).
+/// The members of a cluster as DotNext stores and sends them: the count, then their endpoints. An endpoint only holds the name
+/// of a member (see <see cref="NamedConfiguration"/>).
 /// </summary>
 internal sealed class MemberList : IClusterConfiguration<EndPoint>
 {
@@ -58,10 +58,10 @@ internal sealed class MemberList : IClusterConfiguration<EndPoint>
     /// <summary>Returns the name in an endpoint.</summary>
     public static string NameOf(EndPoint endPoint) => ((DnsEndPoint)endPoint).Host;
 
-    /// <summary>Lists the members with these names.</summary>
+    /// <summary>Creates a list from member names.</summary>
     public static MemberList Of(IEnumerable<string> names) => new([.. names.Select(EndPointOf)]);
 
-    /// <summary>Reads an encoded list.</summary>
+    /// <summary>Decodes a list.</summary>
     public static MemberList Decode(ReadOnlyMemory<byte> bytes)
     {
         SequenceReader reader = new(bytes);
@@ -74,7 +74,7 @@ internal sealed class MemberList : IClusterConfiguration<EndPoint>
         return new([.. members]);
     }
 
-    /// <summary>Reads a list from a file or a message; <see langword="null"/> if it is not valid.</summary>
+    /// <summary>Decodes a list from a file or a message; <see langword="null"/> if it is not valid.</summary>
     public static MemberList? TryDecode(ReadOnlyMemory<byte> bytes)
     {
         try
@@ -89,13 +89,13 @@ internal sealed class MemberList : IClusterConfiguration<EndPoint>
         }
     }
 
-    /// <summary>Whether this is a member.</summary>
+    /// <summary>Whether the list contains the name.</summary>
     public bool Contains(string name) => _members.Contains(EndPointOf(name));
 
-    /// <summary>Whether exactly these are the members.</summary>
+    /// <summary>Whether the list contains exactly these names.</summary>
     public bool HasExactly(IEnumerable<string> names) => _members.SetEquals(names.Select(EndPointOf));
 
-    /// <summary>Whether this is the only member.</summary>
+    /// <summary>Whether the name is the only member.</summary>
     public bool IsOnly(string name) => _members.Count == 1 && Contains(name);
 
     /// <inheritdoc/>

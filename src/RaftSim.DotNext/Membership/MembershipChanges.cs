@@ -3,18 +3,19 @@ using RaftSim.Server;
 
 namespace RaftSim.DotNext;
 
-// DotNext's members are the voters. The configuration lists all servers, with their ids and data folders. A vote changes in
-// DotNext first, and the configuration follows.
+// DotNext's members are the voters. The configuration lists all servers, with their server ids and data directory ids. Suffrage
+// changes in DotNext's member list first, and the configuration follows.
 //
-// What could break, and why it does not:
-// 1. Two majorities that do not overlap (dissertation §4.1). A list of members differs from the one before by one server. It is
-//    appended only after an entry of this term is committed, and while the node uses the latest list. It is never withdrawn.
-// 2. A server that stops while it is needed for a majority. Its removal is acknowledged when the configuration is committed.
-//    That entry is appended only after the node uses the new members. So a majority of those has stored it, and has learned
-//    with it that the members have changed.
-// 3. A change that the server mistakes for another entry. It gets the index of the configuration at once: the one after the list
-//    of members. Nothing else is appended in between.
-// 4. A leader that fails between both entries. The next one finds the difference, and accepts no other change before it.
+// Safety argument (each hazard, and what prevents it):
+// 1. Disjoint majorities (dissertation §4.1). A member list differs from the previous one by one server. It is appended only
+//    after an entry of this term is committed, and while the node uses the latest list. It is never rolled back.
+// 2. A server stops while it is needed for a majority. Its removal is acknowledged when the configuration is committed. That
+//    entry is appended only after the node uses the new member list. So a majority of the new members has stored it, and has
+//    thereby learned of the membership change.
+// 3. The server confuses a change with another entry. It immediately gets the configuration's reserved index: the one after the
+//    member list. Nothing else is appended in between.
+// 4. A leader fails between the two entries. The next leader detects the mismatch, and accepts no other change until it is
+//    resolved.
 
 /// <summary>Changes the configuration and DotNext's members, for the leader of one term.</summary>
 /// <param name="node">The node.</param>
@@ -25,20 +26,22 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
 {
     private Configuration? _proposed;
 
-    // The list of members that is not in use yet, and the configuration that follows it.
+    // The member list that has not taken effect yet, and the configuration to append after it.
     private (long Index, NamedConfiguration? Next)? _changing;
 
     /// <summary>The index of the last configuration that this leader has appended, or has reserved.</summary>
     public LogIndex LastIndex { get; private set; }
 
-    /// <summary>Whether the members are changing. Nothing may be appended meanwhile.</summary>
+    /// <summary>Whether a member list change is in progress. Nothing may be appended meanwhile.</summary>
     public bool IsChangingMembers => _changing is not null;
 
     /// <summary>The configuration that the server has proposed, until it is committed.</summary>
     public (LogIndex Index, Configuration Configuration)? Proposed =>
         _proposed is not null && LastIndex > committed.Index ? (LastIndex, _proposed) : null;
 
-    /// <summary>The next change that makes the voters of the configuration equal to the members. Promotions come first.</summary>
+    /// <summary>
+    /// The next change needed to make the configuration's voters match DotNext's members. Promotions come first.
+    /// </summary>
     public ConfigurationChange? Unrecorded
     {
         get
@@ -69,12 +72,12 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
 
     private bool IsIdle => _changing is null && LastIndex <= committed.Index && Members.HasExactly(node.MemberNames);
 
-    // An earlier release removed a server from the configuration first.
+    // A member that is missing from the configuration. An earlier release removed a server from the configuration first.
     private string? UnlistedMember => Members.Names.Except(committed.Current.Names, StringComparer.Ordinal).FirstOrDefault();
 
     /// <summary>
-    /// Proposes a change. <see cref="ProposeResult.TransferInProgress"/> means that it would take this server's own vote, which
-    /// only another leader can do.
+    /// Proposes a change. <see cref="ProposeResult.TransferInProgress"/> means that it would remove this server as a voter,
+    /// which only another leader can do.
     /// </summary>
     public ProposeResult Propose(in ConfigurationChange change, bool hasNonVoters, MonoTime now)
     {
@@ -101,12 +104,13 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
             result = unrecorded is null ? ChangeVote(next, now) : ProposeResult.ChangePending;
         }
 
-        // A new vote shows only when it counts, so that the configuration never promises more than the cluster can survive.
+        // A promotion becomes visible only once it is committed, so that the configuration never overstates the failure
+        // tolerance.
         _proposed = result == ProposeResult.Accepted && change.Kind != ConfigurationChangeKind.Promote ? changed : null;
         return result;
     }
 
-    /// <summary>Appends the configuration that waits for a change of the members, if the node now uses those.</summary>
+    /// <summary>Appends the pending configuration once the node uses the new member list.</summary>
     public void Advance()
     {
         if (_changing is not var (index, next) || node.Members.Version < index || !Members.HasExactly(node.MemberNames))
@@ -120,7 +124,7 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
     }
 
     /// <summary>
-    /// Begins the next change that the engine needs for itself. Returns false if that is the removal of this server, which only
+    /// Starts the next engine-internal membership change. Returns false if that is the removal of this server, which only
     /// another leader can do.
     /// </summary>
     public bool Reconcile(bool hasNonVoters)

@@ -5,16 +5,17 @@ using RaftSim.Wire;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// A configuration with the name by which DotNext knows each server. The name is the address at which the server was added.
-/// It stays when the server moves, so a move changes neither DotNext's members nor the votes that it has stored.
+/// A configuration with the name by which DotNext knows each server. The name is the address at which the server was added. It
+/// is kept when the server's address changes, so an address change affects neither DotNext's members nor the votes that it has
+/// stored.
 /// </summary>
 internal sealed class NamedConfiguration
 {
-    // A field that the configuration's schema reserves for engines. It has the names in the order of the servers, and is left
-    // out while each name is the address.
+    // A field that the configuration's schema reserves for engines. It holds the names in server order, and is omitted while
+    // every name equals its server's address.
     private static readonly uint _namesTag = WireFormat.MakeTag(1_000, WireFormat.WireType.LengthDelimited);
 
-    // Also reserved for engines. It is left out if it is false. Earlier releases skip it, and drop it with their next change.
+    // Also reserved for engines. Omitted if false. Earlier releases skip it, and drop it with their next change.
     private static readonly uint _nonVotersTag = WireFormat.MakeTag(1_001, WireFormat.WireType.Varint);
 
     private NamedConfiguration(
@@ -48,7 +49,7 @@ internal sealed class NamedConfiguration
     /// <summary>The encoded form, for an entry or a snapshot.</summary>
     public ReadOnlyMemory<byte> Payload { get; }
 
-    /// <summary>Reads an encoded configuration, and keeps a copy of the bytes.</summary>
+    /// <summary>Decodes a configuration, and keeps a copy of the bytes.</summary>
     public static NamedConfiguration Decode(ReadOnlyMemory<byte> payload)
     {
         byte[] bytes = payload.ToArray();
@@ -78,7 +79,7 @@ internal sealed class NamedConfiguration
         return new(configuration, hasNames ? names : AddressesOf(configuration), hasNonVoters, bytes);
     }
 
-    /// <summary>Reads a configuration from a message; <see langword="null"/> if it is not valid.</summary>
+    /// <summary>Decodes a configuration from a message; <see langword="null"/> if it is not valid.</summary>
     public static NamedConfiguration? TryDecode(ReadOnlyMemory<byte> payload)
     {
         try
@@ -91,13 +92,15 @@ internal sealed class NamedConfiguration
         }
     }
 
-    /// <summary>Names the servers of the next configuration. Those that stay keep their names.</summary>
+    /// <summary>Assigns names to the servers of the next configuration. Existing servers keep their names.</summary>
     public NamedConfiguration Next(Configuration changed, bool? hasNonVoters = null) => Encode(
         changed,
         [.. changed.Servers.ToArray().Select(server => NameOf(server.Disk) ?? NewName(server))],
         hasNonVoters ?? HasNonVoters);
 
-    /// <summary>Returns the name of the server with a data folder; <see langword="null"/> if it is not listed.</summary>
+    /// <summary>
+    /// Returns the name of the server with a data directory id; <see langword="null"/> if it is not configured.
+    /// </summary>
     public string? NameOf(DiskId disk) => Servers.FirstOrDefault(one => one.Server.Disk == disk).Name;
 
     /// <summary>Returns the server with a name, or the default.</summary>
@@ -129,7 +132,7 @@ internal sealed class NamedConfiguration
         return new(configuration, names, hasNonVoters, payload.ToArray());
     }
 
-    // The address may be the name of a server that has moved away from it.
+    // The address may already be the name of a server that has since moved to another address.
     private string NewName(in ConfiguredServer server) =>
         Find(server.Address.Value).Id.IsNone ? server.Address.Value : $"{server.Address}/{server.Disk}";
 }

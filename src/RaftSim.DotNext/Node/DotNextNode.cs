@@ -7,7 +7,7 @@ using RaftSim.Server;
 
 namespace RaftSim.DotNext;
 
-/// <summary>A node of DotNext's cluster with its log, for one server.</summary>
+/// <summary>Wraps one server's DotNext cluster node and its log.</summary>
 internal sealed class DotNextNode : IAsyncDisposable
 {
     private readonly ConcurrentDictionary<EndPoint, MemberContact> _contacts = new();
@@ -22,13 +22,15 @@ internal sealed class DotNextNode : IAsyncDisposable
     private long _highestLastTerm;
     private bool _isStarted;
 
-    /// <summary>Opens the log, which hands out its committed entries. The rest waits for <see cref="Start"/>.</summary>
+    /// <summary>
+    /// Opens the log and starts to replay its committed entries. Everything else is deferred until <see cref="Start"/>.
+    /// </summary>
     /// <param name="services">The services that the server provides.</param>
     /// <param name="options">The settings.</param>
-    /// <param name="disk">The data folder of this server.</param>
-    /// <param name="snapshot">The end of the snapshot from which the server started.</param>
+    /// <param name="disk">The id of this server's data directory.</param>
+    /// <param name="snapshot">The last position of the snapshot from which the server started.</param>
     /// <param name="first">
-    /// The members to store if there are none yet, with their version; <see langword="null"/> if the files must exist.
+    /// The member list and version to store if there is none yet; <see langword="null"/> if the files must exist.
     /// </param>
     public DotNextNode(
         EngineServices services, ServerOptions options, DiskId disk, LogPosition snapshot, (MemberList List, long Version)? first)
@@ -42,7 +44,7 @@ internal sealed class DotNextNode : IAsyncDisposable
         if (first is null && (Members.Version < MemberFile.Provisional || !_folder.Exists))
         {
             throw new ServerFailedException(
-                $"{services.Folder} is missing or damaged: without its log this server could vote twice or forget acknowledged "
+                $"{services.Folder} is missing or corrupt: without its log this server could vote twice or lose acknowledged "
                 + "entries. Empty the whole data folder, so that it joins as a new server");
         }
 
@@ -81,26 +83,28 @@ internal sealed class DotNextNode : IAsyncDisposable
     /// <summary>The connections to the members.</summary>
     public StreamConnections Connections { get; }
 
-    /// <summary>Notes the last term of another log. Returns the highest one so far, this log's included.</summary>
+    /// <summary>
+    /// Records the last term of another server's log. Returns the highest one so far, including the local log's.
+    /// </summary>
     public long NoteLastTerm(long term) => _highestLastTerm = Math.Max(_highestLastTerm, Math.Max(term, Log.LastTerm));
 
-    /// <summary>Ends when <see cref="Entries"/> has received all entries that were known to be committed at the start.</summary>
+    /// <summary>Completes when <see cref="Entries"/> has received all entries known to be committed at startup.</summary>
     public Task<bool> Replay { get; }
 
-    /// <summary>Called when this leader has appended a list of members; for tests.</summary>
+    /// <summary>Test hook: called when this leader has appended a member list.</summary>
     public Action MembersAppended { get; set; } = static () => { };
 
     /// <summary>The name under which the node runs; <see langword="null"/> before <see cref="Start"/>.</summary>
     public string? Name { get; private set; }
 
-    /// <summary>Whether the node takes part in the cluster.</summary>
+    /// <summary>Whether the node participates in the cluster.</summary>
     public bool IsStarted
     {
         get => Volatile.Read(ref _isStarted);
         private set => Volatile.Write(ref _isStarted, value);
     }
 
-    /// <summary>The present term.</summary>
+    /// <summary>The current term.</summary>
     public long Term => ((IPersistentState)Log).Term;
 
     /// <summary>The time when the leader last wrote to this server; <see langword="null"/> if it never has.</summary>
@@ -110,24 +114,24 @@ internal sealed class DotNextNode : IAsyncDisposable
     public IReadOnlyList<string> MemberNames =>
         [.. Volatile.Read(ref _cluster)?.Members.Select(static member => MemberList.NameOf(member.EndPoint)) ?? []];
 
-    /// <summary>Whether the node knows a leader that has not been silent for too long.</summary>
+    /// <summary>Whether the node knows a leader that has not timed out.</summary>
     public bool HasLeader => Volatile.Read(ref _cluster)?.Leader is not null;
 
     /// <summary>Whether the node is in standby. DotNext also puts it there after a failed attempt to lead.</summary>
     public bool StandsBy => Volatile.Read(ref _cluster) is { Standby: true };
 
     /// <summary>
-    /// Whether this server leads in a term and has committed an entry of it. Throws when the node has failed, and the server
-    /// must then stop.
+    /// Whether this server is the leader of a term and has committed an entry in it. Throws if the node has failed, in which
+    /// case the server must stop.
     /// </summary>
     public bool LeadsIn(long term) => IsStarted && Volatile.Read(ref _cluster) is { } cluster
         && !cluster.LeadershipToken.IsCancellationRequested && Log.LedTerm == term && Term == term
 
-        // The first leader starts alone, and must append nothing before it has the other members.
+        // The first leader starts alone, and must append nothing until it has loaded the other members.
         && (Log.LastEntryIndex > 0 || cluster.Members.Count == Members.List.Members.Count);
 
     /// <summary>
-    /// Returns the reason why the log can no longer be written or applied; <see langword="null"/> while it can.
+    /// Returns the failure that prevents the log from being written or applied; <see langword="null"/> if there is none.
     /// </summary>
     public Exception? FindFault()
     {
@@ -141,11 +145,10 @@ internal sealed class DotNextNode : IAsyncDisposable
         Entries.HandOver.TakeTo(entries, applied, Log, _stopping.Token);
 
     /// <summary>
-    /// Starts to take part in the cluster, or starts again under another name. Must not be called while an earlier start is
-    /// under way.
+    /// Starts the node, or restarts it under another name. Must not be called while an earlier start is in progress.
     /// </summary>
     /// <param name="name">The name by which the members know this server.</param>
-    /// <param name="role">What the node does first.</param>
+    /// <param name="role">The node's initial role.</param>
     public void Start(string name, StartRole role)
     {
         IsStarted = false;
@@ -175,10 +178,12 @@ internal sealed class DotNextNode : IAsyncDisposable
             proposed);
     }
 
-    /// <summary>Appends the next list of members in the same way. Each server uses it from when it has applied it.</summary>
+    /// <summary>
+    /// Appends the next member list, with the same result as for an entry. Each server uses the list once it has applied it.
+    /// </summary>
     public LogIndex AppendMembers(MemberList members, Term term)
     {
-        // A former member may have had the name of a new one. What it has confirmed says nothing about the new one's log.
+        // A new member may reuse a former member's name, whose match index does not apply to the new member's log.
         foreach (EndPoint added in members.Members.Except(Members.List.Members))
         {
             _contacts.TryRemove(added, out _);
@@ -191,7 +196,7 @@ internal sealed class DotNextNode : IAsyncDisposable
         return index;
     }
 
-    /// <summary>Replicates to exactly these servers that are no members. Only the server's loop may call this.</summary>
+    /// <summary>Sets the non-voters to replicate to. Only the server loop may call this.</summary>
     public void ReplicateTo(Term term, IEnumerable<(string Name, DiskId Disk)> nonVoters) =>
         _nonVoters.Update((long)term.Value, nonVoters);
 
@@ -199,24 +204,26 @@ internal sealed class DotNextNode : IAsyncDisposable
     public Task<bool> ObserveTermAsync(long term) => Attempt(() => _cluster!.ObserveTermAsync(term, _stopping.Token));
 
     /// <summary>
-    /// Waits until everything committed before this call has been applied. Returns whether this server has led in the term
-    /// until then.
+    /// Waits until everything committed before this call has been applied. Returns whether this server was still the leader of
+    /// the term at that point.
     /// </summary>
     public Task<bool> ConfirmReadAsync(Term term) => Attempt(async () =>
     {
-        // This does not use DotNext's read barrier. For a leader that has just been replaced, that one retries without
-        // ever waiting, and the server's loop would hang in it.
+        // Avoids DotNext's read barrier: on a leader that was just deposed, it retries in a busy loop and would hang the server
+        // loop.
         long committed = Log.LastCommittedEntryIndex;
         await ReplicateAsync(committed).ConfigureAwait(false);
         return LeadsIn((long)term.Value);
     });
 
-    /// <summary>Stops leading and campaigning, or campaigns again. In standby, a server still votes.</summary>
+    /// <summary>Enters standby (no leading or campaigning) or leaves it. A server in standby still votes.</summary>
     public Task<bool> SetStandByAsync(bool standsBy) => Attempt(() => standsBy
         ? _cluster!.EnableStandbyModeAsync(_stopping.Token).AsTask()
         : _cluster!.RevertToNormalModeAsync(_stopping.Token).AsTask());
 
-    /// <summary>Returns what this leader has learned about a server in its term; <see langword="null"/> for nothing.</summary>
+    /// <summary>
+    /// Returns a server's replication progress in this leader's term; <see langword="null"/> if there is none.
+    /// </summary>
     public MemberContact? ContactOf(string name) =>
         (Members.List.Contains(name) ? ContactOf(MemberList.EndPointOf(name)) : null) ?? _nonVoters.ContactOf(name);
 
@@ -240,7 +247,8 @@ internal sealed class DotNextNode : IAsyncDisposable
         TaskContinuationOptions.ExecuteSynchronously,
         TaskScheduler.Default);
 
-    // The server finds its entries by index and term. So they must not go into a later term in which it leads again unnoticed.
+    // The server identifies its entries by index and term, so they must not be appended in a later term that it has won without
+    // noticing.
     private LogIndex Append<TEntry>(TEntry entry, Proposed proposed)
         where TEntry : IRaftLogEntry
     {
@@ -283,7 +291,7 @@ internal sealed class DotNextNode : IAsyncDisposable
         };
         cluster.LeaderChanged += (_, _) => _services.Wake();
 
-        // The node is stored before it starts, because it may lead before that call returns.
+        // The node is stored before it starts, because it may become leader before that call returns.
         Volatile.Write(ref _cluster, cluster);
         await cluster.StartAsync(token).ConfigureAwait(false);
         Members.ShowStored();
@@ -300,14 +308,14 @@ internal sealed class DotNextNode : IAsyncDisposable
         }
     }
 
-    // Waits until a majority has answered a message that is sent after this call, and an index is applied.
+    // Waits until a majority has responded to a message sent after this call, and the index is applied.
     private async Task ReplicateAsync(long index)
     {
         using var leads = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token, _cluster!.LeadershipToken);
         bool wasImmediate;
         do
         {
-            // If a round begins during this call, DotNext ends the wait at once, before any member has answered.
+            // If a round begins during this call, DotNext completes the wait immediately, before any member has responded.
             ValueTask round = _cluster.ForceReplicationAsync(leads.Token);
             wasImmediate = round.IsCompleted;
             await round.ConfigureAwait(false);
@@ -322,8 +330,8 @@ internal sealed class DotNextNode : IAsyncDisposable
         return true;
     });
 
-    // DotNext reports a lost leadership or a silent member with exceptions of many types, so every exception only means that
-    // the action has not succeeded. Faults of the node show in LeadsIn and FindFault. The server is woken for the result.
+    // DotNext reports lost leadership or an unresponsive member with many exception types, so any exception just means that the
+    // action failed. Node failures surface in IsLeaderIn and FindFault. The server loop is signaled on completion.
     private Task<bool> Attempt(Func<Task<bool>> action)
     {
         Task<bool> attempt = RunAsync();
@@ -372,13 +380,13 @@ internal sealed class DotNextNode : IAsyncDisposable
     }
 }
 
-/// <summary>What a node does first.</summary>
+/// <summary>The initial role of a node.</summary>
 internal enum StartRole
 {
     /// <summary>It follows and votes, but does not campaign.</summary>
     StandBy,
 
-    /// <summary>It campaigns when it hears no leader. The only member leads at once.</summary>
+    /// <summary>It campaigns when it does not hear from a leader. A sole member becomes leader immediately.</summary>
     Member,
 
     /// <summary>It has just formed the cluster, and leads in term 1 without an election.</summary>

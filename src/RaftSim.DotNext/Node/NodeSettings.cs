@@ -7,13 +7,13 @@ using RaftSim.Server;
 
 namespace RaftSim.DotNext;
 
-/// <summary>Translates the settings of a server for DotNext.</summary>
+/// <summary>Maps a server's options to DotNext's node configuration.</summary>
 /// <param name="options">The settings.</param>
 /// <param name="connections">The connections to the other servers.</param>
 /// <param name="loggers">Creates loggers.</param>
 internal sealed class NodeSettings(ServerOptions options, StreamConnections connections, ILoggerFactory loggers)
 {
-    /// <summary>The time between two messages to a follower.</summary>
+    /// <summary>The interval between two messages to a follower.</summary>
     public TimeSpan HeartbeatInterval => options.HeartbeatInterval.ToTimeSpan();
 
     /// <summary>Returns the configuration of a node.</summary>
@@ -35,7 +35,7 @@ internal sealed class NodeSettings(ServerOptions options, StreamConnections conn
             UpperElectionTimeout = (int)(timeout.Nanos / 500_000),
             HeartbeatThreshold = (double)options.HeartbeatInterval.Nanos / timeout.Nanos,
 
-            // DotNext has one limit for requests of every size. The connections have shorter ones, which depend on the size.
+            // DotNext has a single timeout for requests of any size. The connections enforce shorter, size-dependent timeouts.
             RequestTimeout = 2 * connections.Timeouts.ResponseTo((long)options.AppendBytesMax + Limits.CommandBytesMax),
             ConnectTimeout = connections.Timeouts.ConnectWait,
             LoggerFactory = new QuietLoggers(loggers),

@@ -3,8 +3,8 @@ using Microsoft.Extensions.Logging;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// Creates loggers for DotNext. It logs a warning at every heartbeat to a member that does not answer. The server
-/// reports that itself, once, so all messages of DotNext below a critical failure are logged at debug level.
+/// Creates loggers that lower DotNext's messages below critical to debug level. DotNext logs a warning on every heartbeat to an
+/// unresponsive member, which the server already reports once.
 /// </summary>
 internal sealed class QuietLoggers(ILoggerFactory loggers) : ILoggerFactory
 {
@@ -14,7 +14,7 @@ internal sealed class QuietLoggers(ILoggerFactory loggers) : ILoggerFactory
     /// <inheritdoc/>
     public void AddProvider(ILoggerProvider provider) => loggers.AddProvider(provider);
 
-    /// <summary>Does nothing, because the factory belongs to the program.</summary>
+    /// <summary>Does nothing, because the factory is owned by the application.</summary>
     public void Dispose()
     {
     }

@@ -3,15 +3,15 @@ using DotNext.Net.Cluster.Consensus.Raft;
 
 namespace RaftSim.DotNext;
 
-/// <summary>DotNext's node, which can also learn a higher term from a server that is no member.</summary>
+/// <summary>A DotNext node that can also adopt a higher term from a non-member.</summary>
 /// <param name="configuration">The configuration.</param>
 internal sealed class TermAwareCluster(RaftCluster.NodeConfiguration configuration) : RaftCluster(configuration)
 {
     /// <summary>Adopts a term and steps down, unless the node has a higher one (dissertation §3.3).</summary>
     public async Task ObserveTermAsync(long term, CancellationToken token)
     {
-        // DotNext changes its term safely only for a request. It rejects one with an unknown version after that, and before it
-        // looks at its log.
+        // DotNext updates its term safely only while handling a request, so this fakes one. Its unknown state version makes
+        // DotNext reject it after the term update and before it accesses the log.
         LogEntryProducer<EmptyLogEntry> none = new();
         await using (none.ConfigureAwait(false))
         {

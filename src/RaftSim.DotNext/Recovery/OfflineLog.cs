@@ -7,8 +7,8 @@ using RaftSim.Wire;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// The log in the data directory of a stopped server, in the form in which the tools get a log of the built-in engine. It reads
-/// the files without DotNext, which would write to them. The caller must hold the lock of the directory.
+/// Reads the log in a stopped server's data directory, in the same form that the storage tools use for the built-in engine. It
+/// bypasses DotNext, which would write to the files. The caller must hold the directory lock.
 /// </summary>
 internal sealed class OfflineLog
 {
@@ -20,9 +20,13 @@ internal sealed class OfflineLog
     // The servers of all configurations, by name.
     private readonly Dictionary<string, ServerId> _named = new(StringComparer.Ordinal);
 
-    /// <summary>Reads the log. Throws <see cref="ServerFailedException"/> if a server would refuse it or stop in it.</summary>
+    /// <summary>
+    /// Reads the log. Throws <see cref="ServerFailedException"/> if a server would reject it or fail while replaying it.
+    /// </summary>
     /// <param name="directory">The data directory.</param>
-    /// <param name="server">The server's own log, which has its identity, its snapshot and the first configuration.</param>
+    /// <param name="server">
+    /// The server's local log, which holds its identity, its snapshot and the initial configuration.
+    /// </param>
     public OfflineLog(string directory, LogReading server)
     {
         string engine = Path.Combine(directory, _engine);
@@ -38,7 +42,7 @@ internal sealed class OfflineLog
         if (!hasFiles && server.State.HardState.Term.Value >= NodeBootstrap.HasFiles)
         {
             throw new ServerFailedException(
-                $"{engine} is missing or damaged. Empty the whole data folder, so that this server joins as a new one");
+                $"{engine} is missing or corrupt. Empty the whole data folder, so that this server joins as a new one");
         }
 
         Start = server.Snapshot?.Snapshot.Last ?? default;
@@ -73,7 +77,7 @@ internal sealed class OfflineLog
     /// <summary>DotNext's entries, term and vote, with the server's identity, snapshot and segments.</summary>
     public LogReading Reading { get; }
 
-    /// <summary>The meaning of <see cref="Reading"/>.</summary>
+    /// <summary>The decoded contents of <see cref="Reading"/>.</summary>
     public LogContents Contents { get; }
 
     /// <summary>The position before the first entry.</summary>
@@ -97,7 +101,7 @@ internal sealed class OfflineLog
     /// <summary>The latest configuration up to <see cref="Commit"/>, which the server uses when it starts.</summary>
     public NamedConfiguration Committed { get; private set; } = NamedConfiguration.Empty;
 
-    /// <summary>What a server repairs at its start, and what only the server can check.</summary>
+    /// <summary>Notes on what the server will repair at startup, and on what only the server can verify.</summary>
     public IReadOnlyList<string> Notes => _notes;
 
     /// <summary>Whether a data directory belongs to this engine.</summary>
@@ -106,8 +110,8 @@ internal sealed class OfflineLog
     /// <summary>Returns the name of one of the server's own files, relative to the data directory.</summary>
     public static FileId InServerFolder(FileId file) => new($"{EngineMark.ServerFolder}/{file}");
 
-    // A server with a state on disk starts from that state's checkpoint, which may be later than the stub. DotNext then deletes
-    // the pages before the checkpoint.
+    // A server with an on-disk state machine starts from that state's checkpoint, which may be later than the stub snapshot.
+    // DotNext then deletes the pages before the checkpoint.
     private LogPosition FindStartOfStateOnDisk()
     {
         LogPosition start = _entries.FindStart(Start, StoredVote.Read(LogPath, _named).Term);

@@ -10,23 +10,25 @@ using IDotNextStateMachine = DotNext.Net.Cluster.Consensus.Raft.StateMachine.ISt
 
 namespace RaftSim.DotNext;
 
-// What could break, and why it does not:
-// 1. An index and a term identify two entries. The term is far above all that elections have used, and is durable before the
-//    first entry. A second attempt takes another term.
-// 2. A survivor without this log is elected. The others only vote by the new members until this server has replicated them
-//    (MemberAdvertisement). A server of release 0.3.0 adopts committed members at once, so the list is committed here only for
-//    one or two survivors, where every majority includes this server.
-// 3. No survivor is elected. A server reaches others only by its committed configuration. With two survivors the entries are
-//    always committed. With more, the recovery is refused if it would need that.
-// 4. An older member list replaces the new one. The new version is the index of its entry, which is above every list in the log.
-//    The stored version may be beyond the log, because lists also arrive outside it. Empty entries then fill the gap.
-// 5. An interruption leaves members that the log does not explain. The order is term, member list, configuration, commit index,
-//    member file. Until the last step the server counts votes as before, or completes the step itself from committed entries.
-//    A second attempt finds that the members differ from the configuration, and appends both entries again.
+// Safety argument (each hazard, and what prevents it):
+// 1. Two different entries share an index and term. The new term is far above any that elections have used, and is durable
+//    before the first entry is written. A retry uses another term.
+// 2. A survivor without this log is elected. The other survivors use the new member list only for voting until this server has
+//    replicated it (MemberAdvertisement). Release 0.3.0 adopts a committed member list immediately, so the list is committed
+//    here only for one or two survivors, where every majority includes this server.
+// 3. No survivor is elected. A server reaches its peers only through its committed configuration. With two survivors the
+//    entries are always committed. With more, a recovery that would need the commit is rejected.
+// 4. An older member list replaces the new one. The new version is the index of its entry, which is above every list in the
+//    log. The stored version may be beyond the end of the log, because lists also arrive out of band. Empty entries then fill
+//    the gap.
+// 5. An interruption leaves a member list that is inconsistent with the log. The write order is term, member list,
+//    configuration, commit index, member file. Until the last step the server counts votes as before, or completes that step
+//    itself from committed entries. A retry detects that the members differ from the configuration, and appends both entries
+//    again.
 // 6. The state machine misses entries. They are only stored here, and the server applies them when it starts.
 //
-// As with the built-in engine, only the operator can prevent that removed servers return with their old data directories, or that
-// a server with a shorter log is recovered. The command warns of both.
+// As with the built-in engine, only the operator can keep removed servers from returning with their old data directories, or
+// avoid recovering a server with a shorter log. The command warns about both.
 
 /// <summary>Writes a <see cref="MembershipRecovery"/> to DotNext's files. The directory must be locked.</summary>
 internal sealed class OfflineRecovery
@@ -55,7 +57,7 @@ internal sealed class OfflineRecovery
     /// <summary>Whether the survivors are a majority of DotNext's members. They then need no recovery.</summary>
     public bool IsMajority => _after.Names.Count(IsMember) > _log.Members.Members.Count / 2;
 
-    /// <summary>The risks that only this engine has.</summary>
+    /// <summary>Warnings about risks specific to this engine.</summary>
     public IReadOnlyList<string> Notes => _after.Servers.Count == 1 ? [] :
     [
         "the engine dotnext never replaces entries that a server has committed, so a server in --peers that has a longer log, "
@@ -66,8 +68,8 @@ internal sealed class OfflineRecovery
 
     /// <summary>Prepares a recovery. Returns <see langword="null"/> and the reason if this is not possible.</summary>
     /// <param name="log">The log.</param>
-    /// <param name="listed">The addresses of the servers that continue.</param>
-    /// <param name="prng">Random numbers, different ones for every call.</param>
+    /// <param name="listed">The addresses of the surviving servers.</param>
+    /// <param name="prng">A random number generator, which must produce different values for every call.</param>
     /// <param name="problem">Why the recovery is not possible; empty if it is.</param>
     public static OfflineRecovery? Prepare(OfflineLog log, IReadOnlyList<ServerAddress> listed, Prng prng, out string problem)
     {
@@ -90,7 +92,7 @@ internal sealed class OfflineRecovery
 
     /// <summary>
     /// Writes the recovery durably. Throws <see cref="DataFolderException"/> or <see cref="IOException"/> if the disk fails;
-    /// another recovery then completes it.
+    /// running the recovery again then completes it.
     /// </summary>
     public async Task WriteAsync()
     {
@@ -168,7 +170,7 @@ internal sealed class OfflineRecovery
         }
     }
 
-    // Tells DotNext where the log begins, and ignores the committed entries.
+    // Reports the start of the log to DotNext, and ignores the committed entries.
     private sealed class NoStateMachine(LogPosition start) : IDotNextStateMachine
     {
         public ISnapshot? Snapshot { get; } = start.Index > LogIndex.Zero ? new SnapshotEnd(start) : null;

@@ -3,14 +3,14 @@ using DotNext.Net.Cluster;
 
 namespace RaftSim.DotNext;
 
-/// <summary>Reads the file <c>state</c> of DotNext's log: a flag for the vote, the vote, and the term.</summary>
+/// <summary>Reads the file <c>state</c> of DotNext's log: a has-voted flag, the vote, and the term.</summary>
 internal static class StoredVote
 {
     private static readonly ServerId _unknown = new("unknown");
 
     /// <summary>Returns the term and the vote.</summary>
     /// <param name="path">The directory of the log.</param>
-    /// <param name="servers">The known servers by name. The file has only a hash of the name that got the vote.</param>
+    /// <param name="servers">The known servers by name. The file has only a hash of the name that was voted for.</param>
     public static HardState Read(string path, IReadOnlyDictionary<string, ServerId> servers)
     {
         byte[] bytes = File.ReadAllBytes(Path.Combine(path, "state"));

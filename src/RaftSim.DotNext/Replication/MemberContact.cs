@@ -3,8 +3,8 @@ using DotNext.Diagnostics;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// What a leader has learned about one member since its election. DotNext calls its failure detector after each answer.
-/// This one only records the answers, because autopilot decides which servers are removed.
+/// One member's match index and last contact since the leader's election. DotNext calls its failure detector after each
+/// response. This one only records responses, because autopilot decides which servers are removed.
 /// </summary>
 internal sealed class MemberContact(long term, Func<long> confirmed, Func<MonoTime> clock) : IFailureDetector
 {
@@ -17,7 +17,7 @@ internal sealed class MemberContact(long term, Func<long> confirmed, Func<MonoTi
     /// <summary>The last index that the member has on disk.</summary>
     public long Match => Volatile.Read(ref _match);
 
-    /// <summary>The time of the member's last answer; <see langword="null"/> if it never answered.</summary>
+    /// <summary>The time of the member's last response; <see langword="null"/> if it never responded.</summary>
     public MonoTime? AnsweredAt => Volatile.Read(ref _answeredAt) is >= 0 and var nanos ? new MonoTime(nanos) : null;
 
     /// <inheritdoc/>

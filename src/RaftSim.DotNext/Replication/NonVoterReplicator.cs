@@ -4,19 +4,19 @@ using DotNext.Net.Cluster.Consensus.Raft;
 
 namespace RaftSim.DotNext;
 
-// What could break, and why it does not:
+// Safety argument (each hazard, and what prevents it):
 // 1. A commit that counts a non-voter. DotNext and GatedLog count only members, and never see these responses.
 // 2. A deposed leader that overwrites entries. It sends only committed entries, which every later leader has, too.
 // 3. A non-voter with a higher term, which would reject every message. The leader adopts that term, as for a member.
 
-/// <summary>Sends the committed log to one server without a vote, for one term. DotNext replicates only to members.</summary>
+/// <summary>Replicates the committed log to one non-voter for one term, because DotNext replicates only to members.</summary>
 internal sealed class NonVoterReplicator : ILogEntryConsumer<IRaftLogEntry, Result<ReplicationStatus>>
 {
     private readonly DotNextNode _node;
     private readonly long _term;
     private IRaftClusterMember? _client;
 
-    // The message in progress: the entry before its first one, and the commit index.
+    // The message in flight: the entry before its first one, and the commit index.
     private (long PreviousIndex, long PreviousTerm, long Commit) _message;
     private long _confirmed;
 
@@ -27,7 +27,7 @@ internal sealed class NonVoterReplicator : ILogEntryConsumer<IRaftLogEntry, Resu
         Contact = new(term, () => _confirmed, clock);
     }
 
-    /// <summary>What the server has confirmed.</summary>
+    /// <summary>The non-voter's match index and last contact.</summary>
     public MemberContact Contact { get; }
 
     private GatedLog Log => _node.Log;
@@ -55,7 +55,7 @@ internal sealed class NonVoterReplicator : ILogEntryConsumer<IRaftLogEntry, Resu
                 continue;
             }
 
-            // After a rejection, the leader goes back until the logs match (dissertation §3.5).
+            // After a rejection, the leader lowers the next index until the logs match (dissertation §3.5).
             Contact.ReportHeartbeat();
             next = _confirmed > 0 ? _confirmed + 1 : Math.Min(next - 1, last + 1);
             if (next > CommitIndex)

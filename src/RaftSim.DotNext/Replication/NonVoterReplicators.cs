@@ -2,7 +2,7 @@ using RaftSim.Runtime;
 
 namespace RaftSim.DotNext;
 
-/// <summary>Runs a <see cref="NonVoterReplicator"/> for each server without a vote. Only the server's loop uses it.</summary>
+/// <summary>Runs a <see cref="NonVoterReplicator"/> for each non-voter. Used only by the server loop.</summary>
 /// <param name="node">The node.</param>
 /// <param name="settings">The settings for DotNext.</param>
 /// <param name="services">The services that the server provides.</param>
@@ -10,7 +10,7 @@ internal sealed class NonVoterReplicators(DotNextNode node, NodeSettings setting
 {
     private readonly Dictionary<Target, (NonVoterReplicator Replicator, CancellationTokenSource Stop)> _running = [];
 
-    // Includes those that are stopping, because the log must outlive their reads.
+    // Includes replicators that are stopping, because the log must outlive their reads.
     private readonly List<Task> _tasks = [];
 
     /// <summary>Starts and stops replicators, so that exactly these servers have one.</summary>
@@ -34,7 +34,7 @@ internal sealed class NonVoterReplicators(DotNextNode node, NodeSettings setting
         }
     }
 
-    /// <summary>Returns what a server has confirmed; <see langword="null"/> if it has no replicator.</summary>
+    /// <summary>Returns a non-voter's replication progress; <see langword="null"/> if it has no replicator.</summary>
     public MemberContact? ContactOf(string name) =>
         _running.FirstOrDefault(one => string.Equals(one.Key.Name, name, StringComparison.Ordinal)).Value.Replicator?.Contact;
 

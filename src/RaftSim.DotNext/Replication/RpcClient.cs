@@ -6,8 +6,8 @@ using DotNext.Net.Cluster.Consensus.Raft.Membership;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// DotNext's client for a server that is no member. DotNext creates clients only for members, so this one belongs to a second
-/// node. That node lists only this server, accepts no connections, and does nothing by itself.
+/// A DotNext RPC client for a non-member. DotNext creates clients only for members, so this one comes from a second, idle node.
+/// That node's only member is the target server; it accepts no connections and initiates nothing.
 /// </summary>
 internal sealed class RpcClient : IAsyncDisposable
 {
@@ -17,7 +17,7 @@ internal sealed class RpcClient : IAsyncDisposable
     /// <summary>Prepares the client.</summary>
     /// <param name="settings">Creates the configuration of a node.</param>
     /// <param name="ownName">The name under which requests are sent.</param>
-    /// <param name="name">The name of the server.</param>
+    /// <param name="name">The name of the target server.</param>
     public RpcClient(NodeSettings settings, string ownName, string name) =>
         _idle = new(settings.For(ownName, new FixedMembers(MemberList.Of([name])), standsBy: true, listens: false))
         {

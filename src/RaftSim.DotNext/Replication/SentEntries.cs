@@ -9,25 +9,27 @@ namespace RaftSim.DotNext;
 /// <summary>One message with entries from a leader to a follower, and the follower's response.</summary>
 /// <param name="sender">Sends the entries and returns the response.</param>
 /// <param name="term">The term of the leader.</param>
-/// <param name="limits">The size of a message. DotNext would send all entries that a follower lacks at once.</param>
+/// <param name="limits">
+/// The size limits of a message. DotNext would send all of a follower's missing entries in one message.
+/// </param>
 internal sealed class SentEntries(
     ILogEntryConsumer<IRaftLogEntry, Result<ReplicationStatus>> sender, long term, AppendLimits limits)
     : ILogEntryConsumer<IRaftLogEntry, Result<ReplicationStatus>>
 {
-    // Larger messages may take seconds, so they are copied and sent after the read. A read holds a lock of the log. A compaction
-    // waits for that, and all appends wait for the compaction.
+    // Larger messages may take seconds to send, so they are copied and sent after the read. A read holds a log lock, compaction
+    // waits for that lock, and all appends wait for compaction.
     private const long BytesUnderLockMax = 64 << 10;
 
     private BufferedEntry[]? _copies;
     private SnapshotEnd? _snapshot;
 
-    /// <summary>Stands for the follower, for one term.</summary>
+    /// <summary>Identifies the follower within one term.</summary>
     public object Sender => sender;
 
     /// <summary>Whether even a small message is sent after the read, so that this follower can never delay the leader.</summary>
     public bool NeverHoldsLock { get; init; }
 
-    /// <summary>The end of the log that the follower has confirmed, or 0.</summary>
+    /// <summary>The last index that the follower has acknowledged, or 0.</summary>
     public long Confirmed { get; private set; }
 
     /// <summary>Whether the limits have left entries for the next message.</summary>
@@ -114,15 +116,15 @@ internal sealed class SentEntries(
     }
 }
 
-/// <summary>The size of one message to a follower.</summary>
+/// <summary>The size limits of one message to a follower.</summary>
 /// <param name="Entries">The maximum number of entries.</param>
-/// <param name="Bytes">The maximum of their payloads. The first entry may exceed it.</param>
+/// <param name="Bytes">The maximum total payload size. The first entry may exceed it.</param>
 internal readonly record struct AppendLimits(int Entries, long Bytes)
 {
     /// <summary>No limits.</summary>
     public static AppendLimits None => new(int.MaxValue, long.MaxValue);
 
-    /// <summary>No entries.</summary>
+    /// <summary>No entries: an empty probe message.</summary>
     public static AppendLimits Probe => default;
 
     /// <summary>Returns how many of the first entries fit, and their bytes.</summary>

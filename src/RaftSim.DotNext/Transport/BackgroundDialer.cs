@@ -3,11 +3,11 @@ using System.Collections.Concurrent;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// Continues to connect after DotNext has stopped waiting, and keeps the connection for its next attempt. Otherwise no connection
-/// would ever be completed over a long distance. Thread-safe.
+/// Continues a connection attempt after DotNext has timed out, and keeps the connection for its retry. Otherwise connecting
+/// would never complete on a high-latency link. Thread-safe.
 /// </summary>
-/// <typeparam name="TKey">Identifies connections that can replace each other.</typeparam>
-/// <param name="timeout">The time for a connection. One that no caller takes is closed after twice this time.</param>
+/// <typeparam name="TKey">Identifies interchangeable connections.</typeparam>
+/// <param name="timeout">The connect timeout. An unclaimed connection is closed after twice this time.</param>
 internal sealed class BackgroundDialer<TKey>(TimeSpan timeout) : IDisposable
     where TKey : notnull
 {
@@ -32,7 +32,7 @@ internal sealed class BackgroundDialer<TKey>(TimeSpan timeout) : IDisposable
         }
     }
 
-    /// <summary>Closes the connections that no caller has taken, each as soon as its attempt has ended.</summary>
+    /// <summary>Closes the unclaimed connections, each as soon as its attempt has ended.</summary>
     public void Dispose() => _disposed.TrySetResult();
 
     private async Task<Stream> DialAsync(Func<CancellationToken, Task<Stream>> dial)

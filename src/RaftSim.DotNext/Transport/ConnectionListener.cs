@@ -5,7 +5,9 @@ using Microsoft.AspNetCore.Connections;
 namespace RaftSim.DotNext;
 
 /// <summary>Queues incoming connections until DotNext accepts them.</summary>
-/// <param name="listening">Called with this listener when DotNext binds it, and with <see langword="null"/> at the end.</param>
+/// <param name="listening">
+/// Called with this listener when DotNext binds it, and with <see langword="null"/> when it unbinds.
+/// </param>
 internal sealed class ConnectionListener(Action<ConnectionListener?> listening) : IConnectionListener, IConnectionListenerFactory
 {
     private readonly Channel<ConnectionContext> _connections = Channel.CreateUnbounded<ConnectionContext>();

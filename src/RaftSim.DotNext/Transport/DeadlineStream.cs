@@ -1,18 +1,18 @@
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// Fails a connection on which a request takes too long. Requests and responses alternate, and responses are small. So a client
-/// allows time for each byte of its request, and a server for each pause until it responds.
+/// Enforces request timeouts on a connection. Requests and responses alternate, and responses are small. So the client's
+/// timeout scales with the request size, and the server applies an idle timeout between reads until it responds.
 /// </summary>
 /// <param name="inner">The connection.</param>
-/// <param name="timeouts">The limits.</param>
+/// <param name="timeouts">The timeouts.</param>
 /// <param name="isClient">Whether this end sends the requests.</param>
 internal sealed class DeadlineStream(Stream inner, RpcTimeouts timeouts, bool isClient) : Stream
 {
     private readonly CancellationTokenSource _deadline = new();
     private long _requestBytes;
 
-    /// <summary>Cancelled when a limit has expired.</summary>
+    /// <summary>Cancelled when a timeout has expired.</summary>
     public CancellationToken Expired => _deadline.Token;
 
     /// <inheritdoc/>

@@ -1,6 +1,6 @@
 namespace RaftSim.DotNext;
 
-/// <summary>The time limits of DotNext's connections.</summary>
+/// <summary>The timeouts of DotNext's connections.</summary>
 /// <param name="Election">The election timeout, from which they derive.</param>
 internal readonly record struct RpcTimeouts(TimeSpan Election)
 {
@@ -8,17 +8,19 @@ internal readonly record struct RpcTimeouts(TimeSpan Election)
     private const double BytesPerSecondMin = 128 << 10;
 
     /// <summary>
-    /// The time for a small request, and for a pause in a large one. A candidate waits for all responses, so this must be
-    /// shorter than the time until the next candidate campaigns.
+    /// The timeout for a small request, and the idle timeout within a large one. A candidate waits for all responses, so this
+    /// must be shorter than the time until the next candidate campaigns.
     /// </summary>
     public TimeSpan Response => Election * 0.8;
 
-    /// <summary>How long one request waits for a connection, for the same reason.</summary>
+    /// <summary>How long one request waits for a connection. It is short for the same reason.</summary>
     public TimeSpan ConnectWait => Election / 2;
 
-    /// <summary>The time to connect, which may span requests. It takes three round trips, or five with TLS.</summary>
+    /// <summary>
+    /// The connect timeout, which may span several requests. Connecting takes three round trips, or five with TLS.
+    /// </summary>
     public TimeSpan Connect => Election * 2;
 
-    /// <summary>Returns the time for a request of this size.</summary>
+    /// <summary>Returns the timeout for a request of this size.</summary>
     public TimeSpan ResponseTo(long bytes) => Response + TimeSpan.FromSeconds(bytes / BytesPerSecondMin);
 }

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace RaftSim.DotNext;
 
-/// <summary>Uses a stream as a connection.</summary>
+/// <summary>Adapts a stream to a <see cref="ConnectionContext"/>.</summary>
 internal sealed class StreamConnection : ConnectionContext, IDuplexPipe
 {
     private readonly Stream _stream;
@@ -13,7 +13,7 @@ internal sealed class StreamConnection : ConnectionContext, IDuplexPipe
     {
         _stream = stream;
 
-        // This also ends the handling of a request, which holds a lock that votes need.
+        // A timeout also cancels the request handler, which holds a lock that vote requests need.
         ConnectionClosed = stream.Expired;
         Input = PipeReader.Create(stream, new StreamPipeReaderOptions(leaveOpen: true));
         Output = PipeWriter.Create(stream, new StreamPipeWriterOptions(leaveOpen: true));

@@ -8,16 +8,17 @@ using RaftSim.Runtime;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// DotNext's connections over the transport of the server. Each begins with the identity of the data folder for which
-/// it is meant, because a server with an emptied folder must not answer for its former self.
+/// Carries DotNext's connections over the server's transport. Each starts with a handshake that names the target's data
+/// directory id, because a server whose directory was wiped must not respond under its former identity.
 /// </summary>
 /// <remarks>
-/// A server that does not run at its configured address may be a copy, which must not get votes. It inverts the bits of
-/// that identity, and adds its own and its address. Only a server that agrees that it has moved accepts it.
+/// A server that is not running at its configured address may be a clone, which must not receive votes. It sends the target id
+/// with its bits inverted, followed by its own id and a hash of its address. Only a peer that has accepted the address change
+/// accepts the connection.
 /// </remarks>
 /// <param name="transport">Carries the streams.</param>
-/// <param name="own">The data folder of this server.</param>
-/// <param name="timeouts">The time limits.</param>
+/// <param name="own">The id of this server's data directory.</param>
+/// <param name="timeouts">The timeouts.</param>
 internal sealed class StreamConnections(IStreamTransport transport, DiskId own, RpcTimeouts timeouts)
     : IConnectionFactory, IConnectionListenerFactory, IDisposable
 {
@@ -27,10 +28,10 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId own, 
     private readonly BackgroundDialer<(Route Route, ServerAddress MovedTo)> _dialer = new(timeouts.Connect);
     private volatile Routes _routes = new([], default);
 
-    /// <summary>The time limits.</summary>
+    /// <summary>The timeouts.</summary>
     public RpcTimeouts Timeouts => timeouts;
 
-    /// <summary>Where the members are. Any thread may set this.</summary>
+    /// <summary>The routing table. Any thread may set this.</summary>
     public Routes Routes
     {
         get => _routes;
@@ -107,7 +108,7 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId own, 
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
         {
-            // The other side will try again.
+            // The other side will retry.
         }
 
         await stream.DisposeAsync().ConfigureAwait(false);
@@ -128,13 +129,13 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId own, 
     }
 }
 
-/// <summary>Where a member is.</summary>
+/// <summary>The route to a member.</summary>
 /// <param name="Name">The name by which DotNext knows it.</param>
-/// <param name="Disk">Its data folder.</param>
-/// <param name="Address">The address from which it counts.</param>
+/// <param name="Disk">The id of its data directory.</param>
+/// <param name="Address">The address accepted for it.</param>
 internal sealed record Route(string Name, DiskId Disk, ServerAddress Address);
 
-/// <summary>Where the servers are.</summary>
+/// <summary>The routing table for all servers.</summary>
 /// <param name="Members">The members and the non-voters.</param>
 /// <param name="MovedTo">The address of this server if it is not the configured one; otherwise none.</param>
 internal sealed record Routes(IReadOnlyList<Route> Members, ServerAddress MovedTo);

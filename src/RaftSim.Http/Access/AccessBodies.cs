@@ -4,17 +4,15 @@ using System.Text;
 
 namespace RaftSim.Http.Access;
 
-/// <summary>
-/// Writes tokens and policies as replies contain them. Source: Nomad HTTP API, "ACL Tokens" and "ACL Policies".
-/// </summary>
+/// <summary>Serializes tokens and policies for responses. Source: Nomad HTTP API, "ACL Tokens" and "ACL Policies".</summary>
 internal static class AccessBodies
 {
     /// <summary>Writes a token.</summary>
-    /// <param name="json">The reply.</param>
+    /// <param name="json">The JSON writer.</param>
     /// <param name="stored">The token.</param>
     /// <param name="secret">
-    /// Its secret if it is new or the caller has sent it, or else an empty text: the cluster does not store it.
-    /// <see langword="null"/> for the short form in lists.
+    /// The secret if the token is new or the client sent it; otherwise empty, because the cluster does not store secrets.
+    /// <see langword="null"/> selects the short form used in lists.
     /// </param>
     public static void Token(NomadJson json, Stored<StoredToken> stored, string? secret)
     {
@@ -94,7 +92,7 @@ internal static class AccessBodies
         }
     }
 
-    // Clients compare it to see whether the content has changed.
+    // Clients compare the hash to detect content changes.
     private static string HashOf(string[] parts) =>
         Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', parts))));
 

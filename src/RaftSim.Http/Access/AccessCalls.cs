@@ -3,37 +3,37 @@ using RaftSim.Server;
 
 namespace RaftSim.Http.Access;
 
-/// <summary>What a read has found.</summary>
-/// <param name="Index">The index of its last change; <see langword="null"/> if the sender must not see it.</param>
-/// <param name="Answer">Creates the reply.</param>
+/// <summary>The result of a token or policy lookup.</summary>
+/// <param name="Index">The index of its last change; <see langword="null"/> if the client must not see it.</param>
+/// <param name="Answer">Creates the response.</param>
 internal readonly record struct Found(LogIndex? Index, Func<Answer> Answer);
 
-/// <summary>The steps that the endpoints below <c>/v1/acl/</c> share. Source: Nomad HTTP API, "Blocking Queries".</summary>
-/// <param name="calls">The steps that all endpoints share.</param>
-/// <param name="bodies">Reads the bodies of requests.</param>
+/// <summary>Request handling shared by the endpoints under <c>/v1/acl/</c>. Source: Nomad HTTP API, "Blocking Queries".</summary>
+/// <param name="calls">The shared request pipeline.</param>
+/// <param name="bodies">Reads request bodies.</param>
 /// <param name="time">The clock.</param>
 internal sealed class AccessCalls(ApiCalls calls, BodyReader bodies, TimeProvider time)
 {
-    // A server that has lost its leader sees no change, so a waiting read asks the leader again.
+    // A server that has lost its leader sees no changes, so a blocking query periodically rechecks with the leader.
     private static readonly TimeSpan _confirmEvery = TimeSpan.FromSeconds(2);
 
-    /// <summary>The result of a read that the sender has no right to.</summary>
+    /// <summary>The result of a read that the client has no permission for.</summary>
     public static Found Denied => new(null, static () => Answer.Error(StatusCodes.Status403Forbidden, "Permission denied"));
 
-    /// <summary>The reply of a write that has nothing to say.</summary>
+    /// <summary>The empty response to a successful write.</summary>
     public static Answer Done => Answer.Empty(StatusCodes.Status200OK);
 
     /// <summary>The current time.</summary>
     public DateTimeOffset Now => time.GetUtcNow();
 
-    /// <summary>Creates the reply to an invalid request.</summary>
+    /// <summary>Creates the response to an invalid request.</summary>
     public static Answer Bad(string text) => Answer.Error(StatusCodes.Status400BadRequest, text);
 
-    /// <summary>Writes records, and creates the reply from the index of the entry.</summary>
+    /// <summary>Writes records and creates the response from the index of the log entry.</summary>
     /// <param name="request">The request.</param>
-    /// <param name="writes">The writes; the first is the one that was asked for.</param>
-    /// <param name="answer">Creates the reply if they were written.</param>
-    /// <param name="conflict">The reply if they were not; <see langword="null"/> for the usual one.</param>
+    /// <param name="writes">The writes; the first is the one that the client requested.</param>
+    /// <param name="answer">Creates the response on success.</param>
+    /// <param name="conflict">The response if they were not applied; <see langword="null"/> for the default.</param>
     public static Task<Answer> WriteAsync(
         ApiRequest request, IReadOnlyList<RecordWrite> writes, Func<LogIndex, Answer> answer, Answer? conflict = null)
     {
@@ -62,7 +62,7 @@ internal sealed class AccessCalls(ApiCalls calls, BodyReader bodies, TimeProvide
     /// <param name="context">The request.</param>
     /// <param name="methods">The methods of the path, separated by spaces.</param>
     /// <param name="answer">The handler.</param>
-    /// <param name="isAlwaysOn">Whether the path also answers while access control is off.</param>
+    /// <param name="isAlwaysOn">Whether the path is also served while ACLs are disabled.</param>
     public Task ServeAsync(HttpContext context, string methods, Func<ApiRequest, Task<Answer>> answer, bool isAlwaysOn = false) =>
         calls.ServeAsync(context, async request =>
         {
@@ -87,7 +87,7 @@ internal sealed class AccessCalls(ApiCalls calls, BodyReader bodies, TimeProvide
         return failure ?? await answer(value!).ConfigureAwait(false);
     }
 
-    /// <summary>Passes the tokens and policies to a handler: those of the leader, unless stale ones are enough.</summary>
+    /// <summary>Passes the ACL state to a handler: the leader's, unless a stale read is allowed.</summary>
     public async Task<Answer> WithKnownAsync(ApiRequest request, bool isStale, Func<KnownAccess, Task<Answer>> answer)
     {
         AccessCopy copy = calls.Access.CopyOf(request.Server);
@@ -97,8 +97,8 @@ internal sealed class AccessCalls(ApiCalls calls, BodyReader bodies, TimeProvide
     }
 
     /// <summary>
-    /// Answers a read. With <c>index</c>, waits until what it finds has a higher one. The sender's rights are checked again
-    /// after each change, because its token may end meanwhile.
+    /// Serves a read. With <c>index</c>, it is a blocking query that waits until the result has a higher index. Permissions are
+    /// rechecked after each change, because the token may expire or be revoked in the meantime.
     /// </summary>
     public async Task<Answer> ReadAsync(ApiRequest request, Func<KnownAccess, Caller, Found> find)
     {
@@ -150,7 +150,7 @@ internal sealed class AccessCalls(ApiCalls calls, BodyReader bodies, TimeProvide
         }
     }
 
-    // A read checks its parameters before the rights, as in Nomad. No body is read without the rights.
+    // As in Nomad, a read validates its parameters before checking permissions. No body is read without permission.
     private Answer? Objection(ApiRequest request, string methods, bool isAlwaysOn) => request.Method switch
     {
         var method when !methods.Split(' ').Contains(method, StringComparer.Ordinal) => ApiCalls.WrongMethod,

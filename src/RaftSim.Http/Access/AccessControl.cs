@@ -6,11 +6,11 @@ using RaftSim.Server;
 namespace RaftSim.Http.Access;
 
 /// <summary>
-/// Determines the rights of a request's sender from the tokens and policies of the settings and of the cluster. Source:
-/// Nomad, "Authentication" of its HTTP API.
+/// Resolves a client's permissions from the tokens and policies in the local settings and in the cluster. Source: Nomad HTTP
+/// API, "Authentication".
 /// </summary>
 /// <param name="options">The settings.</param>
-/// <param name="time">The clock by which tokens expire.</param>
+/// <param name="time">The clock for token expiration.</param>
 internal sealed class AccessControl(AccessOptions options, TimeProvider time)
 {
     private readonly AccessLog _log = new(time);
@@ -21,17 +21,15 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
 
     private AccessSettings Settings { get => options.Replaced ?? field; } = new(options);
 
-    /// <summary>
-    /// Returns why a request with these rights must not continue; <see langword="null"/> if it has those that it needs.
-    /// </summary>
+    /// <summary>Returns the error if a required permission is missing; otherwise <see langword="null"/>.</summary>
     public static ErrorReply? Denial(AccessRights rights, AccessRights needed) => rights.HasFlag(needed) ? null : Refusal(rights);
 
-    /// <summary>Returns the error for a request whose rights are not enough.</summary>
+    /// <summary>Returns the error for a request with insufficient permissions.</summary>
     public static ErrorReply Refusal(AccessRights rights) => rights.HasFlag(AccessRights.NotKnown)
         ? new(ServerErrorKind.NoLeader, "No cluster leader")
         : new(ServerErrorKind.Refused, "Permission denied") { Reason = ReasonCode.NotPermitted };
 
-    /// <summary>Returns the secret of the token in a request, or an empty text if it has no token.</summary>
+    /// <summary>Returns the secret of the token in a request, or an empty string if it has no token.</summary>
     public static string SecretOf(IHeaderDictionary headers)
     {
         string token = headers["X-Nomad-Token"].ToString().Trim();
@@ -46,14 +44,16 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
     }
 
     /// <summary>
-    /// Returns the rights of the sender, which are all rights if access control is off. The server's own records decide, so that
-    /// a cluster without a leader still answers. A follower asks its leader before it denies a request, because the token may be
-    /// new.
+    /// Returns the client's permissions; all of them if ACLs are disabled. Uses the server's local records, so that it works
+    /// without a leader. A follower checks with its leader before denying a request, because the token may be new.
     /// </summary>
     /// <param name="context">The request.</param>
-    /// <param name="server">The server that is asked.</param>
-    /// <param name="needed">The rights that the request needs. Without any, it never waits for a leader.</param>
-    /// <param name="isChange">Whether a follower also asks before it allows the request: the token may just have ended.</param>
+    /// <param name="server">The server that handles the request.</param>
+    /// <param name="needed">The required permissions. If there are none, it never waits for a leader.</param>
+    /// <param name="isChange">
+    /// Whether a follower also checks with the leader before allowing the request, because the token may just have been
+    /// revoked.
+    /// </param>
     public async ValueTask<AccessRights> RightsOfAsync(
         HttpContext context, IOperator server, AccessRights needed = AccessRights.OperatorRead, bool isChange = false)
     {
@@ -61,11 +61,11 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
         return (await CallerOfAsync(context, server, isAllowed, isChange).ConfigureAwait(false)).Rights;
     }
 
-    /// <summary>Returns the sender, in the same way as <see cref="RightsOfAsync"/> returns its rights.</summary>
+    /// <summary>Identifies the client, in the same way as <see cref="RightsOfAsync"/>.</summary>
     /// <param name="context">The request.</param>
-    /// <param name="server">The server that is asked.</param>
-    /// <param name="isAllowed">Whether a sender may make the request; <see langword="null"/> if everyone may.</param>
-    /// <param name="isChange">Whether a follower also asks before it allows the request.</param>
+    /// <param name="server">The server that handles the request.</param>
+    /// <param name="isAllowed">Whether a client may make the request; <see langword="null"/> if every client may.</param>
+    /// <param name="isChange">Whether a follower also checks with the leader before allowing the request.</param>
     public async ValueTask<Caller> CallerOfAsync(
         HttpContext context, IOperator server, Func<Caller, bool>? isAllowed, bool isChange)
     {
@@ -88,14 +88,14 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
         return copy.Latest is { IsComplete: true } latest ? Identify(context, latest.Known) : new(null, AccessRights.NotKnown);
     }
 
-    /// <summary>Returns the copy of a server's tokens and policies.</summary>
+    /// <summary>Returns the cache of a server's tokens and policies.</summary>
     public AccessCopy CopyOf(IOperator server) =>
         _copy is { } copy && ReferenceEquals(copy.Server, server) ? copy : _copy = new(server, time);
 
-    /// <summary>Returns the sender of a request by the tokens and policies that were last read.</summary>
+    /// <summary>Identifies the client from the cached tokens and policies.</summary>
     public Caller Identify(HttpContext context) => Identify(context, _copy?.Latest.Known ?? KnownAccess.None);
 
-    /// <summary>Returns the sender of a request by the settings and by these tokens and policies of the cluster.</summary>
+    /// <summary>Identifies the client from the local settings and the given ACL state of the cluster.</summary>
     public Caller Identify(HttpContext context, KnownAccess cluster)
     {
         if (!options.Enabled)
@@ -130,7 +130,7 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
 
     /// <summary>Logs that a request was denied.</summary>
     /// <param name="context">The request.</param>
-    /// <param name="reason">Why; <see langword="null"/> if it is because of the token.</param>
+    /// <param name="reason">The reason; <see langword="null"/> if the token is the cause.</param>
     public void LogDenial(HttpContext context, string? reason = null) =>
         _log.Denied(context, reason ?? Identify(context).Describe());
 

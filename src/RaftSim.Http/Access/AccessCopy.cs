@@ -4,14 +4,14 @@ using RaftSim.Server;
 namespace RaftSim.Http.Access;
 
 /// <summary>
-/// Keeps a copy of one server's tokens and policies, and sends the requests that <see cref="RecordCopy{T}"/> decides on.
+/// Caches one server's tokens and policies. <see cref="RecordCopy{T}"/> decides which requests to send; this class sends them.
 /// Thread-safe.
 /// </summary>
 /// <param name="server">The server.</param>
-/// <param name="time">The clock for waiting.</param>
+/// <param name="time">The clock for timeouts and polling.</param>
 internal sealed class AccessCopy(IOperator server, TimeProvider time)
 {
-    // How often a server that reports no changes is asked for them.
+    // The polling interval for a server that has no change notifications.
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _gate = new();
@@ -20,16 +20,16 @@ internal sealed class AccessCopy(IOperator server, TimeProvider time)
     /// <summary>The server.</summary>
     public IOperator Server => server;
 
-    /// <summary>The latest copy.</summary>
+    /// <summary>The latest cached state.</summary>
     public RecordCopy<KnownAccess> Latest => _latest;
 
-    /// <summary>Brings the copy up to date. Returns the reason if that fails.</summary>
-    /// <param name="isStale">Whether the server's own records are enough; otherwise the leader is asked.</param>
-    /// <param name="cancellation">Ends the wait.</param>
+    /// <summary>Refreshes the cache. Returns the error on failure.</summary>
+    /// <param name="isStale">Whether the server's local records suffice; otherwise reads from the leader.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
     public async ValueTask<ErrorReply?> UpdateAsync(bool isStale, CancellationToken cancellation)
     {
-        // The server publishes this index before it answers the caller that wrote the records. So most requests need no answer
-        // of the server's loop.
+        // The server publishes this index before it replies to the client that wrote the records, so most requests need no
+        // round trip through the server's event loop.
         RecordCopy<KnownAccess> copy = _latest;
         if (isStale && server is ServerHost { Status: { IsStarted: true } status } && copy.Includes(status.RecordsIndex))
         {
@@ -48,7 +48,7 @@ internal sealed class AccessCopy(IOperator server, TimeProvider time)
         return reply as ErrorReply;
     }
 
-    /// <summary>Adds what the leader has and the server lacks so far.</summary>
+    /// <summary>Fetches the records that the leader has and this server does not have yet.</summary>
     public async Task CatchUpAsync(CancellationToken cancellation)
     {
         AgentReply? agent = await server.RequestAsync(new GetAgentRequest(), cancellation).ConfigureAwait(false) as AgentReply;
@@ -75,7 +75,7 @@ internal sealed class AccessCopy(IOperator server, TimeProvider time)
         }
     }
 
-    /// <summary>Waits until the server has records from after an index, or until the time is over.</summary>
+    /// <summary>Waits until the server has records newer than the index, or until the timeout.</summary>
     public Task WhenChangedAsync(LogIndex index, TimeSpan wait, CancellationToken cancellation) => WithinAsync(
         wait,
         end => server is ServerHost host ? host.WhenStatusAsync(now => now.RecordsIndex > index, end) : AskUntilAsync(index, end),
@@ -99,7 +99,7 @@ internal sealed class AccessCopy(IOperator server, TimeProvider time)
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            // The caller continues with what is known.
+            // Timed out; the caller continues with the cached state.
         }
     }
 }

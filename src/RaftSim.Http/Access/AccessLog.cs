@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace RaftSim.Http.Access;
 
-/// <summary>Logs denied requests without filling the log: the first few of each minute, and the number of the others.</summary>
+/// <summary>Rate-limited log of denied requests: logs the first few per minute and counts the rest.</summary>
 /// <param name="time">The clock.</param>
 internal sealed partial class AccessLog(TimeProvider time)
 {
@@ -16,7 +16,7 @@ internal sealed partial class AccessLog(TimeProvider time)
     private long _since;
     private long _count;
 
-    /// <summary>Logs that a policy of the settings is read by the rules of version 0.1.</summary>
+    /// <summary>Warns that a policy in the local settings is interpreted with the semantics of version 0.1.</summary>
     public static void Outdated(HttpContext context, string problem) => LogOutdated(LoggerOf(context), problem);
 
     /// <summary>Logs a denied request, or counts it.</summary>
@@ -44,7 +44,7 @@ internal sealed partial class AccessLog(TimeProvider time)
         if (count <= LinesMax)
         {
             string request = $"{UserText.Bare(context.Request.Method)} {context.GetEndpoint()?.DisplayName}";
-            LogDenied(LoggerOf(context), request, context.Connection.RemoteIpAddress?.ToString() ?? "a caller", reason);
+            LogDenied(LoggerOf(context), request, context.Connection.RemoteIpAddress?.ToString() ?? "a client", reason);
         }
         else if (count == LinesMax + 1)
         {

@@ -8,8 +8,8 @@ namespace RaftSim.Http.Access;
 
 /// <summary>A policy as the cluster stores it.</summary>
 /// <param name="Description">Its description.</param>
-/// <param name="Rules">Its rules in the form that every version reads: <see cref="OldPolicyText"/>.</param>
-/// <param name="Text">The rules as they were written, if that form cannot express them.</param>
+/// <param name="Rules">Its rules in the legacy format, which every version can parse: <see cref="OldPolicyText"/>.</param>
+/// <param name="Text">The original source of the rules, if the legacy format cannot express them.</param>
 /// <param name="Job">The job that it is for, which has no effect here.</param>
 internal sealed record StoredPolicy(string Description, string Rules, string? Text = null, PolicyJob? Job = null)
 {
@@ -42,7 +42,7 @@ internal sealed record StoredToken(
     DateTimeOffset? ExpirationTime)
 {
     /// <summary>
-    /// The lifetime that was asked for, in nanoseconds; 0 for none. Tokens of version 0.1 and the first one lack it.
+    /// The requested TTL in nanoseconds; 0 for none. Absent in tokens of version 0.1 and in the bootstrap token.
     /// </summary>
     public long? TtlNanos { get; init; }
 }
@@ -55,7 +55,9 @@ internal sealed record StoredToken(
 /// <param name="ModifyIndex">The index of the entry that last wrote it.</param>
 internal sealed record Stored<T>(string Name, T What, LogIndex CreateIndex = default, LogIndex ModifyIndex = default)
 {
-    /// <summary>The index for a check-and-set. The others are as callers count, which is higher after a restore.</summary>
+    /// <summary>
+    /// The raw index for check-and-set. The other indexes are the client-visible ones, which are shifted up after a restore.
+    /// </summary>
     public ulong Cas { get; init; }
 }
 
@@ -71,24 +73,26 @@ internal static class AccessRecords
     /// <summary>The prefix of a token's accessor.</summary>
     public const string TokenPrefix = Prefix + "token/";
 
-    /// <summary>An empty record that is written whenever a policy is deleted. Its index dates the list of policies.</summary>
+    /// <summary>
+    /// An empty record that is written whenever a policy is deleted, so that deletions advance the index of the policy list.
+    /// </summary>
     public const string PolicyDeleted = Prefix + "deleted/policy";
 
     /// <summary>The same for tokens.</summary>
     public const string TokenDeleted = Prefix + "deleted/token";
 
-    // The default escapes each quote with six bytes, for web pages. No record is part of one.
+    // The default encoder escapes each quote with six bytes, for HTML safety. Records are never embedded in HTML.
     private static readonly AccessJson _json = new(new()
     {
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
         DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     });
 
-    /// <summary>Returns the value of a record.</summary>
+    /// <summary>Serializes the value of a record.</summary>
     /// <typeparam name="T">The type of the content.</typeparam>
     public static byte[] ValueOf<T>(T what) => JsonSerializer.SerializeToUtf8Bytes(what, typeof(T), _json);
 
-    /// <summary>Reads a record, removes the prefix from its name, and raises its indexes by a shift.</summary>
+    /// <summary>Deserializes a record, strips the prefix from its name, and adds the index shift to its indexes.</summary>
     /// <typeparam name="T">The type of the content.</typeparam>
     public static Stored<T> Read<T>(ClusterRecord record, string prefix, ulong shift = 0) => new(
         record.Name[prefix.Length..],

@@ -1,12 +1,12 @@
 namespace RaftSim.Http.Access;
 
 /// <summary>
-/// The rights of a token. Source: Nomad's ACL policies, and the access that its documentation states for each endpoint.
+/// The permissions of a token. Source: Nomad's ACL policies, and the access that its documentation states for each endpoint.
 /// </summary>
 [Flags]
 internal enum AccessRights
 {
-    /// <summary>No rights.</summary>
+    /// <summary>No permissions.</summary>
     None = 0,
 
     /// <summary>Reads the autopilot configuration and health.</summary>
@@ -21,10 +21,10 @@ internal enum AccessRights
     /// <summary>Lists the members.</summary>
     NodeRead = 8,
 
-    /// <summary>No endpoint here needs this right.</summary>
+    /// <summary>No endpoint here requires this permission.</summary>
     NodeWrite = 16,
 
-    /// <summary>Reads the information that a server gives about itself.</summary>
+    /// <summary>Reads a server's agent information.</summary>
     AgentRead = 32,
 
     /// <summary>Removes servers from the cluster.</summary>
@@ -34,13 +34,15 @@ internal enum AccessRights
     Management = 128,
 
     /// <summary>
-    /// The rights are not known yet, because this server has just started and there is no leader to ask for the tokens.
+    /// The permissions are unknown, because this server has just started and there is no leader to fetch the tokens from.
     /// </summary>
     NotKnown = 256,
 
-    /// <summary>Reads its own token and policies. Every request has this right, unless its token is unknown or expired.</summary>
+    /// <summary>
+    /// Reads its own token and policies. Every request has this permission, unless its token is unknown or expired.
+    /// </summary>
     Valid = 512,
 
-    /// <summary>All rights, which a management token has.</summary>
+    /// <summary>All permissions, which a management token has.</summary>
     All = OperatorRead | OperatorWrite | SnapshotSave | NodeRead | NodeWrite | AgentRead | AgentWrite | Management | Valid,
 }

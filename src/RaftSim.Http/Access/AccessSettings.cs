@@ -4,7 +4,7 @@ using RaftSim.Http.Access.Policies;
 
 namespace RaftSim.Http.Access;
 
-/// <summary>The evaluated <see cref="AccessOptions"/>: the rules of each policy, and the hash of each token.</summary>
+/// <summary>The parsed <see cref="AccessOptions"/>: the rules of each policy, and the hash of each token.</summary>
 internal sealed class AccessSettings
 {
     /// <summary>The policy that applies to requests without a token.</summary>
@@ -51,22 +51,22 @@ internal sealed class AccessSettings
         }
     }
 
-    /// <summary>The problems of the options, each in one line.</summary>
+    /// <summary>The validation errors of the options, one line each.</summary>
     public IReadOnlyList<string> Problems => _problems;
 
     /// <summary>The rules of each policy by its name.</summary>
     public IReadOnlyDictionary<string, PolicyRules> Policies => _policies;
 
-    /// <summary>The rules of each policy for the paths of variables.</summary>
+    /// <summary>The rules of each policy for variable paths.</summary>
     public IReadOnlyDictionary<string, PathRule[]> Paths { get; }
 
     /// <summary>Returns the hash that identifies a secret.</summary>
     public static byte[] HashOf(string secret) => SHA256.HashData(Encoding.UTF8.GetBytes(secret));
 
-    /// <summary>Returns the token with this hash of a secret. It has no accessor.</summary>
+    /// <summary>Returns the token with this secret hash. Tokens from the settings have no accessor.</summary>
     public Stored<StoredToken>? Find(byte[] hash) => _tokens.GetValueOrDefault(Convert.ToHexString(hash));
 
-    /// <summary>Returns the problems of the policies that only version 0.1 accepts, to the first caller.</summary>
+    /// <summary>Returns and clears the warnings about policies that are interpreted as in version 0.1.</summary>
     public string[] TakeWarnings() => _warnings.Length == 0 ? [] : Interlocked.Exchange(ref _warnings, []);
 
     // Version 0.1 skipped some attributes, such as those with a capital letter. An upgrade must not make them grant anything.
@@ -78,7 +78,7 @@ internal sealed class AccessSettings
         }
 
         _warnings = [.. _warnings,
-            $"Nomad would grant more rights with policy {UserText.Shown(name)}: use lower case, and each key once"];
+            $"Nomad would grant more permissions with policy {UserText.Shown(name)}: use lower case, and each key once"];
         return rules with { Allows = old.Allows };
     }
 

@@ -2,26 +2,26 @@ using RaftSim.Http.Access.Policies;
 
 namespace RaftSim.Http.Access;
 
-/// <summary>The sender of a request.</summary>
+/// <summary>The client that sent a request: its token and permissions.</summary>
 /// <param name="Token">The token that it has sent, which may have expired; <see langword="null"/> for an unknown one.</param>
-/// <param name="Rights">Its rights.</param>
+/// <param name="Rights">Its permissions.</param>
 internal sealed record Caller(Stored<StoredToken>? Token, AccessRights Rights)
 {
-    /// <summary>The token of requests that have none.</summary>
+    /// <summary>The anonymous token, used for requests without a token.</summary>
     public static Stored<StoredToken> Anonymous { get; } = new(
         "anonymous", new([], "Anonymous Token", false, [AccessSettings.Anonymous], false, default, null));
 
-    /// <summary>Every sender while access control is off.</summary>
+    /// <summary>The identity of every client while ACLs are disabled.</summary>
     public static Caller Unchecked { get; } = new(
         new("acls-disabled", new([], "ACLs disabled token", false, [], false, default, null)), AccessRights.All);
 
-    /// <summary>The rules of its policies for the paths of variables.</summary>
+    /// <summary>The rules of its policies for variable paths.</summary>
     public IEnumerable<PathRule> Paths { get; init; } = [];
 
-    /// <summary>Whether the sender has all of these rights.</summary>
+    /// <summary>Whether the client has all of these permissions.</summary>
     public bool Has(AccessRights needed) => (Rights & needed) == needed;
 
-    /// <summary>Describes the sender for the log, without a secret.</summary>
+    /// <summary>Describes the client for the log, without a secret.</summary>
     public string Describe() => Token switch
     {
         null => "its token is unknown",

@@ -6,7 +6,7 @@ using static RaftSim.Http.Access.AccessRecords;
 namespace RaftSim.Http.Access;
 
 /// <summary>
-/// The tokens and policies of a cluster after one entry. Neither a look-up nor a change goes through all of them.
+/// An immutable view of a cluster's tokens and policies as of one log entry. Lookups and updates need no full scan.
 /// </summary>
 internal sealed record KnownAccess : IRecordView<KnownAccess>
 {
@@ -34,7 +34,7 @@ internal sealed record KnownAccess : IRecordView<KnownAccess>
     /// <summary>The rules of each policy.</summary>
     public ImmutableSortedDictionary<string, PolicyRules> Rules { get; private init; } = Empty<PolicyRules>();
 
-    /// <summary>The rules of each policy for the paths of variables.</summary>
+    /// <summary>The rules of each policy for variable paths.</summary>
     public ImmutableSortedDictionary<string, PathRule[]> Paths { get; private init; } = Empty<PathRule[]>();
 
     /// <summary>The tokens that expire, the earliest first.</summary>
@@ -44,7 +44,8 @@ internal sealed record KnownAccess : IRecordView<KnownAccess>
     private ImmutableSortedDictionary<string, Stored<StoredToken>> ByHash { get; init; } = Empty<Stored<StoredToken>>();
 
     /// <summary>
-    /// Returns the token with this hash of a secret. The duration can only reveal something of a hash, which opens nothing.
+    /// Returns the token with this secret hash. A timing attack on the lookup can only leak part of a hash, which grants no
+    /// access.
     /// </summary>
     public Stored<StoredToken>? Find(byte[] hash) => ByHash.GetValueOrDefault(Convert.ToHexString(hash));
 

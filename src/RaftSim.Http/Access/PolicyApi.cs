@@ -6,15 +6,13 @@ using static RaftSim.Http.Access.AccessRecords;
 
 namespace RaftSim.Http.Access;
 
-/// <summary>
-/// Writes, reads and deletes the policies of the cluster. A client token reads only its own.
-/// </summary>
-/// <param name="calls">The steps that these endpoints share.</param>
+/// <summary>The endpoints that write, read and delete ACL policies. A client token can read only its own policies.</summary>
+/// <param name="calls">The pipeline shared by the ACL endpoints.</param>
 internal sealed class PolicyApi(AccessCalls calls)
 {
     private static readonly RecordWrite _deleted = new(PolicyDeleted, ReadOnlyMemory<byte>.Empty);
 
-    /// <summary>Adds the paths, with the rights that they need.</summary>
+    /// <summary>Maps the routes and their required permissions.</summary>
     public void MapTo(RouteGroupBuilder group)
     {
         group.Serve("/v1/acl/policies", PoliciesAsync, AccessRights.Valid);
@@ -38,7 +36,7 @@ internal sealed class PolicyApi(AccessCalls calls)
             (_, var name) => calls.WithBodyAsync(request, PolicyRequest.Read, body => PutAsync(request, name, body)),
         });
 
-    // The index is never 0, because a client that sends 0 does not wait.
+    // The index is never 0, because a query with index 0 does not block.
     private static Found List(ApiRequest request, KnownAccess known, Caller caller) => new(
         known.PolicyIndex == LogIndex.Zero ? new LogIndex(1) : known.PolicyIndex,
         () => ApiCalls.Json(request, json => json.Array(

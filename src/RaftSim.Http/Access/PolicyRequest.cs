@@ -21,7 +21,9 @@ internal sealed record PolicyRequest(string Name, string Description, string Rul
                 : null);
     }
 
-    /// <summary>Returns the policy to store. Throws <see cref="FormatException"/> with one line if it is invalid.</summary>
+    /// <summary>
+    /// Returns the policy to store. Throws <see cref="FormatException"/> with a one-line message if it is invalid.
+    /// </summary>
     public StoredPolicy ToPolicy()
     {
         if (Problem() is { } problem)

@@ -7,14 +7,14 @@ using static RaftSim.Http.Access.AccessCalls;
 namespace RaftSim.Http.Access;
 
 /// <summary>Creates, reads and deletes the tokens of the cluster.</summary>
-/// <param name="calls">The steps that these endpoints share.</param>
+/// <param name="calls">The pipeline shared by the ACL endpoints.</param>
 internal sealed class TokenApi(AccessCalls calls)
 {
     private const int ExpiredMax = 100;
 
     private static readonly RecordWrite _deleted = new(AccessRecords.TokenDeleted, ReadOnlyMemory<byte>.Empty);
 
-    /// <summary>Adds the paths, with the rights that they need.</summary>
+    /// <summary>Maps the routes and their required permissions.</summary>
     public void MapTo(RouteGroupBuilder group)
     {
         group.Serve("/v1/acl/bootstrap", BootstrapAsync, AccessRights.None);
@@ -37,7 +37,7 @@ internal sealed class TokenApi(AccessCalls calls)
     /// <summary><c>GET /v1/acl/tokens</c>.</summary>
     private Task TokensAsync(HttpContext context) => calls.ServeAsync(context, "GET", request =>
         calls.ReadAsync(request, (known, _) => request.Query.NonEmpty("filter") is not null
-            ? new(null, static () => Bad("filter is not supported: use prefix, or filter the reply"))
+            ? new(null, static () => Bad("filter is not supported: use prefix, or filter the response"))
             : new(known.TokenIndex, () =>
             {
                 TokenPage page = TokenPage.Of(known.Tokens.Values, request.Query);
@@ -117,7 +117,8 @@ internal sealed class TokenApi(AccessCalls calls)
                 ? CreateAsync(request, body, known)
                 : ChangeAsync(request, body, known)));
 
-    // Each new token takes away some that have expired. Otherwise a job that gets one for each run would fill the space for all.
+    // Creating a token also garbage-collects some expired ones. Otherwise a job that creates a token per run would exhaust the
+    // size limit shared by all records.
     private Task<Answer> CreateAsync(ApiRequest request, TokenRequest body, KnownAccess known)
     {
         (string accessor, string secret, DateTimeOffset now) = (Guid.NewGuid().ToString(), NewSecret(), calls.Now);
@@ -142,7 +143,7 @@ internal sealed class TokenApi(AccessCalls calls)
         return WriteAsync(request, [write], index => Show(request, before with { What = token, ModifyIndex = index }, ""));
     }
 
-    // A token that is to be revoked must not stay valid because its accessor was mistyped.
+    // An unknown accessor is an error, so that a typo cannot silently leave the token valid.
     private Task<Answer> DeleteAsync(ApiRequest request, string accessor) =>
         calls.WithKnownAsync(request, isStale: false, known => known.Tokens.ContainsKey(accessor)
             ? WriteAsync(request, [Removal(accessor), _deleted], static _ => Done)

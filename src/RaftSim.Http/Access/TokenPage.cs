@@ -3,14 +3,14 @@ using RaftSim.Http.Go;
 
 namespace RaftSim.Http.Access;
 
-/// <summary>The part of the list of tokens that a query asks for. Source: Nomad HTTP API, "List Tokens".</summary>
+/// <summary>One page of the token list. Source: Nomad HTTP API, "List Tokens".</summary>
 /// <param name="Tokens">The tokens.</param>
-/// <param name="Next">The <c>next_token</c> for the following part; <see langword="null"/> if this is the last.</param>
+/// <param name="Next">The <c>next_token</c> of the next page; <see langword="null"/> on the last page.</param>
 internal sealed record TokenPage(IReadOnlyList<Stored<StoredToken>> Tokens, string? Next)
 {
     /// <summary>
-    /// Selects by <c>prefix</c>, <c>reverse</c>, <c>next_token</c> and a valid <c>per_page</c>. The order is that of creation,
-    /// or with a prefix that of the accessors.
+    /// Paginates by <c>prefix</c>, <c>reverse</c>, <c>next_token</c> and a valid <c>per_page</c>. Tokens are in creation order,
+    /// or in accessor order if there is a prefix.
     /// </summary>
     public static TokenPage Of(IEnumerable<Stored<StoredToken>> all, GoQuery query)
     {
@@ -32,7 +32,7 @@ internal sealed record TokenPage(IReadOnlyList<Stored<StoredToken>> Tokens, stri
 
         Place PlaceOf(Stored<StoredToken> token) => new(prefix.Length > 0 ? 0 : token.CreateIndex.Value, token.Name);
 
-        // A text that names no place comes after all tokens.
+        // A malformed cursor sorts after all tokens.
         Place Parse(string text) => text.Split('.', 2) switch
         {
             _ when prefix.Length > 0 => new(0, text),

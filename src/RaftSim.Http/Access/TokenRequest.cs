@@ -35,7 +35,7 @@ internal sealed record TokenRequest(
             fields.Span("ExpirationTTL"));
     }
 
-    /// <summary>Returns the token to store. Throws <see cref="FormatException"/> with Nomad's words if it is invalid.</summary>
+    /// <summary>Returns the token to store. Throws <see cref="FormatException"/> with Nomad's message if it is invalid.</summary>
     /// <param name="before">The token that is changed; <see langword="null"/> for a new one.</param>
     /// <param name="secret">The secret of a new token.</param>
     /// <param name="now">The current time.</param>
@@ -86,7 +86,7 @@ internal sealed record TokenRequest(
         _ => End < now ? "expiration time cannot be before create time" : null,
     };
 
-    // A token of version 0.1 has no lifetime stored, so it is derived from its end.
+    // Tokens of version 0.1 have no stored TTL, so it is derived from the expiration time.
     private string? ProblemOfChange(StoredToken before)
     {
         TimeSpan? change = before.ExpirationTime - before.CreateTime - Ttl.ToTimeSpan();

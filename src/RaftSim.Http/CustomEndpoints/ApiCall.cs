@@ -7,9 +7,9 @@ using RaftSim.Server;
 namespace RaftSim.Http;
 
 /// <summary>
-/// A request to a path of <see cref="OperatorEndpoints.MapApiPaths"/>. Its body and the state machine are out of reach until the
-/// caller is authorized. A step that fails throws <see cref="BadHttpRequestException"/> or <see cref="FormatException"/>, which
-/// becomes the reply. A handler may throw them, too; the latter means status 400.
+/// A request to a custom endpoint (<see cref="OperatorEndpoints.MapApiPaths"/>). The body and the state machine are
+/// inaccessible until the client is authorized. On failure, methods throw <see cref="BadHttpRequestException"/> or
+/// <see cref="FormatException"/>, which becomes the response. A handler may throw them, too; the latter maps to status 400.
 /// </summary>
 public sealed class ApiCall
 {
@@ -24,7 +24,7 @@ public sealed class ApiCall
     internal ApiCall(ApiRequest request, string name, AccessControl access, BodyReader bodies, LongReplies longReplies) =>
         (_request, Name, _access, _bodies, _longReplies) = (request, name, access, bodies, longReplies);
 
-    /// <summary>The request in ASP.NET.</summary>
+    /// <summary>The ASP.NET context of the request.</summary>
     public HttpContext Context => _request.Context;
 
     /// <summary>The rest of the path after a mapped one that ends with a slash; otherwise empty.</summary>
@@ -32,20 +32,20 @@ public sealed class ApiCall
 
     /// <summary>Creates an error whose body is one line of text.</summary>
     /// <param name="status">The status.</param>
-    /// <param name="message">The text. Control characters are escaped, and a long text is shortened.</param>
+    /// <param name="message">The message. Control characters are escaped, and a long message is truncated.</param>
     public static IResult Error(int status, string message) => Answer.Error(status, message);
 
-    /// <summary>Creates a reply with JSON, which is indented if the query has <c>pretty</c>.</summary>
+    /// <summary>Creates a response with JSON, which is indented if the query has <c>pretty</c>.</summary>
     /// <param name="body">The value.</param>
     /// <param name="status">The status.</param>
-    /// <param name="contentType">The type of the content, if it is not <c>application/json</c>.</param>
+    /// <param name="contentType">The content type, if it is not <c>application/json</c>.</param>
     public IResult Json(JsonNode body, int status = StatusCodes.Status200OK, string? contentType = null)
     {
         Answer answer = Answer.Json(NomadJson.Reply(_request.IsPretty, json => json.Value(body)), status);
         return answer with { ContentType = contentType ?? answer.ContentType };
     }
 
-    /// <summary>Does the same for JSON that is written already, which is faster.</summary>
+    /// <summary>Like <see cref="Json"/>, but faster: takes JSON that is already serialized.</summary>
     /// <param name="body">Valid JSON in UTF-8, without indentation.</param>
     public IResult WrittenJson(ReadOnlyMemory<byte> body) =>
         _request.IsPretty || body.Span.Contains((byte)'\\')
@@ -53,10 +53,12 @@ public sealed class ApiCall
             : new Answer(StatusCodes.Status200OK, Answer.JsonType, body);
 
     /// <summary>
-    /// Creates a reply with a JSON array of any length. Only a few of them are sent at a time, and only one part of each is in
-    /// memory. Headers may be set until the first part is returned.
+    /// Creates a response that streams a JSON array of any length. Only a few such responses are sent concurrently, each with
+    /// one chunk in memory. Headers may be set until the first chunk is returned.
     /// </summary>
-    /// <param name="parts">The items. They are read while the reply is sent, and may use <see cref="QueryAsync"/>.</param>
+    /// <param name="parts">
+    /// The chunks of items. They are enumerated while the response is sent, and may use <see cref="QueryAsync"/>.
+    /// </param>
     public IResult JsonInParts(IAsyncEnumerable<IEnumerable<JsonNode>> parts)
     {
         Caller caller = RequireAuthorized();
@@ -64,17 +66,17 @@ public sealed class ApiCall
     }
 
     /// <summary>
-    /// Returns the first value of a parameter of the query: empty if it has no value, and <see langword="null"/> if it is absent.
+    /// Returns the first value of a query parameter: empty if it has no value, and <see langword="null"/> if it is absent.
     /// </summary>
-    /// <param name="name">The name, whose case matters.</param>
+    /// <param name="name">The case-sensitive name.</param>
     public string? Parameter(string name) => _request.Query.First(name);
 
     /// <summary>Sets the header <c>X-Nomad-Index</c>.</summary>
-    /// <param name="index">The index of the last change to what the reply shows.</param>
+    /// <param name="index">The index of the last change to the returned data.</param>
     public void SetIndex(LogIndex index) => BlockingRead.SetIndex(_request, index);
 
-    /// <summary>Returns the caller, or ends the call if it lacks the right or asks for another region.</summary>
-    /// <param name="isAllowed">Decides for a caller with a valid token or none. It may be asked twice.</param>
+    /// <summary>Authorizes and returns the client. Throws if it lacks permission or the request is for another region.</summary>
+    /// <param name="isAllowed">Authorizes a client that has a valid token or no token. May be called twice.</param>
     public async Task<ApiCaller> AuthorizeAsync(Func<ApiCaller, bool> isAllowed)
     {
         ArgumentNullException.ThrowIfNull(isAllowed);
@@ -102,11 +104,13 @@ public sealed class ApiCall
             : new RequestFields(json, type));
     }
 
-    /// <summary>Has a command applied, as <see cref="RaftClient.ApplyWithIndexAsync"/> does.</summary>
+    /// <summary>Replicates and applies a command, like <see cref="RaftClient.ApplyWithIndexAsync"/>.</summary>
     /// <param name="command">The command. It must not change afterwards.</param>
     public Task<CommandReply> ApplyAsync(ReadOnlyMemory<byte> command) => AskAsync<CommandReply>(new ProposeRequest(command));
 
-    /// <summary>Asks the state machine. The read is linearizable, except in <see cref="ReadAsync"/> with <c>stale</c>.</summary>
+    /// <summary>
+    /// Queries the state machine. The read is linearizable, except in <see cref="ReadAsync"/> with <c>stale</c>.
+    /// </summary>
     /// <param name="query">The query. It must not change afterwards.</param>
     public async Task<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query)
     {
@@ -117,13 +121,14 @@ public sealed class ApiCall
     }
 
     /// <summary>
-    /// Answers a read with Nomad's parameters and headers. With <c>index</c>, it reads again after each relevant event, until the
-    /// index of the reply is higher or <c>wait</c> is over. Each wait ends with a read, and the caller is authorized before each.
-    /// Without <c>stale</c>, a wait fails when the server has lost its leader.
+    /// Serves a read with Nomad's parameters and headers. With <c>index</c>, it is a blocking query: it reads again after each
+    /// relevant event, until the response has a higher index or <c>wait</c> elapses. Every wait is followed by a read, and the
+    /// client is reauthorized before each read. Without <c>stale</c>, a blocking query fails when the server has lost its
+    /// leader.
     /// </summary>
     /// <param name="isAllowed">As for <see cref="AuthorizeAsync"/>.</param>
-    /// <param name="read">Calls <see cref="QueryAsync"/>, and returns the reply with the index of its last change.</param>
-    /// <param name="isRelevant">Whether an event that the state machine has published can change the reply.</param>
+    /// <param name="read">Calls <see cref="QueryAsync"/>, and returns the response with the index of its last change.</param>
+    /// <param name="isRelevant">Whether an event that the state machine has published can change the response.</param>
     public async Task<IResult> ReadAsync(
         Func<ApiCaller, bool> isAllowed,
         Func<ApiCaller, Task<(IResult Reply, LogIndex Index)>> read,
@@ -136,7 +141,7 @@ public sealed class ApiCall
             return Error(StatusCodes.Status400BadRequest, error);
         }
 
-        // This comes before the token is checked, because a follower may have to ask the leader for that.
+        // Counted before the token check, because a follower may have to contact the leader for that check.
         ConnectionPlaces.BeginQueries(Context);
         (ulong after, TimeSpan wait) = BlockingRead.WaitOf(_request.Query);
         using CancellationTokenSource? ended = after == 0 ? null : BlockingRead.EndOf(Context);
@@ -147,7 +152,7 @@ public sealed class ApiCall
             (IResult? reply, LogIndex index) = await read(await AuthorizeAsync(isAllowed).ConfigureAwait(false))
                 .ConfigureAwait(false);
 
-            // An index only falls when an archive is restored, which the caller must learn, too.
+            // The index decreases only after a snapshot restore, which the client must also see.
             first ??= index;
             if (ended is null || index.Value > after || index < first || ended.IsCancellationRequested)
             {
@@ -156,7 +161,7 @@ public sealed class ApiCall
                 return reply;
             }
 
-            // A caller that waits holds no reply in memory.
+            // Overwrites the response, so that a blocked query does not keep it in memory.
             reply = ConnectionPlaces.RefusalToWait(Context, RequireAuthorized());
             if (reply is not null)
             {
@@ -180,7 +185,7 @@ public sealed class ApiCall
         }
         catch (Exception e) when (e is RaftRequestException or OperationCanceledException)
         {
-            // Anything may have changed, or the time is over.
+            // Events were lost or the wait timed out; either way, read again.
             Context.RequestAborted.ThrowIfCancellationRequested();
         }
     }

@@ -7,44 +7,46 @@ namespace RaftSim.Http;
 [Flags]
 public enum PathCapabilities
 {
-    /// <summary>Nothing.</summary>
+    /// <summary>No capabilities.</summary>
     None = 0,
 
-    /// <summary>Sees that it exists. <c>read</c> includes this.</summary>
+    /// <summary>Lists the variable. <c>read</c> implies this.</summary>
     List = 1,
 
-    /// <summary>Reads its content.</summary>
+    /// <summary>Reads the variable's content.</summary>
     Read = 2,
 
-    /// <summary>Creates and changes it.</summary>
+    /// <summary>Creates and updates the variable.</summary>
     Write = 4,
 
-    /// <summary>Deletes it.</summary>
+    /// <summary>Deletes the variable.</summary>
     Destroy = 8,
 }
 
-/// <summary>The sender of an <see cref="ApiCall"/>, with the rights of its token.</summary>
+/// <summary>The client that sent an <see cref="ApiCall"/>, with the permissions of its token.</summary>
 public sealed class ApiCaller
 {
     private readonly Caller _caller;
 
     internal ApiCaller(Caller caller) => _caller = caller;
 
-    /// <summary>Whether it may do everything: it has a management token, or access control is off.</summary>
+    /// <summary>Whether the client has all permissions: it has a management token, or ACLs are disabled.</summary>
     public bool IsManagement => _caller.Has(AccessRights.Management);
 
-    /// <summary>Whether it may do all of these things with a path. The closest rule of its policies decides.</summary>
-    /// <param name="capabilities">What it wants to do.</param>
+    /// <summary>
+    /// Whether the client has all these capabilities on a path. The most specific rule of its policies applies.
+    /// </summary>
+    /// <param name="capabilities">The required capabilities.</param>
     /// <param name="space">The namespace, usually <c>default</c>.</param>
     /// <param name="path">The path.</param>
     public bool May(PathCapabilities capabilities, string space, string path) =>
         IsManagement || PathRule.CapabilitiesOf(_caller.Paths, space, path).HasFlag(capabilities);
 
     /// <summary>
-    /// Returns the rules behind <see cref="May"/>, so that a query can leave out what the caller may not see. The first pattern
-    /// that matches a path decides, and a path without one is not allowed. In a pattern, <c>*</c> matches any text.
+    /// Returns the rules that <see cref="May"/> evaluates, so that a query can filter out what the client may not see. The
+    /// first pattern that matches a path applies; a path without a match is denied. In a pattern, <c>*</c> matches any string.
     /// </summary>
-    /// <param name="capabilities">What it wants to do.</param>
+    /// <param name="capabilities">The required capabilities.</param>
     /// <param name="space">The namespace, usually <c>default</c>.</param>
     public IEnumerable<(string Pattern, bool IsAllowed)> RulesFor(PathCapabilities capabilities, string space) =>
         IsManagement ? [("*", true)] : PathRule.InOrder(_caller.Paths, space, capabilities);

@@ -5,18 +5,18 @@ using RaftSim.Http.Access;
 
 namespace RaftSim.Http;
 
-/// <summary>Sends JSON arrays that are too long for memory, a few at a time and part by part. Thread-safe.</summary>
+/// <summary>Streams JSON arrays that are too large to buffer, chunk by chunk and with limited concurrency. Thread-safe.</summary>
 internal sealed class LongReplies
 {
     private const int SendingMax = 8;
 
-    // A caller that does not read must not keep the others waiting.
+    // A client that stops reading must not starve the others.
     private static readonly TimeSpan _partWithin = TimeSpan.FromSeconds(30);
 
-    // Has one item for each reply that is being sent.
+    // A semaphore: holds one item per response in progress.
     private readonly Channel<bool> _sending = Channel.CreateBounded<bool>(SendingMax);
 
-    /// <summary>Sends a reply when it is its turn. The first part is read only then.</summary>
+    /// <summary>Waits for a free slot, then sends the response. The first chunk is read only after that.</summary>
     public async Task SendAsync(ApiRequest request, Caller caller, IAsyncEnumerable<IEnumerable<JsonNode>> parts)
     {
         HttpContext context = request.Context;
@@ -48,7 +48,7 @@ internal sealed class LongReplies
         }
         catch (BadHttpRequestException)
         {
-            // The caller must not take a part of the list for the whole.
+            // Abort, so that the client cannot mistake a truncated list for a complete one.
             context.Abort();
         }
         finally

@@ -4,14 +4,14 @@ using RaftSim.Http.Access;
 
 namespace RaftSim.Http;
 
-/// <summary>Serves the paths that a program adds beside the operator API.</summary>
-/// <param name="calls">The steps that all endpoints share.</param>
-/// <param name="bodies">Reads the bodies of requests.</param>
+/// <summary>Serves the custom endpoints that an application adds beside the operator API.</summary>
+/// <param name="calls">The shared request pipeline.</param>
+/// <param name="bodies">Reads request bodies.</param>
 internal sealed class OwnPaths(ApiCalls calls, BodyReader bodies)
 {
     private readonly LongReplies _longReplies = new();
 
-    /// <summary>Adds a path. It names no rights, because only its handler knows them.</summary>
+    /// <summary>Maps a path. It declares no permissions, because the handler does its own authorization.</summary>
     public void MapTo(RouteGroupBuilder group, string path, Func<ApiCall, Task<IResult>> handler)
     {
         group.Serve(path, ServeAsync, AccessRights.None);

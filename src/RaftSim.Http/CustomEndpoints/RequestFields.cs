@@ -8,12 +8,12 @@ using RaftSim.Http.Go;
 namespace RaftSim.Http;
 
 /// <summary>
-/// The members of a JSON object in a request, read as Go does: the case of names does not matter, unknown members are ignored,
-/// and <c>null</c> is the zero value. Every method throws <see cref="FormatException"/> with Go's words for a wrong type.
+/// The members of a JSON object in a request, decoded as in Go: names are case-insensitive, unknown members are ignored, and
+/// <c>null</c> is the zero value. On a type mismatch, every method throws <see cref="FormatException"/> with Go's message.
 /// </summary>
 public sealed class RequestFields
 {
-    // Members are looked up when they are asked for, so that those which no handler knows cost no memory.
+    // Members are looked up lazily, so that unknown ones cost no memory.
     private readonly ReadOnlyMemory<byte> _json;
     private readonly string _type;
 
@@ -40,10 +40,10 @@ public sealed class RequestFields
     /// <summary>Returns a number as it was written.</summary>
     public string Number(string name) => Find(name, "number", "float64") is { } json ? Encoding.UTF8.GetString(json.Span) : "0";
 
-    /// <summary>Returns a truth value.</summary>
+    /// <summary>Returns a boolean.</summary>
     public bool Flag(string name) => Find(name, "bool", "bool") is { Span: [(byte)'t', ..] };
 
-    /// <summary>Returns a duration, which is a text such as <c>1m30s</c> or a number of nanoseconds.</summary>
+    /// <summary>Returns a duration, given as a string such as <c>1m30s</c> or as a number of nanoseconds.</summary>
     public Duration Span(string name)
     {
         string text = KindOf(name) is "number" ? Nanoseconds(Number(name)) : Text(name);
@@ -55,9 +55,11 @@ public sealed class RequestFields
     /// <summary>Returns an object of strings, whose keys keep their case, or <see langword="null"/> if it is missing.</summary>
     public IReadOnlyDictionary<string, string>? Map(string name) => Map(name, int.MaxValue);
 
-    /// <summary>Does the same, but stops reading a map that is too large. The caller must then refuse it.</summary>
+    /// <summary>Returns an object of strings, but stops reading if it is too large. The caller must then reject it.</summary>
     /// <param name="name">The name of the member.</param>
-    /// <param name="keyBytesMax">The result ends with the first key that takes all keys together beyond this size.</param>
+    /// <param name="keyBytesMax">
+    /// The limit on the total size of the keys. The result ends with the first key that exceeds it.
+    /// </param>
     public IReadOnlyDictionary<string, string>? Map(string name, int keyBytesMax)
     {
         if (Find(name, "object", "map[string]string") is not { } json)
@@ -104,12 +106,12 @@ public sealed class RequestFields
             ? string.Create(CultureInfo.InvariantCulture, $"{value}ns")
             : number + "ns";
 
-    // Half of a surrogate pair becomes U+FFFD, so keys that differ here also differ in UTF-8.
+    // An unpaired surrogate becomes U+FFFD, so keys that differ here also differ in UTF-8.
     private static string WellFormed(string text) => text.AsSpan().ContainsAnyInRange('\ud800', '\udfff')
         ? Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text))
         : text;
 
-    // The last member with a name counts.
+    // If a name is duplicated, the last member wins.
     private ReadOnlyMemory<byte> ValueOf(string name)
     {
         ReadOnlyMemory<byte> value = default;

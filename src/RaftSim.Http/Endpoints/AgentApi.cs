@@ -11,12 +11,12 @@ using static RaftSim.Http.ApiCalls;
 namespace RaftSim.Http;
 
 /// <summary>
-/// Answers the first questions of a client: the leader, the members, and the state of the queried server. The paths are
-/// mapped elsewhere.
+/// The status and agent endpoints, which clients typically call first: the leader, the members, and the state of the queried
+/// server.
 /// </summary>
 internal sealed class AgentApi(ApiCalls calls)
 {
-    /// <summary>Adds the paths, with the rights that they need.</summary>
+    /// <summary>Maps the routes and their required permissions.</summary>
     public void MapTo(RouteGroupBuilder group)
     {
         group.Serve("/v1/status/leader", StatusLeaderAsync, AccessRights.None);
@@ -45,7 +45,7 @@ internal sealed class AgentApi(ApiCalls calls)
     private Task RegionsAsync(HttpContext context) => GetAsync(context, request =>
         ReadInAnyRegionAsync(request, _ => List(request, [request.Server.Region])));
 
-    /// <summary><c>GET /v1/nodes</c>: returns an empty list, because there are no clients here that run jobs.</summary>
+    /// <summary><c>GET /v1/nodes</c>: returns an empty list, because there are no Nomad client nodes here.</summary>
     private Task NodesAsync(HttpContext context) => GetAsync(context, async request =>
     {
         if (!ReadOptions.TryRead(request.Query, out bool isStale, out string error))
@@ -61,7 +61,7 @@ internal sealed class AgentApi(ApiCalls calls)
             return answer;
         }
 
-        // The list never changes. A client that watches it would otherwise ask again and again without a pause.
+        // The list never changes. Block anyway, or a client that watches it would busy-loop.
         if (BlockingRead.WaitOf(request.Query) is ( > 0, var wait))
         {
             using CancellationTokenSource end = BlockingRead.EndOf(context);
@@ -87,7 +87,7 @@ internal sealed class AgentApi(ApiCalls calls)
         AskLocallyAsync(request, reply => Answer.Json(AgentBody.Self(reply, request))));
 
     /// <summary>
-    /// <c>GET /v1/agent/health</c>: answers with status 200 if there is a leader, else with 500 and the same body.
+    /// <c>GET /v1/agent/health</c>: returns 200 if there is a leader, otherwise 500 with the same kind of body.
     /// </summary>
     private Task HealthAsync(HttpContext context) => GetAsync(context, async request =>
     {

@@ -4,10 +4,7 @@ using RaftSim.Http.Access;
 
 namespace RaftSim.Http;
 
-/// <summary>
-/// <c>GET /v1/openapi.json</c>: returns the description of all endpoints, which is a file in this project. The path is
-/// mapped elsewhere.
-/// </summary>
+/// <summary><c>GET /v1/openapi.json</c>: returns the OpenAPI document, which is an embedded resource.</summary>
 internal sealed class ApiDescription(ApiCalls calls)
 {
     private const string FileName = "openapi.json";
@@ -20,7 +17,7 @@ internal sealed class ApiDescription(ApiCalls calls)
         return text.ToArray();
     });
 
-    /// <summary>Adds the paths, with the rights that they need.</summary>
+    /// <summary>Maps the routes and their required permissions.</summary>
     public void MapTo(RouteGroupBuilder group) =>
         group.Serve("/v1/openapi.json", ReadAsync, AccessRights.None);
 

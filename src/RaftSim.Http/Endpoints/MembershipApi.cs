@@ -14,7 +14,7 @@ internal sealed class MembershipApi(ApiCalls calls)
     private const string AnonymousJoin =
         "anonymous server join is deprecated and will be removed in a future version of Nomad";
 
-    /// <summary>Adds the paths, with the rights that they need.</summary>
+    /// <summary>Maps the routes and their required permissions.</summary>
     public void MapTo(RouteGroupBuilder group)
     {
         group.Serve("/v1/agent/join", JoinAsync, AccessRights.None);
@@ -67,7 +67,7 @@ internal sealed class MembershipApi(ApiCalls calls)
         ServerLabel? found = null;
         Answer answer = await AskAsync(request, new GetRaftConfigurationRequest(false), (RaftConfigurationReply reply) =>
         {
-            // A server that was replaced stays among the absent ones, so a name means its successor.
+            // A replaced server stays in the list of absent servers, so a name resolves to the current member first.
             ServerChoice choice = new(node, NamedPeer.LabelsOf(reply.Servers, request.Server.Region));
             choice = choice.IsUnknown ? new(node, NamedPeer.LabelsOf(reply.Absent, request.Server.Region)) : choice;
             found = choice.Server;

@@ -12,7 +12,7 @@ internal sealed class MetricsApi(ApiCalls calls, OperatorApiOptions options) : I
 {
     private readonly Lazy<PrometheusText> _prometheus = new(static () => new PrometheusText());
 
-    /// <summary>Adds the paths, with the rights that they need.</summary>
+    /// <summary>Maps the routes and their required permissions.</summary>
     public void MapTo(RouteGroupBuilder group) =>
         group.Serve("/v1/metrics", MetricsAsync, AccessRights.None);
 

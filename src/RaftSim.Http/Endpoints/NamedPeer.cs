@@ -2,10 +2,10 @@ using RaftSim.Server;
 
 namespace RaftSim.Http;
 
-/// <summary>Lets the parameters <c>id</c> and <c>address</c> contain the name of a server.</summary>
+/// <summary>Resolves a server name given in the <c>id</c> or <c>address</c> parameter.</summary>
 internal static class NamedPeer
 {
-    /// <summary>Returns what the servers of a configuration can be called.</summary>
+    /// <summary>Returns the labels (id, name, address) that can identify the servers of a configuration.</summary>
     public static IEnumerable<ServerLabel> LabelsOf(IEnumerable<RaftConfigurationServer> servers, string region) =>
         servers.Select(server => new ServerLabel(server.Id.Value, server.Node, server.Address.ToString(), region));
 
@@ -24,7 +24,7 @@ internal static class NamedPeer
             return await asGiven(request).ConfigureAwait(false);
         }
 
-        // The server's own copy, so that a request without a leader does not wait twice.
+        // A stale read of the local configuration, so that a request does not wait twice when there is no leader.
         ServerReply reply = await request.Server
             .RequestAsync(new GetRaftConfigurationRequest(true), request.Context.RequestAborted).ConfigureAwait(false);
         ServerChoice choice = new(

@@ -9,12 +9,10 @@ using static RaftSim.Http.ApiCalls;
 
 namespace RaftSim.Http;
 
-/// <summary>
-/// Handles the requests of the operator API: checks the parameters in Nomad's order, queries the server, and replies.
-/// </summary>
+/// <summary>The operator API's handlers: validate the parameters in Nomad's order, call the server, and respond.</summary>
 internal sealed class OperatorApi(ApiCalls calls, BodyReader bodies)
 {
-    // The reply to a wrong method on most of these paths, where other APIs use status 405.
+    // The response to a wrong method on most of these paths, where other APIs use status 405.
     private static readonly Answer NotFound = Answer.Error(StatusCodes.Status404NotFound, "Invalid method");
 
     private readonly SharedReads<RaftConfigurationReply> _raftConfiguration = new(
@@ -31,7 +29,7 @@ internal sealed class OperatorApi(ApiCalls calls, BodyReader bodies)
             AutopilotHealthBody.Encode(reply.State, isPretty),
             reply.State is { Healthy: true } ? StatusCodes.Status200OK : StatusCodes.Status429TooManyRequests));
 
-    /// <summary>Adds the paths, with the rights that they need.</summary>
+    /// <summary>Maps the routes and their required permissions.</summary>
     public void MapTo(RouteGroupBuilder group)
     {
         group.Serve("/v1/operator/raft/configuration", RaftConfigurationAsync, AccessRights.Management);
@@ -53,7 +51,7 @@ internal sealed class OperatorApi(ApiCalls calls, BodyReader bodies)
     {
         "GET" => _raftConfiguration.ReadAsync(request),
 
-        // This is the only path that answers a wrong method without a text.
+        // This is the only path that responds to an unsupported method with an empty body.
         _ => Task.FromResult(Answer.Empty(StatusCodes.Status405MethodNotAllowed)),
     });
 
@@ -84,8 +82,8 @@ internal sealed class OperatorApi(ApiCalls calls, BodyReader bodies)
     });
 
     /// <summary>
-    /// <c>GET …/autopilot/health</c>: answers with status 200 if the cluster is healthy, else with 429. The answer
-    /// always comes from the leader; <c>stale</c> is ignored.
+    /// <c>GET …/autopilot/health</c>: returns 200 if the cluster is healthy, otherwise 429. Always served by the leader;
+    /// <c>stale</c> is ignored.
     /// </summary>
     private Task AutopilotHealthAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
     {
@@ -94,8 +92,7 @@ internal sealed class OperatorApi(ApiCalls calls, BodyReader bodies)
     });
 
     /// <summary>
-    /// <c>GET …/autopilot/explain</c>, which Nomad does not have. The answer always comes from the leader; <c>stale</c>
-    /// is ignored.
+    /// <c>GET …/autopilot/explain</c>, which Nomad does not have. Always served by the leader; <c>stale</c> is ignored.
     /// </summary>
     private Task AutopilotExplanationAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
     {
@@ -104,7 +101,7 @@ internal sealed class OperatorApi(ApiCalls calls, BodyReader bodies)
             _ => new GetAutopilotExplanationRequest(),
             reply => Answer.Json(AutopilotExplanationBody.Encode(reply.Explanation, request.IsPretty)),
 
-            // Nomad has no such endpoint, so the text is free to name the cause.
+            // Nomad has no such endpoint, so the message need not match Nomad's and can include the cause.
             failure => failure.Kind == ServerErrorKind.NoLeader
                 && failure.Text.StartsWith("No cluster leader: ", StringComparison.Ordinal)
                 ? Answer.Error(StatusCodes.Status500InternalServerError, failure.Text) : null),
@@ -112,8 +109,7 @@ internal sealed class OperatorApi(ApiCalls calls, BodyReader bodies)
     });
 
     /// <summary>
-    /// <c>GET …/autopilot/state</c>, as in Consul: always answers with status 200. The answer always comes from the
-    /// leader; <c>stale</c> is ignored.
+    /// <c>GET …/autopilot/state</c>, as in Consul: always returns 200. Always served by the leader; <c>stale</c> is ignored.
     /// </summary>
     private Task AutopilotStateAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
     {
@@ -155,7 +151,7 @@ internal sealed class OperatorApi(ApiCalls calls, BodyReader bodies)
         question,
         (TransferLeadershipReply reply) => Answer.Json(TransferLeadershipBody.Encode(reply, request.IsPretty)),
 
-        // This is the only error to which Nomad assigns a code. Errors with a code keep their text when servers forward them.
+        // The only error to which Nomad assigns a status code. Such errors keep their message when they are forwarded.
         failure => failure.Kind == ServerErrorKind.NotFound ? Answer.Error(StatusCodes.Status400BadRequest, failure.Text) : null);
 
     // Checks the body before cas, and both before it queries the cluster.

@@ -17,9 +17,9 @@ internal sealed class PrometheusText : IDisposable
 {
     private const string ContentType = "text/plain; version=0.0.4; charset=utf-8; escaping=underscores";
 
-    // The adapter forgets what has not changed for a while. A counter would then begin at 1 again, and no alarm would see that,
-    // so counters last as long as the adapter allows.
-    // Gauges are set at each request, so one that is old has no value any more, such as those of a former leader.
+    // The adapter evicts metrics that have not changed for a while. A counter would then restart at 1, which no alert would
+    // detect, so counters get the longest expiry that the adapter allows. Gauges are set on every scrape, so an old one is
+    // stale, such as those of a former leader.
     private static readonly TimeSpan _countsLast = TimeSpan.FromDays(1);
     private static readonly TimeSpan _gaugesLast = TimeSpan.FromSeconds(5);
 
@@ -47,7 +47,7 @@ internal sealed class PrometheusText : IDisposable
         await _writing.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
-            // A server that leads no longer must not show its last figures of autopilot.
+            // A former leader must not keep publishing its last autopilot metrics.
             _shown.ForEach(static gauge => gauge.Unpublish());
             _shown.Clear();
             foreach ((string name, double value) in figures.Gauges)

@@ -10,20 +10,21 @@ using static RaftSim.Http.ApiCalls;
 namespace RaftSim.Http;
 
 /// <summary>
-/// <c>/v1/operator/snapshot</c>: saves and restores archives of the replicated state. They pass through a temporary file
-/// instead of memory. A caller that accepts <see cref="SnapshotFrames"/> sees the progress, and its save needs no such file.
+/// <c>/v1/operator/snapshot</c>: saves and restores snapshot archives of the replicated state, buffered in a temporary file
+/// rather than in memory. A client that accepts <see cref="SnapshotFrames"/> gets progress reports, and its saves need no such
+/// file.
 /// </summary>
 internal sealed class SnapshotApi(ApiCalls calls)
 {
     private const string DigestPrefix = "sha-256=";
     private const int PieceBytes = 256 << 10;
 
-    // A cluster carries out only one restore at a time. Each that arrives needs a file, and memory to be checked.
+    // A cluster executes only one restore at a time, but each upload needs a temporary file, and memory for its validation.
     private const int RestoresMax = 4;
 
     private int _restores;
 
-    /// <summary>Adds the paths, with the rights that they need.</summary>
+    /// <summary>Maps the routes and their required permissions.</summary>
     public void MapTo(RouteGroupBuilder group) =>
         group.Serve("/v1/operator/snapshot", SnapshotAsync, AccessRights.SnapshotSave, AccessRights.Management);
 
@@ -70,7 +71,7 @@ internal sealed class SnapshotApi(ApiCalls calls)
         }
         catch (IOException e)
         {
-            // For example, the folder for temporary files is full.
+            // For example, the temporary directory is full.
             return Failed("failed to save the snapshot: " + e.Message);
         }
     }
@@ -123,7 +124,7 @@ internal sealed class SnapshotApi(ApiCalls calls)
         });
     }
 
-    // Checks the archive while it arrives. Returns its description, or else the reply.
+    // Validates the archive while receiving it. Returns its metadata, or else the error response.
     private static async Task<(ArchiveMeta? Meta, Answer Failure)> ReceiveAsync(ApiRequest request, Stream archive)
     {
         HttpContext context = request.Context;
@@ -147,7 +148,7 @@ internal sealed class SnapshotApi(ApiCalls calls)
         }
         catch (Exception e) when (e is InvalidDataException or IOException)
         {
-            // Only a failure to read is the caller's fault.
+            // Only a failure to read the request body is a client error.
             await archive.DisposeAsync().ConfigureAwait(false);
             return (null, body.Failure is { } broken
                 ? Answer.Error(StatusCodes.Status400BadRequest, "failed to read stream: " + broken.Message)
@@ -178,7 +179,7 @@ internal sealed class SnapshotApi(ApiCalls calls)
     private static bool AcceptsFrames(ApiRequest request) =>
         request.Context.Request.Headers.Accept.ToString().Contains(SnapshotFrames.MediaType, StringComparison.Ordinal);
 
-    // A failure before the first frame is a reply like any other.
+    // A failure before the first frame is sent as an ordinary error response.
     private static Answer InFrames(Func<SnapshotFrames, Task<Answer?>> write) =>
         Answer.Stream(SnapshotFrames.MediaType, async (response, aborted) =>
         {

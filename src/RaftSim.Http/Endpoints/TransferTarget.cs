@@ -6,14 +6,14 @@ using RaftSim.Server;
 namespace RaftSim.Http;
 
 /// <summary>
-/// Reads the target of a leadership transfer, and checks it in Nomad's order. Source: Nomad HTTP API, "Transfer
-/// Leadership", and the texts of Go's net/netip.
+/// Parses the target of a leadership transfer and validates it in Nomad's order. Source: Nomad HTTP API, "Transfer Leadership",
+/// and the error messages of Go's net/netip.
 /// </summary>
 internal static class TransferTarget
 {
     private const int UuidLength = 36;
 
-    /// <summary>Reads <c>id</c> and <c>address</c>. If they are invalid, returns false and the text for status 400.</summary>
+    /// <summary>Reads <c>id</c> and <c>address</c>. If they are invalid, returns false and the message for status 400.</summary>
     public static bool TryRead(GoQuery query, out TransferLeadershipRequest request, out string error)
     {
         IReadOnlyList<string> ids = query.All("id");
@@ -55,7 +55,7 @@ internal static class TransferTarget
         return Guid.TryParseExact(text, "D", out _) ? "" : "uuid is improperly formatted";
     }
 
-    /// <summary>Returns the problem of an address, or an empty text if it is valid.</summary>
+    /// <summary>Returns the validation error of an address, or an empty string if it is valid.</summary>
     internal static string WhyNoAddress(string text)
     {
         int colon = text.LastIndexOf(':');

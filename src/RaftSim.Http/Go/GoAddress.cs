@@ -2,12 +2,14 @@ using RaftSim.Server;
 
 namespace RaftSim.Http.Go;
 
-/// <summary>Checks IPv4 addresses like Go's net/netip, with the same error texts. .NET also accepts 127.1 and 0x7f.1.</summary>
+/// <summary>
+/// Validates IPv4 addresses like Go's net/netip, with the same error messages. .NET also accepts 127.1 and 0x7f.1.
+/// </summary>
 internal static class GoAddress
 {
     private const int FieldCount = 4;
 
-    /// <summary>Returns the problem of an IPv4 address, or an empty text if it is valid.</summary>
+    /// <summary>Returns the validation error of an IPv4 address, or an empty string if it is valid.</summary>
     public static string WhyNoIPv4(string text)
     {
         string[] fields = text.Split('.', FieldCount + 1);

@@ -3,8 +3,8 @@ using System.Text;
 namespace RaftSim.Http.Go;
 
 /// <summary>
-/// Finds the first JSON value of a body. Reports errors in the words of Go's decoder, which checks the syntax of the
-/// whole value before it uses any part of it. Bytes after the value are ignored. Source: Go encoding/json.
+/// Finds the first JSON value of a body. Reports the same error messages as Go's decoder, which checks the syntax of the whole
+/// value before it uses any part of it. Bytes after the value are ignored. Source: Go encoding/json.
 /// </summary>
 internal ref struct GoJsonSyntax
 {

@@ -27,7 +27,7 @@ internal ref struct GoJsonWalk(ReadOnlySpan<byte> value)
         _ => "number",
     };
 
-    /// <summary>Whether the current member has a name, in any case. Allocates nothing for most names.</summary>
+    /// <summary>Whether the current member has this name, ignoring case. Allocation-free for most names.</summary>
     public readonly bool IsNamed(string name) => Ascii.IsValid(_quotedName) && !_quotedName.Contains((byte)'\\')
         ? Ascii.EqualsIgnoreCase(_quotedName[1..^1], name)
         : _quotedName.Length - 2 <= name.Length * "\\u0000".Length && Name.Equals(name, StringComparison.OrdinalIgnoreCase);
@@ -55,9 +55,7 @@ internal ref struct GoJsonWalk(ReadOnlySpan<byte> value)
         return true;
     }
 
-    /// <summary>
-    /// Returns the text of a JSON string. As in Go, invalid Unicode becomes U+FFFD instead of an error.
-    /// </summary>
+    /// <summary>Unescapes a JSON string. As in Go, invalid Unicode becomes U+FFFD instead of an error.</summary>
     public static string Unquote(ReadOnlySpan<byte> quoted)
     {
         ReadOnlySpan<byte> rest = quoted[1..^1];

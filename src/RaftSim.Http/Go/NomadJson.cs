@@ -7,11 +7,11 @@ using System.Text.Json.Nodes;
 namespace RaftSim.Http;
 
 /// <summary>
-/// Writes JSON with exactly the bytes that Nomad writes. Nomad uses two encoders. Ordinary replies have their keys in
-/// alphabetical order, are indented on request, and contain <c>&lt;&gt;&amp;</c> unescaped. Types with their own
-/// encoder produce compact text with <c>&lt;&gt;&amp;</c> escaped, which is inserted into the reply unchanged. The
-/// caller is responsible for the order of keys. The writer of System.Text.Json supports neither these escapes nor this
-/// indentation around inserted values.
+/// Writes JSON with exactly the bytes that Nomad writes. Nomad uses two encoders. Ordinary responses have their keys in
+/// alphabetical order, are indented on request, and contain <c>&lt;&gt;&amp;</c> unescaped. Types with their own encoder
+/// produce compact text with <c>&lt;&gt;&amp;</c> escaped, which is inserted into the response unchanged. The caller is
+/// responsible for the order of keys. The writer of System.Text.Json supports neither these escapes nor this indentation around
+/// inserted values.
 /// </summary>
 internal sealed class NomadJson
 {
@@ -29,7 +29,7 @@ internal sealed class NomadJson
         _escapeHtml = escapeHtml;
     }
 
-    /// <summary>Returns an ordinary reply. An indented one ends with a newline.</summary>
+    /// <summary>Returns an ordinary response. An indented one ends with a newline.</summary>
     public static byte[] Reply(bool pretty, Action<NomadJson> write)
     {
         NomadJson json = new(pretty, escapeHtml: false);
@@ -42,7 +42,9 @@ internal sealed class NomadJson
         return json._output.WrittenSpan.ToArray();
     }
 
-    /// <summary>Returns an ordinary reply that is an array, in pieces. Each one is valid until the next is asked for.</summary>
+    /// <summary>
+    /// Returns an ordinary response that is an array, in chunks. Each chunk is valid until the next is requested.
+    /// </summary>
     public static async IAsyncEnumerable<ReadOnlyMemory<byte>> ArrayAsync(
         bool pretty, IAsyncEnumerable<IEnumerable<JsonNode>> parts)
     {
@@ -119,41 +121,41 @@ internal sealed class NomadJson
         NewLine();
     }
 
-    /// <summary>Writes a text member.</summary>
+    /// <summary>Writes a string member.</summary>
     public void Text(string name, string value)
     {
         Name(name);
         Quoted(value);
     }
 
-    /// <summary>Writes a member that is a whole number.</summary>
+    /// <summary>Writes an integer member.</summary>
     public void Number(string name, Int128 value)
     {
         Name(name);
         Put(Encoding.ASCII.GetBytes(value.ToString(CultureInfo.InvariantCulture)));
     }
 
-    /// <summary>Writes a member that is a number with a fraction.</summary>
+    /// <summary>Writes a floating-point member.</summary>
     public void Real(string name, double value)
     {
         Name(name);
         Put(Encoding.ASCII.GetBytes(value.ToString("R", CultureInfo.InvariantCulture)));
     }
 
-    /// <summary>Writes a member that is true or false.</summary>
+    /// <summary>Writes a boolean member.</summary>
     public void Bool(string name, bool value)
     {
         Name(name);
         Bool(value);
     }
 
-    /// <summary>Writes true or false without a name.</summary>
+    /// <summary>Writes a boolean value.</summary>
     public void Bool(bool value) => Put(value ? "true"u8 : "false"u8);
 
-    /// <summary>Writes a text without a name.</summary>
+    /// <summary>Writes a string value.</summary>
     public void Text(string value) => Quoted(value);
 
-    /// <summary>Writes null, as Go does for a list that was never filled.</summary>
+    /// <summary>Writes null, as Go does for a nil slice.</summary>
     public void Null() => Put("null"u8);
 
     /// <summary>Writes any value, with the members of an object in their given order.</summary>
@@ -183,7 +185,7 @@ internal sealed class NomadJson
         }
     }
 
-    /// <summary>Writes a value that is already encoded. It stays compact, even in an indented reply.</summary>
+    /// <summary>Writes a value that is already encoded. It stays compact, even in an indented response.</summary>
     public void Pasted(ReadOnlySpan<byte> compact) => Put(compact);
 
     private void Begin(ReadOnlySpan<byte> bracket)

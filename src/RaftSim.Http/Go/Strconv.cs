@@ -2,7 +2,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Http.Go;
 
-/// <summary>Reads and quotes text and numbers like Go's strconv, with the same error texts.</summary>
+/// <summary>Reads and quotes text and numbers like Go's strconv, with the same error messages.</summary>
 internal static class Strconv
 {
     /// <summary>Reads a Go bool: 1, t, T, true, True, TRUE and their opposites. Accepts nothing else.</summary>
@@ -12,7 +12,7 @@ internal static class Strconv
         return value || text is "0" or "f" or "F" or "false" or "False" or "FALSE";
     }
 
-    /// <summary>Whether the text is a decimal number of 32 bits, with or without a sign.</summary>
+    /// <summary>Whether the text is a decimal 32-bit integer, with or without a sign.</summary>
     public static bool IsInt32(string text)
     {
         bool signed = text.Length > 0 && text[0] is '+' or '-';
@@ -20,7 +20,7 @@ internal static class Strconv
         return TryParseUint64(signed ? text[1..] : text, out ulong value, out _) && value <= (ulong)limit;
     }
 
-    /// <summary>Reads an unsigned decimal number of 64 bits. If this fails, returns false and Go's error.</summary>
+    /// <summary>Parses an unsigned decimal 64-bit integer. On failure, returns false and Go's error message.</summary>
     public static bool TryParseUint64(string text, out ulong value, out string error)
     {
         value = 0;

@@ -20,16 +20,16 @@ internal static class BareWebHost
 {
     private const int RequestBufferBytes = 64 << 10;
 
-    // Bounds what a connection of HTTP/2 sends ahead. The default is 1 MiB, which all connections together could use up.
+    // The HTTP/2 flow-control window. With the default of 1 MiB, many connections together could exhaust memory.
     private const int WindowBytes = 128 << 10;
 
-    // Enough for the callers of one process, which share a connection.
+    // Enough for the concurrent calls of one client process, which share a connection.
     private const int StreamsMax = 1_024;
 
-    // Connections that wait in the system for a place. This is the most that Linux allows by default.
+    // The listen backlog, where connections wait for a slot. This is Linux's default maximum.
     private const int Backlog = 4_096;
 
-    // The minimum data rate does not apply during this time, because the first packets of a body or a reply may be slow.
+    // The minimum data rate does not apply during this time, because the first packets of a body or a response may be slow.
     private static readonly TimeSpan _rateGracePeriod = TimeSpan.FromSeconds(5);
 
     /// <summary>How long a stopping web server waits for requests in progress: 5 s.</summary>
@@ -37,7 +37,7 @@ internal static class BareWebHost
 
     /// <summary>Prepares a web server that listens at one address.</summary>
     /// <param name="listen">The address, <c>IP:port</c>.</param>
-    /// <param name="protocols">The versions of HTTP that it speaks; <see langword="null"/> for the default.</param>
+    /// <param name="protocols">The supported HTTP versions; <see langword="null"/> for the default.</param>
     public static WebApplicationBuilder CreateBuilder(string listen, HttpProtocols? protocols = null)
     {
         IPEndPoint address = OperatorWebHost.ParseAddress(listen);
@@ -82,7 +82,7 @@ internal static class BareWebHost
         return builder;
     }
 
-    // The calls of gRPC are limited by their memory instead of their number.
+    // gRPC calls are limited by memory use rather than by count.
     private static ConnectionPlaces PlacesOf(IServiceProvider services, bool isGrpc)
     {
         HttpLimits limits = services.GetRequiredService<IOptions<OperatorApiOptions>>().Value.Limits;
@@ -116,17 +116,17 @@ internal static class BareWebHost
         kestrel.MinRequestBodyDataRate = rate;
         kestrel.MinResponseDataRate = rate;
 
-        // Limits the data that a connection sends ahead. The default is 1 MiB, which all connections together could use up.
+        // Limits the request data buffered per connection. With the default of 1 MiB, many connections could exhaust memory.
         kestrel.MaxRequestBufferSize = Math.Max(RequestBufferBytes, limits.HeaderBytesMax);
         kestrel.Http2.MaxStreamsPerConnection = StreamsMax;
         kestrel.Http2.InitialConnectionWindowSize = WindowBytes;
         kestrel.Http2.InitialStreamWindowSize = WindowBytes;
 
-        // A call may stay open without data for as long as its caller answers.
+        // A call may stay open without data for as long as the client responds to keep-alive pings.
         kestrel.Http2.KeepAlivePingDelay = limits.IdleTimeout.ToTimeSpan();
     }
 
-    /// <summary>Stops only when the caller asks for it, not when the console does.</summary>
+    /// <summary>A host lifetime that ignores console signals, so that only the owner stops the host.</summary>
     private sealed class CallerLifetime : IHostLifetime
     {
         public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;

@@ -10,23 +10,23 @@ using RaftSim.Http.Access;
 namespace RaftSim.Http;
 
 /// <summary>
-/// Shares the connections of a port, so that a short request gets through. When all are in use, a new connection waits until one
-/// ends or is silent. Reads that wait for a change or a query may use only a part of the connections. Thread-safe.
+/// Limits concurrent connections. Evicts idle ones and caps blocking and state machine queries, so that they cannot starve
+/// other requests. At the limit, a new connection waits until another one closes or becomes idle. Thread-safe.
 /// </summary>
-/// <param name="placesMax">The most connections.</param>
-/// <param name="streamsMax">The most requests beside the first one of each connection, which only HTTP/2 has.</param>
-/// <param name="logger">Gets a warning once a minute at most.</param>
-/// <param name="time">Measures how long a connection is silent.</param>
+/// <param name="placesMax">The maximum number of connections.</param>
+/// <param name="streamsMax">The maximum total of concurrent requests beyond the first of each connection (HTTP/2 only).</param>
+/// <param name="logger">Receives at most one warning per minute.</param>
+/// <param name="time">The clock for idle times.</param>
 internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, ILogger logger, TimeProvider time) : IStartupFilter
 {
     private static readonly TimeSpan _warnEvery = TimeSpan.FromMinutes(1);
 
-    // Until then, the request of a connection may be on its way, or its reply not sent yet.
+    // The idle time before eviction. Until then, a request may be in transit, or a response not yet flushed.
     private static readonly TimeSpan _silenceMin = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
 
-    // The connections that wait for their caller, the oldest first.
+    // The eviction candidates: connections that are waiting for data from their client, oldest first.
     private readonly LinkedList<Place> _silent = [];
 
     // Set while a new connection waits.
@@ -40,8 +40,8 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
     private long? _warnedAt;
 
     /// <summary>
-    /// Counts a request as waiting until its end. Returns the reply if too many wait already. In a program's own web server, any
-    /// number may wait.
+    /// Counts a request as a blocking query until it ends. Returns a 429 response if there are too many. There is no limit in
+    /// an application's own web server.
     /// </summary>
     public static Answer? RefusalToWait(HttpContext context, Caller caller) =>
         context.Features.Get<Request>() is { IsWaiting: false } request
@@ -49,7 +49,7 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
             : null;
 
     /// <summary>
-    /// Counts a request as one with queries, which may be slow, until it ends or waits. Throws the reply if there are too many.
+    /// Counts a request as running queries, which may be slow, until it ends or blocks. Throws a 429 if there are too many.
     /// </summary>
     public static void BeginQueries(HttpContext context)
     {
@@ -60,7 +60,7 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
         }
     }
 
-    /// <summary>Waits for more of a request's body. A new connection may replace this one meanwhile.</summary>
+    /// <summary>Waits for more of a request's body. Meanwhile, the connection counts as idle and may be evicted.</summary>
     public static async ValueTask<ReadResult> ReceiveAsync(HttpContext context, ValueTask<ReadResult> read)
     {
         Request? request = read.IsCompleted ? null : context.Features.Get<Request>();
@@ -75,7 +75,7 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
         }
     }
 
-    /// <summary>Waits for a place, for one connection at a time. Returns false if the port closes first.</summary>
+    /// <summary>Waits for a slot; call it for one connection at a time. Returns false if the listener closes first.</summary>
     public async ValueTask<bool> TryAdmitAsync(ConnectionContext connection, CancellationToken closing)
     {
         Place place = new(connection);
@@ -94,7 +94,7 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
         return true;
     }
 
-    /// <summary>Returns the handler of connections that frees the place of each one at its end.</summary>
+    /// <summary>Returns connection middleware that releases the slot when the connection ends.</summary>
     public ConnectionDelegate FreeAfter(ConnectionDelegate next) => async connection =>
     {
         Place? place = connection.Features.Get<Place>();
@@ -115,10 +115,10 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
     public Action<IApplicationBuilder> Configure(Action<IApplicationBuilder> next) => app => next(app.Use(
         serve => context => context.Features.Get<Place>() is { } place ? ServeAsync(context, place, serve) : serve(context)));
 
-    [LoggerMessage(230, LogLevel.Warning, "The API is at its limit: {Reason}. Raise ConnectionsMax if the callers are yours")]
+    [LoggerMessage(230, LogLevel.Warning, "The API is at its limit: {Reason}. Raise ConnectionsMax if this load is expected")]
     private static partial void LogRefusal(ILogger logger, string reason);
 
-    // Returns what to wait for, and how long at most, if there is no place yet.
+    // Takes a slot, evicting an idle connection if needed. If none is available, returns the task to await and a timeout.
     private (Task Freed, TimeSpan Wait)? Open(Place place)
     {
         Place? replaced = null;
@@ -141,7 +141,7 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
             _open++;
         }
 
-        replaced?.Connection.Abort(new ConnectionAbortedException("Its place was needed for a new connection."));
+        replaced?.Connection.Abort(new ConnectionAbortedException("Evicted to admit a new connection."));
         return null;
     }
 
@@ -181,7 +181,7 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
             (place.Since, isCrowded) = (time.GetTimestamp(), _placeFreed is not null && !place.IsKept);
         }
 
-        // Callers that are never silent take turns with the new ones: their reply says that the connection ends.
+        // Fairness: while a new connection waits, close busy ones after their response, because they would never become idle.
         if (isCrowded)
         {
             place.Connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
@@ -252,7 +252,7 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
         return Refusal(reason);
     }
 
-    // The limit is above that for waiting reads, so that those leave room for short ones.
+    // This limit is higher than that for blocking queries, so that those cannot starve short ones.
     private Answer? TryQuery(Request request)
     {
         int limit = placesMax - (placesMax / 16);
@@ -272,7 +272,7 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
     private Answer Refusal(string reason)
     {
         Warn(reason);
-        return Answer.Error(StatusCodes.Status429TooManyRequests, $"{reason} already; try again, or ask another server");
+        return Answer.Error(StatusCodes.Status429TooManyRequests, $"{reason} already; retry, or use another server");
     }
 
     private void Warn(string reason)
@@ -303,7 +303,7 @@ internal sealed partial class ConnectionPlaces(int placesMax, int streamsMax, IL
 
         public int Requests { get; set; }
 
-        // A few callers keep the connections that they have used, however many others arrive.
+        // Exempt from eviction, so that a few clients keep connections they have used, however many others arrive.
         public bool IsKept { get; set; }
 
         public bool IsClosed { get; set; }

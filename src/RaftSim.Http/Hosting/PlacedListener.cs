@@ -4,8 +4,8 @@ using Microsoft.AspNetCore.Connections;
 namespace RaftSim.Http;
 
 /// <summary>
-/// Accepts the next connection to an address only when the last one has a place. The others wait in the system's backlog, where
-/// they use neither memory nor files of this process.
+/// Accepts the next connection only after the previous one has a slot in the <see cref="ConnectionPlaces"/>. The others wait in
+/// the kernel's listen backlog, where they use no memory or file descriptors of this process.
 /// </summary>
 internal sealed class PlacedListener(EndPoint address, IConnectionListenerFactory sockets, ConnectionPlaces places)
     : IConnectionListenerFactory, IConnectionListenerFactorySelector

@@ -11,11 +11,12 @@ using RaftSim.Runtime;
 namespace RaftSim.Http;
 
 /// <summary>
-/// Serves an endpoint over TLS, and detects callers that expect the opposite. Both are logged once a minute at most.
+/// Serves an endpoint over TLS, and detects plaintext clients on a TLS port and vice versa. Both are logged at most once a
+/// minute.
 /// </summary>
 internal sealed class SecureConnections(TlsCertificates? certificates, ILogger logger)
 {
-    // The same reply as that of Go's web servers, and so of Nomad.
+    // The same response as that of Go's web servers, and so of Nomad.
     private static readonly byte[] _needsTls = Encoding.ASCII.GetBytes(
         "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n");
 
@@ -23,7 +24,7 @@ internal sealed class SecureConnections(TlsCertificates? certificates, ILogger l
 
     /// <summary>Prepares an endpoint.</summary>
     /// <param name="listen">The endpoint.</param>
-    /// <param name="timeout">The time for the TLS handshake.</param>
+    /// <param name="timeout">The TLS handshake timeout.</param>
     public void Apply(ListenOptions listen, TimeSpan timeout)
     {
         listen.Use(next => connection => CheckAsync(connection, next));
@@ -54,7 +55,7 @@ internal sealed class SecureConnections(TlsCertificates? certificates, ILogger l
         }
         catch (IOException)
         {
-            // The caller has gone.
+            // The client disconnected.
             return;
         }
 

@@ -7,8 +7,8 @@ using Microsoft.Extensions.DependencyInjection;
 namespace RaftSim.Http;
 
 /// <summary>
-/// Closes connections on which the client sends nothing. The web server waits for the first request as long as it keeps
-/// an idle connection, so clients that only connect could use up all connections.
+/// Closes connections on which the client sends nothing. Kestrel waits for the first request for the whole keep-alive timeout,
+/// so clients that only connect could exhaust the connection limit.
 /// </summary>
 internal static class SilentConnections
 {

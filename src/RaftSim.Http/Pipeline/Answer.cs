@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace RaftSim.Http;
 
-/// <summary>The complete reply of an endpoint before it is written.</summary>
+/// <summary>The complete response of an endpoint before it is written.</summary>
 internal readonly record struct Answer(int Status, string? ContentType, ReadOnlyMemory<byte> Body) : IResult
 {
     /// <summary>The content type of JSON.</summary>
@@ -12,48 +12,45 @@ internal readonly record struct Answer(int Status, string? ContentType, ReadOnly
     private const string TextType = "text/plain; charset=utf-8";
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false);
 
-    /// <summary>The target of a redirect, or <see langword="null"/> for any other reply.</summary>
+    /// <summary>The target of a redirect, or <see langword="null"/> for any other response.</summary>
     public string? Location { get; private init; }
 
     /// <summary>
-    /// A body that is too large for memory, which is read from the stream's current position. It is
-    /// <see langword="null"/> for any other reply.
+    /// A body that is too large for memory, which is read from the stream's current position. It is <see langword="null"/> for
+    /// any other response.
     /// </summary>
     public Stream? Content { get; private init; }
 
-    /// <summary>Writes a body that continues while events happen. It is <see langword="null"/> for any other reply.</summary>
+    /// <summary>Writes a streamed body; <see langword="null"/> for any other response.</summary>
     public Func<HttpResponse, CancellationToken, Task>? Writer { get; private init; }
 
     /// <summary>
-    /// Whether the rest of a large request is read and dropped after the reply. Some clients read no reply before they have sent
-    /// everything, and would only see a closed connection.
+    /// Whether the rest of a large request body is drained after the response. Some clients read no response before they have
+    /// sent everything, and would only see a closed connection.
     /// </summary>
     public bool SkipsRequestBody { get; init; }
 
-    /// <summary>A reply of a program's own handler that writes itself; <see langword="null"/> for any other reply.</summary>
+    /// <summary>A custom endpoint's result, which writes itself; <see langword="null"/> for any other response.</summary>
     private IResult? Foreign { get; init; }
 
-    /// <summary>Returns the reply of a program's own handler.</summary>
+    /// <summary>Wraps the result of a custom endpoint.</summary>
     public static Answer Of(IResult result) => result as Answer?
         ?? Empty((result as IStatusCodeHttpResult)?.StatusCode ?? StatusCodes.Status200OK) with { Foreign = result };
 
-    /// <summary>Creates a reply with a JSON object. Health replies use this with status 429, too.</summary>
+    /// <summary>Creates a response with a JSON object. Health responses use this with status 429, too.</summary>
     public static Answer Json(byte[] body, int status = StatusCodes.Status200OK) => new(status, JsonType, body);
 
     /// <summary>Creates an error with the bare message as its body: one line, without quotes or a newline.</summary>
     public static Answer Error(int status, string message) => new(status, TextType, Utf8.GetBytes(ErrorText.OneLine(message)));
 
-    /// <summary>Creates a reply without a body, and therefore without a content type.</summary>
+    /// <summary>Creates a response without a body, and therefore without a content type.</summary>
     public static Answer Empty(int status) => new(status, null, default);
 
-    /// <summary>Creates a reply with a file, from its current position to its end.</summary>
+    /// <summary>Creates a response with a file, from its current position to its end.</summary>
     public static Answer File(Stream content, string contentType) =>
         new(StatusCodes.Status200OK, contentType, default) { Content = content };
 
-    /// <summary>
-    /// Creates a reply with a body that is written while events happen. It is not compressed, so that each part arrives
-    /// at once.
-    /// </summary>
+    /// <summary>Creates a streaming response. It is not compressed, so that each chunk arrives immediately.</summary>
     public static Answer Stream(string contentType, Func<HttpResponse, CancellationToken, Task> writer) =>
         new(StatusCodes.Status200OK, contentType, default) { Writer = writer };
 
@@ -66,7 +63,7 @@ internal readonly record struct Answer(int Status, string? ContentType, ReadOnly
 
     Task IResult.ExecuteAsync(HttpContext httpContext) => WriteAsync(httpContext);
 
-    /// <summary>Writes the reply. Headers that the host program has already set are kept.</summary>
+    /// <summary>Writes the response. Headers that the host application has already set are kept.</summary>
     public async Task WriteAsync(HttpContext context)
     {
         HttpResponse response = context.Response;
@@ -101,7 +98,7 @@ internal readonly record struct Answer(int Status, string? ContentType, ReadOnly
         ReadOnlyMemory<byte> sent = ContentCodings.Encode(Body, coding);
         response.ContentLength = sent.Length;
 
-        // The reply to a HEAD request has the length of the body, but not the body itself.
+        // The response to a HEAD request has the length of the body, but not the body itself.
         if (sent.Length > 0 && !HttpMethods.IsHead(context.Request.Method))
         {
             await response.Body.WriteAsync(sent, context.RequestAborted).ConfigureAwait(false);

@@ -9,15 +9,15 @@ using RaftSim.Server;
 namespace RaftSim.Http;
 
 /// <summary>
-/// The steps that all endpoints share: find the server, reject web pages of other origins, determine the sender's
-/// rights, query the server, and reply.
+/// The request pipeline shared by all endpoints: resolve the server, check the origin, resolve the client's permissions, call
+/// the server, and respond.
 /// </summary>
 /// <param name="given">The server to query, or <see langword="null"/> to use the one from each request's services.</param>
-/// <param name="pages">Rejects web pages of other origins.</param>
-/// <param name="access">Determines the rights of a request's sender.</param>
+/// <param name="pages">Rejects cross-origin browser requests.</param>
+/// <param name="access">Determines a client's permissions.</param>
 internal sealed class ApiCalls(IOperator? given, PageGuard pages, AccessControl access)
 {
-    /// <summary>The reply to a method that a path does not support.</summary>
+    /// <summary>The response to a method that a path does not support.</summary>
     public static Answer WrongMethod { get; } =
         Answer.Error(StatusCodes.Status405MethodNotAllowed, "Invalid method");
 
@@ -39,23 +39,23 @@ internal sealed class ApiCalls(IOperator? given, PageGuard pages, AccessControl 
         }
         catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
         {
-            // The caller has disconnected, so there is no one to reply to.
+            // The client has disconnected, so no response is needed.
         }
     }
 
-    /// <summary>Handles a request that every caller may send, without querying a server.</summary>
+    /// <summary>Handles a request that needs neither authorization nor a call to the server.</summary>
     public Task ServeFileAsync(HttpContext context, Func<HttpRequest, Answer> answer) =>
         (CheckPage(context, given ?? context.RequestServices.GetRequiredService<IOperator>()) ?? answer(context.Request))
             .WriteAsync(context);
 
     /// <summary>
-    /// Creates a request with its sender's current rights. They can change during a long reply, because tokens expire.
+    /// Creates a request with the client's current permissions. They can change during a long response, because tokens expire.
     /// </summary>
     public async ValueTask<ApiRequest> RequestOfAsync(HttpContext context, IOperator server) =>
         new(context, server, await access.RightsOfAsync(
             context, server, ApiRequest.NeededBy(context), isChange: context.Request.Method is not "GET").ConfigureAwait(false));
 
-    /// <summary>Determines the rights of a request's sender.</summary>
+    /// <summary>Determines a client's permissions.</summary>
     public AccessControl Access => access;
 
     /// <summary>Whether requests need a token.</summary>
@@ -72,7 +72,7 @@ internal sealed class ApiCalls(IOperator? given, PageGuard pages, AccessControl 
             ? AskAsync(request, ask(isStale), answer, answerOf)
             : BadRequest(error);
 
-    /// <summary>Queries the server.</summary>
+    /// <summary>Sends a request to the server and maps its reply to a response.</summary>
     /// <typeparam name="TReply">The type of the server's reply if it succeeds.</typeparam>
     public static async Task<Answer> AskAsync<TReply>(
         ApiRequest request,
@@ -91,7 +91,7 @@ internal sealed class ApiCalls(IOperator? given, PageGuard pages, AccessControl 
         return AnswerTo(question, reply, answer, answerOf);
     }
 
-    /// <summary>Creates the reply to a caller from the reply of the server.</summary>
+    /// <summary>Maps the server's reply to an HTTP response.</summary>
     /// <typeparam name="TReply">The type of the server's reply if it succeeds.</typeparam>
     public static Answer AnswerTo<TReply>(
         ServerRequest question, ServerReply reply, Func<TReply, Answer> answer, Func<ErrorReply, Answer?>? answerOf = null)
@@ -104,19 +104,19 @@ internal sealed class ApiCalls(IOperator? given, PageGuard pages, AccessControl 
         };
 
     /// <summary>
-    /// Returns the reply to a request that must not reach a server, because it is for another region or its sender
-    /// lacks the right. Returns <see langword="null"/> if the request may continue. There is only one region.
+    /// Returns the error response if the request is for another region (there is only one) or the client lacks permission;
+    /// otherwise <see langword="null"/>.
     /// </summary>
     public static Answer? Refusal(ApiRequest request) =>
         request.Query.NonEmpty("region") is { } region && !string.Equals(region, request.Server.Region, StringComparison.Ordinal)
             ? Answer.Error(StatusCodes.Status500InternalServerError, "No path to region")
             : request.Denial;
 
-    /// <summary>Creates a reply with a JSON object, indented if the request asks for that.</summary>
+    /// <summary>Creates a response with a JSON object, indented if the request asks for that.</summary>
     public static Answer Json(ApiRequest request, Action<NomadJson> write) =>
         Answer.Json(NomadJson.Reply(request.IsPretty, write));
 
-    /// <summary>Creates the reply to an invalid request.</summary>
+    /// <summary>Creates the response to an invalid request.</summary>
     public static Task<Answer> BadRequest(string message) =>
         Task.FromResult(Answer.Error(StatusCodes.Status400BadRequest, message));
 

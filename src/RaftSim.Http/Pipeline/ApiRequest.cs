@@ -6,13 +6,13 @@ using RaftSim.Server;
 
 namespace RaftSim.Http;
 
-/// <summary>A request to the API, with the server that answers it.</summary>
-/// <param name="context">The request in ASP.NET.</param>
+/// <summary>An API request, with the server that handles it.</summary>
+/// <param name="context">The ASP.NET context of the request.</param>
 /// <param name="server">The server to query.</param>
-/// <param name="rights">The rights of the sender.</param>
+/// <param name="rights">The permissions of the client.</param>
 internal sealed class ApiRequest(HttpContext context, IOperator server, AccessRights rights)
 {
-    /// <summary>The request in ASP.NET.</summary>
+    /// <summary>The ASP.NET context of the request.</summary>
     public HttpContext Context => context;
 
     /// <summary>The server to query.</summary>
@@ -28,21 +28,20 @@ internal sealed class ApiRequest(HttpContext context, IOperator server, AccessRi
     public bool IsPretty => ReadOptions.IsPretty(Query);
 
     /// <summary>
-    /// The reply to a request that its sender has no right to make, or <see langword="null"/> if the request may
-    /// continue. Nomad checks this after the parameters, when it queries the servers, and so does
-    /// <see cref="ApiCalls.AskAsync"/>.
+    /// The error response if the client lacks permission; otherwise <see langword="null"/>. Nomad checks this after the
+    /// parameters, when it calls the servers, and so does <see cref="ApiCalls.AskAsync"/>.
     /// </summary>
     public Answer? Denial => AccessControl.Denial(rights, NeededBy(context)) is { } denial ? AnswerTo(denial) : null;
 
-    /// <summary>Returns the reply to a sender that lacks a right, or whose rights are not known.</summary>
+    /// <summary>Returns the response to a client whose permissions are insufficient or unknown.</summary>
     public static Answer AnswerTo(ErrorReply denial) => Answer.Error(
         denial.Kind == ServerErrorKind.Refused ? StatusCodes.Status403Forbidden : StatusCodes.Status500InternalServerError,
         denial.Text);
 
-    /// <summary>Whether the sender has all of these rights.</summary>
+    /// <summary>Whether the client has all of these permissions.</summary>
     public bool Has(AccessRights needed) => (rights & needed) == needed;
 
-    /// <summary>Returns the rights that a request needs.</summary>
+    /// <summary>Returns the permissions that a request needs.</summary>
     public static AccessRights NeededBy(HttpContext context) =>
         context.GetEndpoint()?.Metadata.GetMetadata<EndpointAccess>()?.For(context.Request.Method) ?? AccessRights.Management;
 }

@@ -10,20 +10,20 @@ namespace RaftSim.Http;
 internal readonly record struct Body(ReadOnlyMemory<byte> Bytes, int BytesMax, (int Status, string Reason)? Fault)
 {
     /// <summary>
-    /// The reply if the body with an autopilot configuration could not be read, or <see langword="null"/> if it could.
+    /// The response if the body with an autopilot configuration could not be read, or <see langword="null"/> if it could.
     /// </summary>
     public Answer? Failure => Fault is { } fault ? Error(fault.Status, fault.Reason) : null;
 
     /// <summary>Creates the result for a body that could not be read.</summary>
     public static Body Failed(int status, string reason) => new(default, 0, (status, reason));
 
-    /// <summary>Returns a span that lies within some memory, as memory.</summary>
+    /// <summary>Converts a span into the corresponding slice of the memory that contains it.</summary>
     public static ReadOnlyMemory<byte> PartOf(ReadOnlyMemory<byte> whole, ReadOnlySpan<byte> part) =>
         whole.Span.Overlaps(part, out int start) ? whole.Slice(start, part.Length) : default;
 
-    /// <summary>Finds the first JSON value. Returns the error reply, or <see langword="null"/> on success.</summary>
+    /// <summary>Finds the first JSON value. Returns the error response, or <see langword="null"/> on success.</summary>
     /// <param name="json">The value.</param>
-    /// <param name="errorPrefix">What comes before the text of a syntax error.</param>
+    /// <param name="errorPrefix">The prefix for syntax error messages.</param>
     public Answer? FindJson(out ReadOnlyMemory<byte> json, string errorPrefix = "")
     {
         json = default;
@@ -42,7 +42,7 @@ internal readonly record struct Body(ReadOnlyMemory<byte> Bytes, int BytesMax, (
         return isFound ? null : Answer.Error(StatusCodes.Status400BadRequest, errorPrefix + error);
     }
 
-    /// <summary>Creates the reply to an autopilot configuration that could not be decoded.</summary>
+    /// <summary>Creates the response to an autopilot configuration that could not be decoded.</summary>
     public Answer DecodingFailed(string reason) =>
 
         // If the JSON value was still incomplete at the limit, its size is the actual error.

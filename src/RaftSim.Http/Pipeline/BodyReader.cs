@@ -5,13 +5,13 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace RaftSim.Http;
 
-/// <summary>Reads the bodies of requests, within the limits for one request and for all requests together.</summary>
+/// <summary>Reads request bodies, subject to a per-request limit and a shared memory budget.</summary>
 /// <param name="limits">The limits for one request.</param>
 /// <param name="largeBytesMax">The maximum number of bytes that all requests with large bodies may hold together.</param>
 internal sealed class BodyReader(HttpLimits limits, long largeBytesMax = 64 << 20)
 {
-    // An autopilot configuration has about 300 bytes. Bodies up to this size do not count towards the shared limit, so
-    // callers with larger ones cannot block them.
+    // An autopilot configuration has about 300 bytes. Bodies up to this size do not count towards the shared limit, so clients
+    // with larger ones cannot starve them.
     private const int SmallBytesMax = 16 << 10;
 
     private long _largeBytes;
@@ -35,7 +35,7 @@ internal sealed class BodyReader(HttpLimits limits, long largeBytesMax = 64 << 2
         }
         catch (BadHttpRequestException fault)
         {
-            // The chunks were malformed, the sender was too slow, or the body exceeded the limit of the web server itself.
+            // The chunks were malformed, the client was too slow, or the body exceeded the limit of the web server itself.
             return decode(Body.Failed(fault.StatusCode, fault.Message));
         }
         finally

@@ -55,10 +55,10 @@ internal static class ContentCodings
         return ContentCoding.Identity;
     }
 
-    /// <summary>Sets <c>Vary</c> on every reply, and <c>Content-Encoding</c> if the body is compressed.</summary>
+    /// <summary>Sets <c>Vary</c> on every response, and <c>Content-Encoding</c> if the body is compressed.</summary>
     public static void Announce(IHeaderDictionary response, ContentCoding coding)
     {
-        // Adds to the header instead of replacing it, because the host program may vary its replies by other headers
+        // Adds to the header instead of replacing it, because the host application may vary its responses by other headers
         // (CORS adds Origin).
         StringValues vary = response.Vary;
         if (vary.Count == 0)
@@ -98,9 +98,7 @@ internal static class ContentCodings
         return sink.ToArray();
     }
 
-    /// <summary>
-    /// Sends a file piece by piece. Such files are already compressed, so the coding only wraps them.
-    /// </summary>
+    /// <summary>Streams a file. Such files are already compressed, so the coding only wraps them.</summary>
     public static async Task CopyAsync(
         Stream file, HttpResponse response, ContentCoding coding, CancellationToken cancellation)
     {

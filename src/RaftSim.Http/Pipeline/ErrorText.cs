@@ -2,7 +2,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Http;
 
-/// <summary>Creates the texts of failed requests that Nomad's clients know.</summary>
+/// <summary>Formats errors as the messages that Nomad's clients recognize.</summary>
 internal static class ErrorText
 {
     private const string ForwardedPrefix = "rpc error: ";
@@ -10,7 +10,7 @@ internal static class ErrorText
     private const string Gap = "...";
     private const int LengthMax = 1_000;
 
-    /// <summary>Returns the text. It has Nomad's prefix if the answering server got the error from the leader.</summary>
+    /// <summary>Returns the message. It has Nomad's RPC prefix if the error was forwarded from the leader.</summary>
     public static string Of(ErrorReply error)
     {
         string text = error.Kind switch
@@ -19,7 +19,7 @@ internal static class ErrorText
             ServerErrorKind.NoLeader or ServerErrorKind.NotLeader => "No cluster leader",
             ServerErrorKind.NotReady => "Not ready to serve consistent reads",
 
-            // Every other text means that nothing was done, so this one must differ from all of them.
+            // Every other message means that the request had no effect, so this one must be distinguishable.
             ServerErrorKind.OutcomeUnknown
                 when !error.Text.StartsWith(UnknownPrefix, StringComparison.OrdinalIgnoreCase) =>
                 $"{UnknownPrefix}, the change may have happened or may still happen: {error.Text}",
@@ -30,8 +30,8 @@ internal static class ErrorText
     }
 
     /// <summary>
-    /// Makes one line of a text that may quote a request. Control characters are escaped. A long text loses its middle,
-    /// because the value comes before the rule.
+    /// Sanitizes a message that may quote client input into one line. Control characters are escaped. A long message is
+    /// truncated in the middle, because the offending value comes first and the violated rule last.
     /// </summary>
     public static string OneLine(string text) => text.Any(char.IsControl)
         ? Cut(string.Concat(Cut(text).Select(static c => char.IsControl(c) ? GoText.Quote($"{c}")[1..^1] : $"{c}")))

@@ -4,9 +4,8 @@ using Microsoft.AspNetCore.Routing;
 namespace RaftSim.Http;
 
 /// <summary>
-/// Makes a route match only the exact path: ASP.NET ignores upper and lower case and a slash at the end, but Nomad does
-/// not. This is a constraint and not a check in the handler, so that the host program can still use the paths that do
-/// not match.
+/// Makes a route match only the exact path: ASP.NET ignores case and a trailing slash, but Nomad does not. This is a constraint
+/// and not a check in the handler, so that the host application can still use the paths that do not match.
 /// </summary>
 internal sealed class ExactPath(string path, bool isPrefix) : IRouteConstraint
 {

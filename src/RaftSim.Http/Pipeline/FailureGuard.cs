@@ -6,10 +6,12 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace RaftSim.Http;
 
-/// <summary>Replies with one line when an endpoint throws, and logs the cause. ASP.NET alone would send an empty 500.</summary>
+/// <summary>
+/// Turns an unhandled exception into a one-line error response and logs it. ASP.NET alone would send an empty 500.
+/// </summary>
 internal static partial class FailureGuard
 {
-    /// <summary>Returns a handler that calls the given one, and replies in its place if it throws.</summary>
+    /// <summary>Wraps a handler, and sends an error response if it throws.</summary>
     public static RequestDelegate Around(RequestDelegate handler) => async context =>
     {
         try
@@ -35,12 +37,12 @@ internal static partial class FailureGuard
         LogFailure(logger, cause, context.Request.Method, context.GetEndpoint()?.DisplayName, ErrorText.OneLine(cause.Message));
         if (context.Response.HasStarted)
         {
-            // The caller must not take a part of the reply for the whole.
+            // Abort, so that the client cannot mistake a truncated response for a complete one.
             context.Abort();
             return;
         }
 
-        // The exception's own text may name files, which not every caller should see.
+        // The exception's message may contain file paths, which not every client should see.
         string text = $"the server failed to handle the request ({cause.GetType().Name}); its log has the cause";
         context.Response.Headers.Remove("Digest");
         await Answer

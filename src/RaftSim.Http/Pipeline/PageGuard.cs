@@ -9,9 +9,9 @@ using RaftSim.Runtime;
 namespace RaftSim.Http;
 
 /// <summary>
-/// Rejects requests that a browser sends for a web page of another origin. Otherwise, any page that an operator visits
-/// could transfer leadership. A page cannot remove or forge the headers that this class reads. Source: Fetch standard,
-/// "Origin" and "Sec-Fetch-Site".
+/// Rejects cross-origin browser requests (CSRF protection). Otherwise, any page that an operator visits could transfer
+/// leadership. A page cannot remove or forge the headers that this class reads. Source: Fetch standard, "Origin" and
+/// "Sec-Fetch-Site".
 /// </summary>
 internal sealed class PageGuard
 {
@@ -20,7 +20,7 @@ internal sealed class PageGuard
     private readonly HashSet<string> _origins;
     private readonly HashSet<string> _hosts = new(StringComparer.OrdinalIgnoreCase) { "localhost" };
 
-    /// <summary>Creates a guard that allows the origins of the options.</summary>
+    /// <summary>Creates a check that allows the configured origins.</summary>
     public PageGuard(OperatorApiOptions options)
     {
         _origins = new(options.AllowedOrigins, StringComparer.OrdinalIgnoreCase);
@@ -31,8 +31,8 @@ internal sealed class PageGuard
     }
 
     /// <summary>
-    /// Returns the reply to a request that is rejected or is a preflight, or <see langword="null"/> if the request may
-    /// continue. Lets pages of allowed origins read the reply.
+    /// Returns the response to a rejected request or a CORS preflight, or <see langword="null"/> if the request may continue.
+    /// Sets the CORS headers for allowed origins.
     /// </summary>
     public Answer? Check(HttpContext context, IOperator server)
     {
@@ -105,7 +105,7 @@ internal sealed class PageGuard
         || (server is ServerHost { Address.Value: { } address }
             && address.StartsWith($"{host}:", StringComparison.OrdinalIgnoreCase));
 
-    // The certificate of this connection, so that a renewed one counts, and so does that of a program's own web server.
+    // Uses this connection's certificate, which covers renewed certificates and those of an application's own web server.
     private static bool IsInCertificate(HttpContext context) =>
         context.Features.Get<ISslStreamFeature>()?.SslStream.LocalCertificate is X509Certificate2 own
         && Uri.CheckHostName(context.Request.Host.Host) == UriHostNameType.Dns

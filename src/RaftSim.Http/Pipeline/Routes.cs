@@ -6,18 +6,18 @@ using RaftSim.Http.Access;
 
 namespace RaftSim.Http;
 
-/// <summary>Maps paths to their handlers. No path can be mapped without the rights that it needs.</summary>
+/// <summary>Maps paths to their handlers. Every path must declare the permissions that it requires.</summary>
 internal static class Routes
 {
     /// <summary>
-    /// Maps a path for every method. Handlers check the method themselves, because routing would answer a wrong one with its own
-    /// 405 and Allow header.
+    /// Maps a path for every method. Handlers check the method themselves, because routing would respond to an unsupported one
+    /// with its own 405 and Allow header.
     /// </summary>
     /// <param name="group">The group that gets the endpoint.</param>
     /// <param name="path">The path. One that ends with a slash includes everything below it.</param>
-    /// <param name="handler">Answers the requests.</param>
-    /// <param name="read">The right that GET needs.</param>
-    /// <param name="write">The right that all other methods need, if it is another one.</param>
+    /// <param name="handler">Handles the requests.</param>
+    /// <param name="read">The permission that GET needs.</param>
+    /// <param name="write">The permission that all other methods require, if it differs.</param>
     public static void Serve(
         this RouteGroupBuilder group, string path, RequestDelegate handler, AccessRights read, AccessRights? write = null)
     {

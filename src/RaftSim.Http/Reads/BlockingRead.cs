@@ -9,12 +9,12 @@ using RaftSim.Server;
 
 namespace RaftSim.Http;
 
-/// <summary>The parameters and headers of reads that can wait for a change. Source: Nomad HTTP API, "Blocking Queries".</summary>
+/// <summary>The parameters and headers of blocking queries. Source: Nomad HTTP API, "Blocking Queries".</summary>
 internal static class BlockingRead
 {
     private static readonly TimeSpan _waitMax = TimeSpan.FromMinutes(5);
 
-    /// <summary>Returns the index that the caller knows, or 0, and how long it waits for a higher one.</summary>
+    /// <summary>Returns the client's last seen index, or 0, and how long to wait for a higher one.</summary>
     public static (ulong After, TimeSpan Wait) WaitOf(GoQuery query)
     {
         TimeSpan wait = Duration.TryParse(query.First("wait") ?? "", out Duration given, out _) ? given.ToTimeSpan() : default;
@@ -23,15 +23,15 @@ internal static class BlockingRead
             given > Duration.Zero && wait < _waitMax ? wait : _waitMax);
     }
 
-    /// <summary>Creates the source that ends a wait: when the caller disconnects, or the program stops.</summary>
+    /// <summary>Creates a token source that is cancelled when the client disconnects or the application stops.</summary>
     public static CancellationTokenSource EndOf(HttpContext context) => CancellationTokenSource.CreateLinkedTokenSource(
         context.RequestAborted, context.RequestServices.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default);
 
-    /// <summary>Sets the header with the index of the reply's last change.</summary>
+    /// <summary>Sets the header with the index of the response's last change.</summary>
     public static void SetIndex(ApiRequest request, LogIndex index) =>
         request.Context.Response.Headers["X-Nomad-Index"] = index.Value.ToString(CultureInfo.InvariantCulture);
 
-    /// <summary>Sets the headers that say how old the reply may be.</summary>
+    /// <summary>Sets the headers that indicate how stale the response may be.</summary>
     public static async Task SetLeaderAsync(ApiRequest request, bool isStale)
     {
         AgentReply? own = isStale && request.Server is not ServerHost { Status.Role: RaftRole.Leader }

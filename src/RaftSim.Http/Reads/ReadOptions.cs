@@ -2,12 +2,12 @@ using RaftSim.Http.Go;
 
 namespace RaftSim.Http;
 
-/// <summary>Reads the parameters of a query that control how the server replies.</summary>
+/// <summary>Parses the query parameters common to all reads.</summary>
 internal static class ReadOptions
 {
     /// <summary>
-    /// Reads the parameters that every read supports, in Nomad's order, so the first invalid one determines the error.
-    /// No endpoint here can wait for an index, but <c>wait</c> and <c>index</c> must still be valid.
+    /// Parses the parameters that every read supports, in Nomad's order, so the first invalid one determines the error.
+    /// <c>wait</c> and <c>index</c> must be valid even on endpoints without blocking queries.
     /// </summary>
     public static bool TryRead(GoQuery query, out bool isStale, out string error)
     {

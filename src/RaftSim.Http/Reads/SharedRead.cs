@@ -5,29 +5,29 @@ using RaftSim.Server;
 namespace RaftSim.Http;
 
 /// <summary>
-/// Lets callers that ask the same question at the same time share one request to the server, and the reply to it.
-/// <see cref="ReadRounds{TServer, TRound}"/> decides which callers share.
+/// Coalesces identical concurrent reads into one request to the server and one shared response.
+/// <see cref="ReadRounds{TServer, TRound}"/> decides which clients share a request.
 /// </summary>
 /// <param name="question">The request to the server.</param>
-/// <param name="answer">Creates the reply to all callers from the reply of the server.</param>
-/// <param name="time">Limits how long callers wait for the end of an earlier request.</param>
+/// <param name="answer">Maps the server's reply to the response for all clients.</param>
+/// <param name="time">The clock for the timeout on waiting for the previous request.</param>
 internal sealed class SharedRead(ServerRequest question, Func<ServerReply, Answer> answer, TimeProvider time)
 {
     private readonly Lock _gate = new();
     private readonly ReadRounds<IOperator, Round> _rounds = new(static server => new(server, new()));
 
     /// <summary>
-    /// Returns the reply to one caller. While a request is in progress, callers gather for the next one, which is sent
-    /// when the current one is answered.
+    /// Returns the response for one client. While a request is in flight, new clients are batched into the next one, which is
+    /// sent when the current one completes.
     /// </summary>
     /// <param name="server">The server to query.</param>
-    /// <param name="caller">Cancelled when the caller disconnects. The request is cancelled if all of its callers do.</param>
+    /// <param name="caller">Cancelled when the client disconnects. The request is cancelled if all its clients do.</param>
     public async Task<Answer> ReadAsync(IOperator server, CancellationToken caller)
     {
         Round round = Join(server, out bool isFirst);
         if (isFirst)
         {
-            // Later requests are those of other callers, so they must not inherit the context of this one.
+            // Later rounds serve other clients, so they must not inherit this client's execution context.
             using (ExecutionContext.SuppressFlow())
             {
                 _ = RunAsync(round);
@@ -75,8 +75,8 @@ internal sealed class SharedRead(ServerRequest question, Func<ServerReply, Answe
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _ = round.CompleteAsync(asked);
 
-            // Requests that have already arrived are handled first, so that they join the next round. While callers wait,
-            // other work of the thread pool goes first, too, because fewer and larger rounds cost the servers less.
+            // Yield, so that requests that have already arrived join the next round. While clients are waiting, other thread
+            // pool work also goes first, because fewer, larger rounds cost the servers less.
             long since = Stopwatch.GetTimestamp();
             do
             {
@@ -95,7 +95,7 @@ internal sealed class SharedRead(ServerRequest question, Func<ServerReply, Answe
     private async Task<Answer> AskAsync(Round round) =>
         answer(await round.Server.RequestAsync(question, round.Cancelled).ConfigureAwait(false));
 
-    // One request with its callers. The source of its cancellation has no timer, so it needs no disposal.
+    // One request and the clients that share it. Its token source has no timer, so it needs no disposal.
     private sealed class Round(IOperator server, CancellationTokenSource cancellation) : ReadRound<IOperator>(server)
     {
         private readonly TaskCompletionSource<Answer> _answer = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -3,12 +3,11 @@ using RaftSim.Server;
 namespace RaftSim.Http;
 
 /// <summary>
-/// Handles the reads of one path. Callers whose parameters mean the same share requests to the server:
-/// <see cref="SharedRead"/>.
+/// Handles the reads of one path. Reads with equivalent parameters are coalesced by a <see cref="SharedRead"/>.
 /// </summary>
 /// <typeparam name="TReply">The type of the server's reply if it succeeds.</typeparam>
-/// <param name="ask">Creates the request to the server. The argument is whether the reply may be stale.</param>
-/// <param name="answer">Creates the reply to the callers. The second argument is whether its JSON is indented.</param>
+/// <param name="ask">Creates the request to the server. The argument is whether a stale read is allowed.</param>
+/// <param name="answer">Creates the response. The second argument is whether its JSON is indented.</param>
 internal sealed class SharedReads<TReply>(Func<bool, ServerRequest> ask, Func<TReply, bool, Answer> answer)
     where TReply : ServerReply
 {
@@ -17,7 +16,7 @@ internal sealed class SharedReads<TReply>(Func<bool, ServerRequest> ask, Func<TR
     private readonly SharedRead _stalePlain = Create(ask(true), answer, isPretty: false);
     private readonly SharedRead _stalePretty = Create(ask(true), answer, isPretty: true);
 
-    /// <summary>Checks the parameters and the rights of a caller, and queries the server.</summary>
+    /// <summary>Validates the parameters, checks the client's permissions, and queries the server.</summary>
     public Task<Answer> ReadAsync(ApiRequest request)
     {
         if (!ReadOptions.TryRead(request.Query, out bool isStale, out string error))

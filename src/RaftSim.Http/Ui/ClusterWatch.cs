@@ -5,18 +5,18 @@ using RaftSim.Server;
 
 namespace RaftSim.Http.Ui;
 
-/// <summary>What was seen in one look: JSON that all pages share.</summary>
-/// <param name="Time">When, in milliseconds since 1970.</param>
-/// <param name="Now">A <see cref="ClusterView"/>.</param>
-/// <param name="Past">The last hour.</param>
+/// <summary>The result of one poll, serialized once and shared by all open pages.</summary>
+/// <param name="Time">The time of the poll, in Unix milliseconds.</param>
+/// <param name="Now">A <see cref="ClusterView"/> as JSON.</param>
+/// <param name="Past">The history of the last hour as JSON.</param>
 /// <param name="PastVersion">Changes with <paramref name="Past"/>.</param>
 internal sealed record Sight(long Time, byte[] Now, byte[] Past, int PastVersion);
 
 /// <summary>
-/// Looks at the cluster for the page: each second while a page is open, and else now and then, so that the last hour is known
-/// when one is opened. However many pages are open, the servers are asked once.
+/// Polls the cluster for the web UI: every second while a page is open, otherwise every 5 s, so that a newly opened page has the
+/// last hour's history. All open pages share one poll.
 /// </summary>
-/// <param name="found">The server to ask; made when it is first needed.</param>
+/// <param name="found">The server to poll, resolved on first use.</param>
 /// <param name="time">The clock.</param>
 internal sealed class ClusterWatch(Lazy<IOperator> found, TimeProvider time)
 {
@@ -24,7 +24,7 @@ internal sealed class ClusterWatch(Lazy<IOperator> found, TimeProvider time)
     private static readonly TimeSpan _whenClosed = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(2);
 
-    // What was not looked at for so long is not known: the process was suspended.
+    // A longer gap between polls means that the process was suspended. It is recorded as unknown.
     private const long GapMax = 30_000;
 
     private readonly Lock _gate = new();
@@ -36,7 +36,7 @@ internal sealed class ClusterWatch(Lazy<IOperator> found, TimeProvider time)
     private int _pages;
     private Sight? _latest;
 
-    // What the asked server and the leader last said. Only the loop uses these.
+    // The latest replies of the polled server and the leader. Accessed only by the polling loop.
     private AgentReply? _agent;
     private LeaderWord? _word;
     private AutopilotConfigReply? _settings;
@@ -44,7 +44,7 @@ internal sealed class ClusterWatch(Lazy<IOperator> found, TimeProvider time)
 
     private IOperator Server => found.Value;
 
-    /// <summary>Looks until it is cancelled.</summary>
+    /// <summary>Polls until cancelled.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
         while (true)
@@ -71,7 +71,7 @@ internal sealed class ClusterWatch(Lazy<IOperator> found, TimeProvider time)
         }
     }
 
-    /// <summary>What is seen now: at most a second old.</summary>
+    /// <summary>Returns an observation that is at most a second old.</summary>
     public Task<Sight> NowAsync(CancellationToken cancellation)
     {
         lock (_gate)
@@ -86,7 +86,7 @@ internal sealed class ClusterWatch(Lazy<IOperator> found, TimeProvider time)
         }
     }
 
-    /// <summary>Everything that is seen, one after the other, for a page that is open.</summary>
+    /// <summary>Streams observations to an open page.</summary>
     public async IAsyncEnumerable<Sight> AllAsync(
         [EnumeratorCancellation] CancellationToken cancellation)
     {
@@ -158,7 +158,7 @@ internal sealed class ClusterWatch(Lazy<IOperator> found, TimeProvider time)
         Publish(view with { Gone = _members.Gone, Commits = ViewWriter.CommitsOf(commits) });
     }
 
-    // Returns the figures of commits, which are not kept: old ones would be wrong.
+    // Returns the commit statistics instead of caching them, because stale ones would be misleading.
     private async Task<CommitFigures?> AskLeaderAsync(CancellationToken stop)
     {
         Task<ServerReply> state = AskAsync(new GetAutopilotHealthRequest(), stop);
@@ -217,7 +217,7 @@ internal sealed class ClusterWatch(Lazy<IOperator> found, TimeProvider time)
         waiting.SetResult(sight);
     }
 
-    // A server that is stopped refuses at once. One that cannot answer yet must not hold up the page.
+    // A stopped server rejects the request immediately. The timeout keeps a slow one from blocking the UI.
     private async Task<ServerReply> AskAsync(ServerRequest request, CancellationToken stop)
     {
         using CancellationTokenSource patience = new(_patience, time);
@@ -232,7 +232,7 @@ internal sealed class ClusterWatch(Lazy<IOperator> found, TimeProvider time)
         }
         catch (Exception e) when (!stop.IsCancellationRequested)
         {
-            // A server of the program's own may throw anything. The next look may succeed.
+            // A custom IOperator may throw anything. The next poll may succeed.
             return new ErrorReply(ServerErrorKind.Refused, $"{Server.Name} is not responding: {e.Message}");
         }
     }

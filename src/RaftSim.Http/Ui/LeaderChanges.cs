@@ -2,10 +2,10 @@ using RaftSim.Server;
 
 namespace RaftSim.Http.Ui;
 
-/// <summary>Notes which server leads, and since when there has been none, as far as the asked server hears.</summary>
+/// <summary>Tracks leader changes and leaderless periods, as seen by the polled server.</summary>
 internal sealed class LeaderChanges
 {
-    // A server that has just started needs a while to hear the leader. That says nothing of the cluster.
+    // A server that has just started needs time to hear from the leader. That does not mean the cluster is leaderless.
     private const long StartMax = 10_000;
 
     private const string Kind = "leader";
@@ -14,17 +14,17 @@ internal sealed class LeaderChanges
     private bool _wasHeard;
     private string? _told;
 
-    /// <summary>Since when no leader has been heard; <see langword="null"/> if one is.</summary>
+    /// <summary>The start of the current leaderless period; <see langword="null"/> if there is a leader.</summary>
     public long? NoneSince { get; private set; }
 
-    /// <summary>Whether the cluster has lost its leader, and not just the asked server not found it yet.</summary>
+    /// <summary>Whether the cluster has lost its leader, as opposed to the polled server not having discovered it yet.</summary>
     public bool IsLost { get; private set; }
 
-    /// <summary>Compares an answer of the asked server with the previous one, and records the changes.</summary>
-    /// <param name="agent">The answer.</param>
+    /// <summary>Compares the polled server's reply with the previous one, and records any change.</summary>
+    /// <param name="agent">The reply.</param>
     /// <param name="past">Where the changes are recorded.</param>
     /// <param name="now">The time.</param>
-    /// <param name="lookedAt">When the server was last asked, whether it answered or not.</param>
+    /// <param name="lookedAt">The time of the previous poll, successful or not.</param>
     public void Note(AgentReply agent, PastHour past, long now, long? lookedAt)
     {
         ServerId leader = agent.Status.Leader;
@@ -35,7 +35,7 @@ internal sealed class LeaderChanges
         }
         else
         {
-            // Since the leader was last heard, or since there was one at the last look, whichever is later.
+            // The period starts at the last leader contact or at the previous poll, whichever is later.
             long heard = agent.LeaderContact is { } age ? now - (age.Nanos / 1_000_000) : 0;
             NoneSince ??= Math.Min(now, Math.Max(heard, lookedAt ?? now));
             IsLost = (_wasHeard && _lastHeardBy == agent.Status.Self) || now - NoneSince >= StartMax;
@@ -47,7 +47,7 @@ internal sealed class LeaderChanges
         }
     }
 
-    // The first look does not show since when it is so.
+    // The first poll records no event, because it does not show when the current state began.
     private void Tell(PastHour past, PastEvent happened)
     {
         if (_told is not null && !string.Equals(_told, happened.Server, StringComparison.Ordinal))

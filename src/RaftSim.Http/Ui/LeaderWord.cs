@@ -2,17 +2,18 @@ using RaftSim.Autopilot;
 
 namespace RaftSim.Http.Ui;
 
-/// <summary>What the leader last said of the cluster.</summary>
-/// <param name="At">When it was heard, in milliseconds since 1970 by the clock of the asked server.</param>
-/// <param name="State">The state.</param>
-/// <param name="Explanation">The reasons.</param>
+/// <summary>The leader's latest autopilot state and explanation.</summary>
+/// <param name="At">When it was received, in Unix milliseconds on the polled server's clock.</param>
+/// <param name="State">The autopilot state.</param>
+/// <param name="Explanation">The autopilot explanation.</param>
 internal sealed record LeaderWord(long At, AutopilotState State, AutopilotExplanation Explanation)
 {
-    /// <summary>What to add to the leader's times, in milliseconds, to get those of the asked server.</summary>
+    /// <summary>The offset in milliseconds from the leader's clock to the polled server's.</summary>
     public long ClockShift => At - (Explanation.Time.UnixNanos / 1_000_000);
 
     /// <summary>
-    /// How many voters may fail, by their health of now: the state is up to two seconds older, and must not contradict it.
+    /// The number of voters that may fail. Computed from current health, because the value in the autopilot state is up to two
+    /// seconds older and could contradict it.
     /// </summary>
     public int FailureTolerance
     {
@@ -29,6 +30,6 @@ internal sealed record LeaderWord(long At, AutopilotState State, AutopilotExplan
     /// <summary>Whether every server is healthy.</summary>
     public bool Healthy => Explanation.Servers.All(static server => server.Health.Healthy);
 
-    /// <summary>A time of the leader by the clock of the asked server; <see langword="null"/> for none.</summary>
+    /// <summary>Converts a leader timestamp to the polled server's clock; <see langword="null"/> if it is unset.</summary>
     public long? TimeOf(WallTime time) => time.IsNone ? null : (time.UnixNanos / 1_000_000) + ClockShift;
 }

@@ -7,19 +7,19 @@ internal sealed class MemberChanges
 {
     private const int GoneMax = 20;
 
-    // Autopilot has just reported the removal if it was its own.
+    // A removal that autopilot reported within this window is not recorded again.
     private const long RecentSpan = 15_000;
 
     private readonly List<GoneView> _gone = [];
     private IReadOnlyList<ServerView>? _members;
 
-    /// <summary>The servers that have left in the last hour, the latest last.</summary>
+    /// <summary>The servers removed in the last hour, oldest first.</summary>
     public IReadOnlyList<GoneView> Gone => [.. _gone];
 
-    /// <summary>Compares the servers with the previous ones, and records the changes.</summary>
+    /// <summary>Compares the membership with that of the previous poll, and records the changes.</summary>
     public void Note(IReadOnlyList<ServerView> members, PastHour past, long now)
     {
-        // A cluster that is formed is no news, nor is what was there before the first look.
+        // Neither cluster formation nor the membership at the first poll counts as a change.
         IReadOnlyList<ServerView> before = _members is { Count: > 0 } known ? known : members;
         foreach (ServerView left in Without(before, members))
         {

@@ -3,11 +3,12 @@ using Microsoft.AspNetCore.Http;
 namespace RaftSim.Http.Ui;
 
 /// <summary>
-/// The files of the page, which are part of this assembly. They hold nothing of the cluster, so everybody gets them.
+/// Serves the web UI's static files, which are embedded in this assembly. They contain no cluster data, so they need no
+/// authentication.
 /// </summary>
 internal sealed class PageFiles(ApiCalls calls)
 {
-    // Whatever a server is named: nothing runs that is not one of these files, and nothing is sent elsewhere.
+    // Guards against XSS, for example through a server name: only these files may run, and no other origin is contacted.
     private const string Policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
         + "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'";
 
@@ -23,7 +24,7 @@ internal sealed class PageFiles(ApiCalls calls)
 
     private readonly Lazy<Dictionary<string, byte[]>> _files = new(ReadAll);
 
-    /// <summary>Answers a request for a file; <c>/ui</c> leads to <c>/ui/</c>.</summary>
+    /// <summary>Serves a file; <c>/ui</c> redirects to <c>/ui/</c>.</summary>
     public Task FileAsync(HttpContext context) => calls.ServeFileAsync(context, request =>
     {
         if (request.Method is not "GET")
@@ -35,7 +36,7 @@ internal sealed class PageFiles(ApiCalls calls)
         string name = path[(path.LastIndexOf(Folder, StringComparison.Ordinal) + Folder.Length)..];
         if (name.Length == 0)
         {
-            // Relative, because a proxy may serve the page below a prefix that it does not pass on.
+            // Relative, because a reverse proxy may serve the UI under a prefix that it strips.
             return Answer.Redirect($"ui/{request.QueryString}");
         }
 
@@ -50,7 +51,7 @@ internal sealed class PageFiles(ApiCalls calls)
         headers.XContentTypeOptions = "nosniff";
         headers["Referrer-Policy"] = "same-origin";
 
-        // The files of one version belong together.
+        // Forces revalidation, so that browsers never mix files of different versions.
         headers.CacheControl = "no-cache";
         return new Answer(StatusCodes.Status200OK, _contentTypes[Path.GetExtension(name)], content);
     });

@@ -3,16 +3,16 @@ using RaftSim.Http.Lab;
 
 namespace RaftSim.Http.Ui;
 
-/// <summary>What the visitor of the page may do. <c>Variables</c> is the root of their API, or empty.</summary>
+/// <summary>The permissions of the web UI's user. <c>Variables</c> is the root of the variables API, or empty.</summary>
 internal sealed record AccessView(bool NeedsToken, bool MayConfigure, bool MayManage, bool HasLab, string Variables);
 
-/// <summary>Whether the visitor may create any variable, and what it may do with the one that it has asked about.</summary>
+/// <summary>Whether the user may create any variable, and the user's permissions on the requested one.</summary>
 internal sealed record RightsView(bool MayCreate, bool MayRead, bool MayWrite, bool MayDestroy);
 
-/// <summary>The last hour.</summary>
+/// <summary>The history of the last hour.</summary>
 internal sealed record PastView(IReadOnlyList<PastState> States, IReadOnlyList<PastEvent> Events);
 
-/// <summary>Reads and writes the JSON of the page without reflection.</summary>
+/// <summary>Source-generated JSON serialization for the web UI.</summary>
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 [JsonSerializable(typeof(AccessView))]
 [JsonSerializable(typeof(ClusterView))]

@@ -8,16 +8,17 @@ using RaftSim.Http.Access;
 namespace RaftSim.Http.Ui;
 
 /// <summary>
-/// <c>GET /ui/state</c>, without its path: what the page shows, once or, as server-sent events, for as long as it is open.
+/// The handler of <c>GET /ui/state</c>: returns the web UI's data once, or streams it as server-sent events while the page is
+/// open.
 /// </summary>
-/// <param name="calls">What all endpoints do.</param>
-/// <param name="watch">Looks at the cluster.</param>
-/// <param name="stopping">When the web server stops: open pages must not hold it up.</param>
+/// <param name="calls">The request handling shared by all endpoints.</param>
+/// <param name="watch">Polls the cluster.</param>
+/// <param name="stopping">Cancelled when the web server stops, so that open streams do not delay its shutdown.</param>
 internal sealed class PageState(ApiCalls calls, ClusterWatch watch, CancellationToken stopping)
 {
     private const string EventStream = "text/event-stream";
 
-    /// <summary>Answers a request.</summary>
+    /// <summary>Handles a request.</summary>
     public Task StateAsync(HttpContext context) => calls.ServeAsync(context, async request =>
     {
         if (request.Method is not "GET")
@@ -46,7 +47,7 @@ internal sealed class PageState(ApiCalls calls, ClusterWatch watch, Cancellation
     {
         response.Headers.CacheControl = "no-store";
 
-        // Otherwise nginx holds the events back until they fill its buffer.
+        // Otherwise nginx delays the events until its buffer is full.
         response.Headers["X-Accel-Buffering"] = "no";
         using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(gone, stopping);
         int? past = null;
@@ -80,7 +81,7 @@ internal sealed class PageState(ApiCalls calls, ClusterWatch watch, Cancellation
         }
         catch (OperationCanceledException) when (ended.IsCancellationRequested)
         {
-            // The page was closed, or the web server stops.
+            // The client disconnected, or the web server is stopping.
         }
 
         async Task SendAsync(string name, byte[] json)

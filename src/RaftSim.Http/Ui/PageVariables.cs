@@ -6,14 +6,14 @@ using RaftSim.Http.Access;
 
 namespace RaftSim.Http.Ui;
 
-/// <summary>What the page must know to offer variables: where their API is, and what its token may do with them.</summary>
+/// <summary>Gives the web UI the location of the variables API and its token's permissions on variables.</summary>
 internal sealed class PageVariables(ApiCalls calls)
 {
-    /// <summary>Where a lab serves variables once more, through any server that runs.</summary>
+    /// <summary>The prefix under which a lab also serves variables, through any running server.</summary>
     public const string LabPrefix = "/ui/lab";
 
     /// <summary>
-    /// Returns the root of the API for variables, relative to the page. It is empty if the page's route group has none.
+    /// Returns the root of the variables API, relative to the web UI; empty if the UI's route group does not map it.
     /// </summary>
     /// <param name="context">A request for a path directly below <c>/ui/</c>.</param>
     public static string RootOf(HttpContext context)

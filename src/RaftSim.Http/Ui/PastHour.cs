@@ -3,14 +3,14 @@ using RaftSim.Http.Bodies;
 
 namespace RaftSim.Http.Ui;
 
-/// <summary>How the cluster was from a moment on. Times are milliseconds since 1970.</summary>
-/// <param name="Since">From when.</param>
-/// <param name="State">What was known: <see cref="Unknown"/>, <see cref="Leaderless"/> or <see cref="Led"/>.</param>
+/// <summary>The cluster's state from a point in time onward.</summary>
+/// <param name="Since">The start, in Unix milliseconds.</param>
+/// <param name="State">One of <see cref="Unknown"/>, <see cref="Leaderless"/> and <see cref="Led"/>.</param>
 /// <param name="FailureTolerance">How many voters could fail.</param>
 /// <param name="Healthy">Whether every server was healthy.</param>
 internal sealed record PastState(long Since, string State, int FailureTolerance = 0, bool Healthy = false)
 {
-    /// <summary>The time was not observed, or the asked server did not answer.</summary>
+    /// <summary>The period was not observed, or the polled server did not respond.</summary>
     public const string Unknown = "unknown";
 
     /// <summary>There was no leader.</summary>
@@ -20,26 +20,28 @@ internal sealed record PastState(long Since, string State, int FailureTolerance 
     public const string Led = "led";
 }
 
-/// <summary>Something that happened.</summary>
-/// <param name="Time">When, in milliseconds since 1970.</param>
-/// <param name="Kind">Of autopilot: <c>health</c>, <c>action</c>, <c>refusal</c>. Of the page itself: <c>leader</c>.</param>
-/// <param name="Server">The id of the server that it is about; empty if it is about the cluster.</param>
-/// <param name="Text">What happened, in one line.</param>
+/// <summary>An event in the cluster's history.</summary>
+/// <param name="Time">The time, in Unix milliseconds.</param>
+/// <param name="Kind">
+/// From autopilot: <c>health</c>, <c>action</c>, <c>refusal</c>. From the poller: <c>leader</c>, <c>member</c>.
+/// </param>
+/// <param name="Server">The ID of the affected server; empty for a cluster-wide event.</param>
+/// <param name="Text">A one-line description.</param>
 internal sealed record PastEvent(long Time, string Kind, string Server, string Text);
 
 /// <summary>
-/// What a server remembers of the last hour, so that a page that is opened later can show it. Bounded: when too much happens,
-/// the oldest is forgotten first.
+/// The cluster's states and events of the last hour, kept for pages that are opened later. Bounded: the oldest items are evicted
+/// first.
 /// </summary>
 internal sealed class PastHour
 {
-    /// <summary>An hour.</summary>
+    /// <summary>One hour.</summary>
     public const long SpanMax = 3_600_000;
 
-    /// <summary>Most states.</summary>
+    /// <summary>The maximum number of states.</summary>
     public const int StatesMax = 720;
 
-    /// <summary>Most events.</summary>
+    /// <summary>The maximum number of events.</summary>
     public const int EventsMax = 400;
 
     private readonly List<PastState> _states = [];
@@ -47,7 +49,7 @@ internal sealed class PastHour
     private IReadOnlyList<PastAutopilotEvent> _told = [];
     private long _clockShift;
 
-    /// <summary>Changes with the content.</summary>
+    /// <summary>Incremented whenever a state or event is added.</summary>
     public int Version { get; private set; }
 
     /// <summary>The states, the oldest first. Each lasted until the next one.</summary>
@@ -57,7 +59,7 @@ internal sealed class PastHour
     public IReadOnlyList<PastEvent> Events =>
         [.. _settled.Concat(_told.Select(Settle)).OrderBy(static past => past.Time).TakeLast(EventsMax)];
 
-    /// <summary>Notes how the cluster is from now on, if that is new.</summary>
+    /// <summary>Records the cluster's state if it has changed.</summary>
     public void Add(PastState state)
     {
         if (_states.Count == 0 || _states[^1] with { Since = 0 } != state with { Since = 0 })
@@ -75,11 +77,11 @@ internal sealed class PastHour
     }
 
     /// <summary>
-    /// Takes over the events of a leader, of which each answer has all. Another leader begins with none: those of the former one
-    /// are kept.
+    /// Merges the leader's event list, which every reply contains in full. A new leader starts with an empty list, so the
+    /// previous leader's events are retained.
     /// </summary>
     /// <param name="told">All events of the leader.</param>
-    /// <param name="clockShift">What to add to its times, in milliseconds, to get those of this server.</param>
+    /// <param name="clockShift">The offset in milliseconds from the leader's clock to this server's.</param>
     public void Merge(IReadOnlyList<PastAutopilotEvent> told, long clockShift)
     {
         if (_told.Count == told.Count && (told.Count == 0 || _told[^1] == told[^1]))
@@ -96,10 +98,10 @@ internal sealed class PastHour
         Version++;
     }
 
-    /// <summary>Forgets what is older than an hour, and the oldest of what is too much.</summary>
+    /// <summary>Evicts items older than an hour, and the oldest items beyond the size limits.</summary>
     public void Forget(long now)
     {
-        // The state of the moment an hour ago began before it.
+        // Keep the state that was in effect an hour ago, although it began earlier.
         int old = Math.Max(_states.FindLastIndex(state => state.Since <= now - SpanMax), _states.Count - StatesMax);
         if (old > 0)
         {

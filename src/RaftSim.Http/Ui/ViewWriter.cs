@@ -6,16 +6,14 @@ using RaftSim.Server;
 
 namespace RaftSim.Http.Ui;
 
-/// <summary>
-/// Combines what the page shows: the asked server's own knowledge, and the last answer of a leader, however old.
-/// </summary>
+/// <summary>Builds the web UI's view from the polled server's local state and the latest leader report, however stale.</summary>
 internal static class ViewWriter
 {
-    /// <summary>Adds everything known to a view that names the asked server and the time.</summary>
+    /// <summary>Completes a view that so far identifies only the polled server and the time.</summary>
     /// <param name="view">The view.</param>
-    /// <param name="agent">The asked server's last answer about itself.</param>
-    /// <param name="word">The last answer of a leader.</param>
-    /// <param name="settings">The settings as the asked server has them.</param>
+    /// <param name="agent">The polled server's latest reply about itself.</param>
+    /// <param name="word">The latest leader report.</param>
+    /// <param name="settings">The polled server's copy of the autopilot settings.</param>
     public static ClusterView Fill(ClusterView view, AgentReply? agent, LeaderWord? word, AutopilotConfigReply? settings)
     {
         if (agent is null)
@@ -47,7 +45,7 @@ internal static class ViewWriter
         };
     }
 
-    /// <summary>Returns the figures of commits, unless they cover too short a time for a rate.</summary>
+    /// <summary>Returns the commit statistics, unless their window is too short to compute a rate.</summary>
     public static CommitsView? CommitsOf(CommitFigures? commits) => commits switch
     {
         null or { Span.Nanos: < 1_000_000_000 } => null,
@@ -80,7 +78,7 @@ internal static class ViewWriter
                 IsReadReplica = ServerTraits.IsReadReplica(state.Server),
                 Version = settings is null ? state.Server.Version : ServerTraits.VersionTextOf(state.Server, settings),
 
-                // Of a server that has not reported to this leader yet, all of it is zero.
+                // The stats are all zero for a server that has not reported to this leader yet.
                 Contact = state.Stats == default ? null : state.Stats.LastContact.Nanos / 1e6,
                 LastIndex = state.Stats == default ? null : state.Stats.LastIndex.Value,
             };
@@ -100,7 +98,7 @@ internal static class ViewWriter
             ? AutopilotEngine.Judge(server.Server.NodeStatus, server.Stats, end.LastTerm, end.LastIndex, settings).ToString()
             : "";
 
-    // Without the region, which is that of the asked server. A name may have dots of its own.
+    // Strips the polled server's region as a suffix, because the name itself may contain dots.
     private static string NameOf(string node, AgentReply agent, ServerId id)
     {
         string region = "." + agent.Members.FirstOrDefault(member => member.Id == agent.Status.Self)?.Region;

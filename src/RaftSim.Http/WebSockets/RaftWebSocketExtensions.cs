@@ -7,12 +7,12 @@ using RaftSim.Runtime;
 
 namespace RaftSim.Http;
 
-/// <summary>Lets the servers talk to each other over WebSockets, on the program's own HTTP port.</summary>
+/// <summary>Runs server-to-server traffic over WebSockets on the application's HTTP port.</summary>
 public static class RaftWebSocketExtensions
 {
     /// <summary>
-    /// Replaces the TCP transport of the server that <c>AddRaftServer</c> adds. The addresses in its peers are then those of the
-    /// web servers, as HOST:PORT. The program must also call <see cref="MapRaftWebSockets"/>.
+    /// Replaces the TCP transport of the server that <c>AddRaftServer</c> registers. Peer addresses are then those of the web
+    /// servers, as HOST:PORT. The application must also call <see cref="MapRaftWebSockets"/>.
     /// </summary>
     public static IServiceCollection AddRaftWebSockets(this IServiceCollection services, Action<RaftWebSocketOptions> configure)
     {
@@ -26,7 +26,7 @@ public static class RaftWebSocketExtensions
     }
 
     /// <summary>
-    /// Adds the endpoint to which the other servers connect. It authenticates them itself, so the program's fallback
+    /// Maps the endpoint to which the other servers connect. It authenticates them itself, so the application's fallback
     /// authorization policy does not apply to it.
     /// </summary>
     public static IEndpointConventionBuilder MapRaftWebSockets(this IEndpointRouteBuilder endpoints)

@@ -13,18 +13,18 @@ public sealed class RaftWebSocketOptions
     /// <summary>The path of the endpoint, the same on all servers. Default: <c>/raft</c>.</summary>
     public string Path { get; set; } = "/raft";
 
-    /// <summary>A secret that all servers share, of at least 16 characters. Without TLS, the network can read it.</summary>
+    /// <summary>A shared secret of at least 16 characters. Without TLS, it is exposed to eavesdroppers.</summary>
     public string? Secret { get; set; }
 
     /// <summary>
-    /// The certificate, with its key, that this server presents to the others. It then requires one of them that
-    /// <see cref="CertificateAuthority"/> has signed. The web server must ask clients for certificates.
+    /// The client certificate, with its private key, that this server presents to the others (mTLS). They must in turn present
+    /// one signed by <see cref="CertificateAuthority"/>. The web server must request client certificates.
     /// </summary>
     public X509Certificate2? ClientCertificate { get; set; }
 
     /// <summary>
-    /// The authority of the other servers' HTTPS and client certificates, in place of the system's. Whoever has a client
-    /// certificate from it counts as a server.
+    /// The CA of the other servers' HTTPS and client certificates, used instead of the system trust store. Anyone with a client
+    /// certificate from this CA is trusted as a server.
     /// </summary>
     public X509Certificate2? CertificateAuthority { get; set; }
 
@@ -33,7 +33,7 @@ public sealed class RaftWebSocketOptions
 
     /// <summary>
     /// Whether to connect to the other servers by HTTPS. Default: yes, unless this server's own address has a port on which
-    /// the program serves plain HTTP.
+    /// the application serves plain HTTP.
     /// </summary>
     public bool? UseTls { get; set; }
 

@@ -11,20 +11,20 @@ namespace RaftSim.Http;
 /// <summary>Presents this server's credentials on outgoing WebSockets, and checks those of incoming ones.</summary>
 internal sealed class WebSocketAuthenticator(RaftWebSocketOptions options, TimeProvider time)
 {
-    /// <summary>Not <c>Authorization</c>, which the program's own authentication would read.</summary>
+    /// <summary>Not <c>Authorization</c>, which the application's own authentication would read.</summary>
     public const string SecretHeader = "X-RaftSim-Secret";
 
-    // A hash, so that any text fits into a header.
+    // Hashed, so that any string is a valid header value.
     private readonly string? _secret =
         options.Secret is { } secret ? Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(secret))) : null;
 
     private readonly TlsTrust? _trust =
         options.CertificateAuthority is { } authority ? new([authority], nameof(options.CertificateAuthority)) : null;
 
-    /// <summary>Returns why a request is not from a server; <see langword="null"/> if it is.</summary>
+    /// <summary>Returns why a request fails to authenticate as a server; <see langword="null"/> if it succeeds.</summary>
     public string? FindRefusal(HttpContext context)
     {
-        // A browser always sends it, and would present the user's client certificate for any web page.
+        // Browsers always send Origin, and would present the user's client certificate on behalf of any web page.
         if (context.Request.Headers.Origin.Count > 0)
         {
             return "it comes from a browser";
@@ -44,7 +44,9 @@ internal sealed class WebSocketAuthenticator(RaftWebSocketOptions options, TimeP
         };
     }
 
-    /// <summary>Makes the TLS and HTTP handshakes on a new connection. Throws <see cref="IOException"/> if they fail.</summary>
+    /// <summary>
+    /// Performs the TLS and HTTP handshakes on a new connection. Throws <see cref="IOException"/> if they fail.
+    /// </summary>
     public async Task<WebSocket> ConnectAsync(Stream connection, Uri endpoint, CancellationToken cancellation)
     {
         string? untrusted = null;

@@ -25,7 +25,7 @@ internal sealed class WebSocketEndpoint(
     private readonly WebSocketAuthenticator _authenticator = new(options.Value, TimeProvider.System);
     private volatile TcpTransport? _transport;
 
-    /// <summary>Makes a server use this transport.</summary>
+    /// <summary>Configures a server to use this transport.</summary>
     public void Configure(RaftServerOptions server)
     {
         if (_options.FindProblem() is { } problem)

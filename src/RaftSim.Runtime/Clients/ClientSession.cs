@@ -4,14 +4,14 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// A client session. It repeats each command, through one server after another, until it has the result, and the
-/// cluster still applies the command only once. Thread-safe. Up to <see cref="Limits.SessionWindow"/> commands are in
-/// progress at a time, and further ones wait for their turn. <c>AddRaftServer</c> registers one that opens at its first
-/// command, and again after it has expired. Source: dissertation §6.3.
+/// A client session with exactly-once semantics: it retries each command on one server after another until it has the result, and
+/// the cluster deduplicates the retries. Thread-safe. Up to <see cref="Limits.SessionWindow"/> commands are in flight at a time;
+/// further ones are queued. <c>AddRaftServer</c> registers one that opens on its first command and reopens after it has expired.
+/// Source: dissertation §6.3.
 /// </summary>
 public sealed class ClientSession : IAsyncDisposable
 {
-    // A longer time than a timer allows is as good as none.
+    // Timeouts beyond the range of a timer are treated as infinite.
     private static readonly TimeSpan _timerMax = TimeSpan.FromDays(24);
 
     private readonly IReadOnlyList<IOperator> _servers;
@@ -32,17 +32,17 @@ public sealed class ClientSession : IAsyncDisposable
         _calls = new SessionCalls(() => servers.Count, options.Lifetime, options.RepeatFor);
     }
 
-    /// <summary>The session's name: the index of the entry that opened it.</summary>
+    /// <summary>The session ID: the index of the entry that opened it.</summary>
     public LogIndex Id => _keeper?.Current?.Id ?? _calls.Id;
 
-    /// <summary>Whether it is still renewed.</summary>
+    /// <summary>Whether the keep-alive loop is still running.</summary>
     internal bool IsKept => !_keeping.IsCompleted && !_isEnding.IsCancellationRequested;
 
-    /// <summary>Returns a session that passes its commands on to those of a <see cref="SessionKeeper"/>.</summary>
+    /// <summary>Returns a session that delegates to the current session of a <see cref="SessionKeeper"/>.</summary>
     internal static ClientSession Lasting(IOperator server, ClientSessionOptions options) =>
         new([server], options) { _keeper = new(server, options) };
 
-    /// <summary>Lets the session expire. Commands that are under way may still finish.</summary>
+    /// <summary>Stops renewing the session, so that it expires. In-flight commands may still complete.</summary>
     internal Task AbandonAsync() => _isEnding.IsCancellationRequested ? Task.CompletedTask : _isEnding.CancelAsync();
 
     /// <summary>
@@ -50,10 +50,9 @@ public sealed class ClientSession : IAsyncDisposable
     /// <see cref="ServerFailedException"/> when no server has opened one within
     /// <see cref="ClientSessionOptions.RepeatFor"/>.
     /// </summary>
-    /// <param name="servers">Servers of one cluster, asked in turn. Each of them finds the leader
-    /// automatically.</param>
+    /// <param name="servers">Servers of one cluster, tried in turn. Each of them finds the leader automatically.</param>
     /// <param name="options">Settings.</param>
-    /// <param name="cancellationToken">Abandons the attempt.</param>
+    /// <param name="cancellationToken">Cancels the attempt.</param>
     public static async Task<ClientSession> OpenAsync(
         IReadOnlyList<IOperator> servers,
         ClientSessionOptions? options = null,
@@ -64,7 +63,7 @@ public sealed class ClientSession : IAsyncDisposable
         return session ?? throw new ServerFailedException($"no session could be opened: {error!.Text}");
     }
 
-    /// <summary>Opens a session, or returns the reason why no server has opened one.</summary>
+    /// <summary>Opens a session, or returns the error.</summary>
     internal static async Task<(ClientSession? Session, ErrorReply? Error)> TryOpenAsync(
         IReadOnlyList<IOperator> servers, ClientSessionOptions? options, CancellationToken cancellationToken)
     {
@@ -94,12 +93,12 @@ public sealed class ClientSession : IAsyncDisposable
     }
 
     /// <summary>
-    /// Has a command applied once, and returns the answer of the state machine. The command is repeated for up to
+    /// Applies a command exactly once, and returns the state machine's result. The command is retried for up to
     /// <see cref="ClientSessionOptions.RepeatFor"/>.
     /// </summary>
-    /// <param name="command">The command. It must not change before the answer arrives.</param>
-    /// <param name="cancellationToken">Abandons the command. Whether it is applied is then unknown.</param>
-    /// <exception cref="RaftRequestException">There is no answer.</exception>
+    /// <param name="command">The command. It must not be modified until the call completes.</param>
+    /// <param name="cancellationToken">Cancels the wait. Whether the command is applied is then unknown.</param>
+    /// <exception cref="RaftRequestException">The request failed.</exception>
     public async Task<ReadOnlyMemory<byte>> ApplyAsync(
         ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default)
     {
@@ -118,19 +117,19 @@ public sealed class ClientSession : IAsyncDisposable
         return RaftClient.Expect<CommandReply>(await ProposeAsync(command, cancellationToken).ConfigureAwait(false));
     }
 
-    /// <summary>Has a typed command applied once, and returns its answer.</summary>
-    /// <typeparam name="TCommand">The type that the state machine reads, not one that is derived from it.</typeparam>
-    /// <typeparam name="TAnswer">The type of the answer.</typeparam>
+    /// <summary>Applies a typed command exactly once, and returns its result.</summary>
+    /// <typeparam name="TCommand">The exact type that the state machine reads, not a derived type.</typeparam>
+    /// <typeparam name="TAnswer">The type of the result.</typeparam>
     /// <param name="command">The command.</param>
     /// <param name="serializer">The state machine's serializer or JSON context.</param>
-    /// <param name="cancellationToken">Ends the wait. Whether the command is applied is then unknown.</param>
-    /// <exception cref="RaftRequestException">There is no answer, or the command is refused.</exception>
+    /// <param name="cancellationToken">Cancels the wait. Whether the command is applied is then unknown.</param>
+    /// <exception cref="RaftRequestException">The request failed, or the command was rejected.</exception>
     [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
     public Task<TAnswer> ApplyAsync<TCommand, TAnswer>(
         TCommand command, RaftSerializer serializer, CancellationToken cancellationToken = default) =>
         RaftClient.AskTypedAsync<TCommand, TAnswer>(command, serializer, ApplyAsync, cancellationToken);
 
-    /// <summary>Has a typed command applied, and returns its answer with its <see cref="AppliedEntry.Index"/>.</summary>
+    /// <summary>Applies a typed command, and returns its result with its <see cref="AppliedEntry.Index"/>.</summary>
     /// <inheritdoc cref="ApplyAsync{TCommand, TAnswer}"/>
     [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
     public async Task<(TAnswer Answer, LogIndex Index)> ApplyWithIndexAsync<TCommand, TAnswer>(
@@ -142,16 +141,15 @@ public sealed class ClientSession : IAsyncDisposable
     }
 
     /// <summary>
-    /// Has a command applied once, like <c>ApplyAsync</c>, without an exception for errors. The answer is a
-    /// <see cref="CommandReply"/> or an <see cref="ErrorReply"/>. The error is a refusal when the command is too large, or the
-    /// state machine or the caller's token does not allow it, and <see cref="ServerErrorKind.SessionGone"/> when the session is
-    /// no longer open.
-    /// Without a result within <see cref="ClientSessionOptions.RepeatFor"/>, it is the reason, or
-    /// <see cref="ServerErrorKind.OutcomeUnknown"/> if the command may still be applied. After cancelling, it is unknown
+    /// Applies a command exactly once, like <c>ApplyAsync</c>, but returns errors instead of throwing. The reply is a
+    /// <see cref="CommandReply"/> or an <see cref="ErrorReply"/>. The error is a rejection if the command is too large or if the
+    /// state machine or the client's token does not allow it, and <see cref="ServerErrorKind.SessionGone"/> if the session is no
+    /// longer open. If no result arrives within <see cref="ClientSessionOptions.RepeatFor"/>, the error gives the cause, or is
+    /// <see cref="ServerErrorKind.OutcomeUnknown"/> if the command may still be applied. After cancellation, it is unknown
     /// whether the command is applied.
     /// </summary>
-    /// <param name="payload">The command. It must not change before the answer arrives.</param>
-    /// <param name="cancellationToken">Abandons the command.</param>
+    /// <param name="payload">The command. It must not be modified until the call completes.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
     public async Task<ServerReply> ProposeAsync(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken = default)
     {
         if (new ProposeRequest(payload).SizeProblem() is { } problem)
@@ -180,7 +178,7 @@ public sealed class ClientSession : IAsyncDisposable
     }
 
     /// <summary>
-    /// Keeps the session from expiring for another lifetime. The answer is a <see cref="DoneReply"/> or an
+    /// Sends a keep-alive, which renews the session for another lifetime. The reply is a <see cref="DoneReply"/> or an
     /// <see cref="ErrorReply"/>.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
@@ -188,8 +186,8 @@ public sealed class ClientSession : IAsyncDisposable
         _keeper?.Current?.KeepAsync(cancellationToken) ?? AskAsync(_calls.Keep(_clock.Now), null, cancellationToken);
 
     /// <summary>
-    /// Closes the session. Asks each server once until one has closed it, which takes as long as a server waits for a
-    /// leader. Without success the session expires at the end of its lifetime.
+    /// Closes the session. Tries each server once until one succeeds, which can take as long as a server waits for a leader. If
+    /// all fail, the session expires at the end of its lifetime.
     /// </summary>
     public async ValueTask DisposeAsync()
     {
@@ -212,7 +210,7 @@ public sealed class ClientSession : IAsyncDisposable
         _isEnding.Dispose();
     }
 
-    // Waits for the turn of a call, if it has to, and makes its attempts.
+    // Waits for a slot in the session window if necessary, then sends the request and retries with backoff.
     private async Task<ServerReply> AskAsync(SessionCall call, Task? turn, CancellationToken cancellationToken)
     {
         try
@@ -300,7 +298,7 @@ public sealed class ClientSession : IAsyncDisposable
         {
             for (MonoTime due = KeepAt(); due != MonoTime.Never; due = KeepAt())
             {
-                // Timers count whole milliseconds, and a shorter delay would not wait at all.
+                // Round up: timers have millisecond resolution, and a shorter delay would not wait at all.
                 TimeSpan left = TimeSpan.FromMilliseconds(Math.Ceiling((due - _clock.Now).ToTimeSpan().TotalMilliseconds));
                 Task step = left > TimeSpan.Zero ? Task.Delay(left, _time, _isEnding.Token) : KeepAsync(_isEnding.Token);
                 await step.ConfigureAwait(false);

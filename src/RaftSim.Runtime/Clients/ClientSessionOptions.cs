@@ -6,20 +6,16 @@ namespace RaftSim.Runtime;
 public sealed record ClientSessionOptions
 {
     /// <summary>
-    /// How long the session may stay unused before it expires: 1 s to 30 days; default 1 h. This time stops while there
-    /// is no leader.
+    /// The idle timeout after which the session expires: 1 s to 30 days; default 1 h. Time without a leader does not count.
     /// </summary>
     public Duration Lifetime { get; init; } = OpenSessionRequest.LifetimeDefault;
 
-    /// <summary>
-    /// Whether to keep the session alive when it has not been used for a third of its lifetime. Default: yes.
-    /// </summary>
+    /// <summary>Whether to send a keep-alive when the session has been idle for a third of its lifetime. Default: yes.</summary>
     public bool KeepsAlive { get; init; } = true;
 
     /// <summary>
-    /// How long a request without a result is repeated, and how long a command waits until fewer than
-    /// <see cref="Limits.SessionWindow"/> are in progress. 0: it waits for its turn, and is sent once. Not negative; default
-    /// 1 min.
+    /// The retry timeout of a request. It also limits how long a command is queued while <see cref="Limits.SessionWindow"/>
+    /// others are in flight. With 0, a command is queued without a timeout and sent only once. Not negative; default 1 min.
     /// </summary>
     public Duration RepeatFor { get; init; } = Duration.Seconds(60);
 

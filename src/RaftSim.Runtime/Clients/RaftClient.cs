@@ -5,55 +5,55 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Uses the replicated state machine through one server, wherever the leader is. Methods return the state machine's
-/// answer or throw <see cref="RaftRequestException"/>. Thread-safe. <c>AddRaftServer</c> registers one for the program's
-/// own server.
+/// A client of the replicated state machine. Its server forwards requests to the leader. Methods return the state machine's
+/// result or throw <see cref="RaftRequestException"/>. Thread-safe. <c>AddRaftServer</c> registers one for the application's
+/// local server.
 /// <example>
 /// <code>
 /// app.MapPost("/count", async (RaftClient raft) => Results.Text((await raft.ApplyAsync("+1"u8.ToArray())).Span));
 /// </code>
 /// </example>
 /// </summary>
-/// <param name="server">The server to ask: one in this process, or a <c>RemoteServer</c> of RaftSim.Grpc.</param>
+/// <param name="server">The server to call: one in this process, or a <c>RemoteServer</c> of RaftSim.Grpc.</param>
 public sealed class RaftClient(IOperator server)
 {
     private readonly IOperator _server = server ?? throw new ArgumentNullException(nameof(server));
 
-    /// <summary>Cancels all watches, which would otherwise keep a program from stopping.</summary>
+    /// <summary>Cancels all watches, which would otherwise block the application's shutdown.</summary>
     internal CancellationToken Stopping { get; init; }
 
     /// <summary>Whether a watch continues on a server that has no leader.</summary>
     internal bool WatchesStale { get; init; }
 
     /// <summary>
-    /// Has a command applied on all servers. Returns the answer of <see cref="IStateMachine.Apply"/> when a majority has
-    /// the command on disk and the leader has applied it.
+    /// Replicates and applies a command. Returns the result of <see cref="IStateMachine.Apply"/> once the command is durable on a
+    /// majority and the leader has applied it.
     /// </summary>
-    /// <param name="command">The command. It must not change before the answer arrives.</param>
-    /// <param name="cancellationToken">Ends the wait. Whether the command is applied is then unknown.</param>
-    /// <exception cref="RaftRequestException">There is no answer.</exception>
+    /// <param name="command">The command. It must not be modified until the call completes.</param>
+    /// <param name="cancellationToken">Cancels the wait. Whether the command is applied is then unknown.</param>
+    /// <exception cref="RaftRequestException">The request failed.</exception>
     public async Task<ReadOnlyMemory<byte>> ApplyAsync(
         ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
         ResultOf(await AskAsync(new ProposeRequest(Kept(command, cancellationToken)), cancellationToken).ConfigureAwait(false));
 
     /// <summary>
-    /// Asks the state machine. The read is linearizable: the answer covers every command that was answered before,
-    /// through whatever server.
+    /// Queries the state machine. The read is linearizable: the result reflects every command that completed earlier, through any
+    /// server.
     /// </summary>
-    /// <param name="query">The query. It must not change before the answer arrives.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
-    /// <exception cref="RaftRequestException">There is no answer, or <see cref="IStateMachine.Query"/> has thrown.</exception>
+    /// <param name="query">The query. It must not be modified until the call completes.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="RaftRequestException">The request failed, or <see cref="IStateMachine.Query"/> has thrown.</exception>
     public async Task<ReadOnlyMemory<byte>> QueryAsync(
         ReadOnlyMemory<byte> query, CancellationToken cancellationToken = default) =>
         ResultOf(await AskAsync(new QueryRequest(query), cancellationToken).ConfigureAwait(false));
 
     /// <summary>
-    /// Asks the state machine of this server, without a leader. That is the fastest read, and it works without a majority,
-    /// but the answer may be old.
+    /// Queries this server's state machine without contacting the leader. This is the fastest read and needs no quorum, but the
+    /// result may be stale.
     /// </summary>
-    /// <param name="query">The query. It must not change before the answer arrives.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
-    /// <exception cref="RaftRequestException">There is no answer, or <see cref="IStateMachine.Query"/> has thrown.</exception>
+    /// <param name="query">The query. It must not be modified until the call completes.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="RaftRequestException">The request failed, or <see cref="IStateMachine.Query"/> has thrown.</exception>
     public async Task<ReadOnlyMemory<byte>> QueryStaleAsync(
         ReadOnlyMemory<byte> query, CancellationToken cancellationToken = default) =>
         ResultOf(await AskAsync(new QueryRequest(query, Stale: true), cancellationToken).ConfigureAwait(false));
@@ -65,24 +65,24 @@ public sealed class RaftClient(IOperator server)
         await AskAsync(new ProposeRequest(Kept(command, cancellationToken)), cancellationToken).ConfigureAwait(false));
 
     /// <summary>
-    /// Like <see cref="QueryAsync"/>, but also returns the index of the state that answered. <see cref="WatchAsync"/> continues
-    /// from there without a gap.
+    /// Like <see cref="QueryAsync"/>, but also returns the applied index of the state that was read. <see cref="WatchAsync"/>
+    /// continues from there without a gap.
     /// </summary>
-    /// <param name="query">The query. It must not change before the answer arrives.</param>
-    /// <param name="stale">Whether to ask this server's own state, as <see cref="QueryStaleAsync"/> does.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
-    /// <exception cref="RaftRequestException">There is no answer, or <see cref="IStateMachine.Query"/> has thrown.</exception>
+    /// <param name="query">The query. It must not be modified until the call completes.</param>
+    /// <param name="stale">Whether to read this server's local state, as <see cref="QueryStaleAsync"/> does.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="RaftRequestException">The request failed, or <see cref="IStateMachine.Query"/> has thrown.</exception>
     public async Task<QueryReply> QueryWithIndexAsync(
         ReadOnlyMemory<byte> query, bool stale = false, CancellationToken cancellationToken = default) =>
         Expect<QueryReply>(await AskAsync(new QueryRequest(query, stale), cancellationToken).ConfigureAwait(false));
 
     /// <summary>
-    /// Writes an archive of the replicated state, of any size. It has every command that was answered before. The server must be
-    /// in this process.
+    /// Writes a snapshot archive of the replicated state, of any size. It reflects every command that completed earlier. The
+    /// server must be in this process.
     /// </summary>
-    /// <param name="archive">An empty stream that can seek, such as a new file. It is empty again after a failure.</param>
-    /// <param name="stale">Whether to save this server's own state, even without a leader.</param>
-    /// <param name="cancellationToken">Ends the attempt.</param>
+    /// <param name="archive">An empty, seekable stream, such as a new file. It is empty again after a failure.</param>
+    /// <param name="stale">Whether to save this server's local state, even without a leader.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
     /// <exception cref="RaftRequestException">The state cannot be saved now.</exception>
     /// <exception cref="IOException">The archive cannot be written, or its disk is nearly full.</exception>
     public async Task SaveAsync(Stream archive, bool stale = false, CancellationToken cancellationToken = default) =>
@@ -91,13 +91,15 @@ public sealed class RaftClient(IOperator server)
             .ConfigureAwait(false));
 
     /// <summary>
-    /// Checks an archive, and then replaces the replicated state with it on all servers, or on none. The server must be in this
-    /// process.
+    /// Verifies a snapshot archive, then restores the replicated state from it atomically: on all servers or on none. The server
+    /// must be in this process.
     /// </summary>
-    /// <param name="archive">A stream that can seek, such as a file. It is read twice from its beginning.</param>
-    /// <param name="cancellationToken">Ends the attempt. Nothing has changed then, unless the last step was under way.</param>
-    /// <exception cref="InvalidDataException">The archive is damaged, or not one of RaftSim.</exception>
-    /// <exception cref="RaftRequestException">The cluster has refused the state, or the outcome is unknown.</exception>
+    /// <param name="archive">A seekable stream, such as a file. It is read twice from the beginning.</param>
+    /// <param name="cancellationToken">
+    /// Cancels the restore. Nothing changes, unless the final step was already in progress.
+    /// </param>
+    /// <exception cref="InvalidDataException">The archive is corrupt, or is not a RaftSim archive.</exception>
+    /// <exception cref="RaftRequestException">The cluster rejected the state, or the outcome is unknown.</exception>
     public async Task RestoreAsync(Stream archive, CancellationToken cancellationToken = default)
     {
         Seekable(archive).Position = 0;
@@ -106,11 +108,11 @@ public sealed class RaftClient(IOperator server)
     }
 
     /// <summary>
-    /// Waits until this server has applied an index, however long that takes. A stale query then sees at least that state.
+    /// Waits, without a timeout, until this server has applied an index. A stale query then sees at least that state.
     /// </summary>
     /// <param name="index">The index of a command, a query or an event, from any server.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
-    /// <exception cref="RaftRequestException">The server does not run, cannot be reached, or is busy.</exception>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="RaftRequestException">The server is not running, is unreachable, or is busy.</exception>
     public async Task WaitForIndexAsync(LogIndex index, CancellationToken cancellationToken = default)
     {
         WatchReply reply;
@@ -122,17 +124,17 @@ public sealed class RaftClient(IOperator server)
     }
 
     /// <summary>
-    /// Returns the events that the state machine publishes after an index, in order and each one once, as this server applies
+    /// Streams the events that the state machine publishes after an index, in order and exactly once, as this server applies
     /// them. The sequence ends only with an exception.
     /// </summary>
     /// <param name="after">The index of the state or of the last events that the reader has, from any server.</param>
     /// <param name="cancellationToken">Ends the watch.</param>
     /// <exception cref="RaftRequestException">
     /// With <see cref="RaftRequestError.EventsLost"/>, the reader must read the state again. Otherwise the server has no leader,
-    /// does not run, cannot be reached, or is busy: watch again from the last index, here or on another server.
+    /// is not running, is unreachable, or is busy: resume from the last index, here or on another server.
     /// </exception>
     /// <exception cref="OperationCanceledException">
-    /// The token was cancelled, or this is the client of <c>AddRaftServer</c> and its program stops.
+    /// The token was cancelled, or this client was registered by <c>AddRaftServer</c> and the application is stopping.
     /// </exception>
     public async IAsyncEnumerable<EventBatch> WatchAsync(
         LogIndex after, [EnumeratorCancellation] CancellationToken cancellationToken = default)
@@ -167,43 +169,43 @@ public sealed class RaftClient(IOperator server)
         }
     }
 
-    /// <summary>Has a typed command applied on all servers, and returns its answer.</summary>
-    /// <typeparam name="TCommand">The type that the state machine reads, not one that is derived from it.</typeparam>
-    /// <typeparam name="TAnswer">The type of the answer.</typeparam>
+    /// <summary>Replicates and applies a typed command, and returns its result.</summary>
+    /// <typeparam name="TCommand">The exact type that the state machine reads, not a derived type.</typeparam>
+    /// <typeparam name="TAnswer">The type of the result.</typeparam>
     /// <param name="command">The command.</param>
     /// <param name="serializer">The state machine's serializer or JSON context.</param>
-    /// <param name="cancellationToken">Ends the wait. Whether the command is applied is then unknown.</param>
-    /// <exception cref="RaftRequestException">There is no answer, or the command is refused.</exception>
+    /// <param name="cancellationToken">Cancels the wait. Whether the command is applied is then unknown.</param>
+    /// <exception cref="RaftRequestException">The request failed, or the command was rejected.</exception>
     [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
     public Task<TAnswer> ApplyAsync<TCommand, TAnswer>(
         TCommand command, RaftSerializer serializer, CancellationToken cancellationToken = default) =>
         AskTypedAsync<TCommand, TAnswer>(command, serializer, ApplyAsync, cancellationToken);
 
-    /// <summary>Asks the state machine a typed query. The read is linearizable.</summary>
-    /// <typeparam name="TQuery">The type that the state machine reads, not one that is derived from it.</typeparam>
-    /// <typeparam name="TResult">The type of the answer.</typeparam>
+    /// <summary>Runs a typed query. The read is linearizable.</summary>
+    /// <typeparam name="TQuery">The exact type that the state machine reads, not a derived type.</typeparam>
+    /// <typeparam name="TResult">The type of the result.</typeparam>
     /// <param name="query">The query.</param>
     /// <param name="serializer">The state machine's serializer or JSON context.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
-    /// <exception cref="RaftRequestException">There is no answer, or the query is refused.</exception>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="RaftRequestException">The request failed, or the query was rejected.</exception>
     [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
     public Task<TResult> QueryAsync<TQuery, TResult>(
         TQuery query, RaftSerializer serializer, CancellationToken cancellationToken = default) =>
         AskTypedAsync<TQuery, TResult>(query, serializer, QueryAsync, cancellationToken);
 
-    /// <summary>Asks the state machine of this server a typed query. The answer may be old.</summary>
-    /// <typeparam name="TQuery">The type that the state machine reads, not one that is derived from it.</typeparam>
-    /// <typeparam name="TResult">The type of the answer.</typeparam>
+    /// <summary>Runs a typed query on this server's local state. The result may be stale.</summary>
+    /// <typeparam name="TQuery">The exact type that the state machine reads, not a derived type.</typeparam>
+    /// <typeparam name="TResult">The type of the result.</typeparam>
     /// <param name="query">The query.</param>
     /// <param name="serializer">The state machine's serializer or JSON context.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
-    /// <exception cref="RaftRequestException">There is no answer, or the query is refused.</exception>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="RaftRequestException">The request failed, or the query was rejected.</exception>
     [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
     public Task<TResult> QueryStaleAsync<TQuery, TResult>(
         TQuery query, RaftSerializer serializer, CancellationToken cancellationToken = default) =>
         AskTypedAsync<TQuery, TResult>(query, serializer, QueryStaleAsync, cancellationToken);
 
-    /// <summary>Has a typed command applied, and returns its answer with its <see cref="AppliedEntry.Index"/>.</summary>
+    /// <summary>Applies a typed command, and returns its result with its <see cref="AppliedEntry.Index"/>.</summary>
     /// <inheritdoc cref="ApplyAsync{TCommand, TAnswer}"/>
     [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
     public async Task<(TAnswer Answer, LogIndex Index)> ApplyWithIndexAsync<TCommand, TAnswer>(
@@ -214,11 +216,9 @@ public sealed class RaftClient(IOperator server)
         return (serializer.Read<TAnswer>(reply.Result), reply.Index);
     }
 
-    /// <summary>
-    /// Asks a typed query, and returns its answer with the index of the state, from which a watch can continue.
-    /// </summary>
-    /// <typeparam name="TQuery">The type that the state machine reads, not one that is derived from it.</typeparam>
-    /// <typeparam name="TResult">The type of the answer.</typeparam>
+    /// <summary>Runs a typed query, and returns its result with the applied index, from which a watch can continue.</summary>
+    /// <typeparam name="TQuery">The exact type that the state machine reads, not a derived type.</typeparam>
+    /// <typeparam name="TResult">The type of the result.</typeparam>
     [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
     public async Task<(TResult Result, LogIndex Index)> QueryWithIndexAsync<TQuery, TResult>(
         TQuery query, RaftSerializer serializer, bool stale = false, CancellationToken cancellationToken = default)
@@ -229,7 +229,7 @@ public sealed class RaftClient(IOperator server)
     }
 
     /// <summary>Like <see cref="WatchAsync"/>, but returns the events of each index as objects.</summary>
-    /// <typeparam name="TEvent">The type that the state machine publishes, not one that is derived from it.</typeparam>
+    /// <typeparam name="TEvent">The exact type that the state machine publishes, not a derived type.</typeparam>
     [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
     public IAsyncEnumerable<(IReadOnlyList<TEvent> Events, LogIndex Index)> WatchAsync<TEvent>(
         LogIndex after, RaftSerializer serializer, CancellationToken cancellationToken = default)
@@ -239,9 +239,9 @@ public sealed class RaftClient(IOperator server)
             .Select(batch => ((IReadOnlyList<TEvent>)[.. batch.Events.Select(serializer.Read<TEvent>)], batch.Index));
     }
 
-    /// <summary>Opens a client session, whose commands are applied once, even if they have to be sent again.</summary>
+    /// <summary>Opens a client session, whose commands are applied exactly once even if they are retried.</summary>
     /// <param name="options">Settings; <see langword="null"/> for the defaults.</param>
-    /// <param name="cancellationToken">Abandons the attempt.</param>
+    /// <param name="cancellationToken">Cancels the attempt.</param>
     /// <exception cref="RaftRequestException">
     /// No session was opened within <see cref="ClientSessionOptions.RepeatFor"/>.
     /// </exception>
@@ -254,13 +254,12 @@ public sealed class RaftClient(IOperator server)
     }
 
     /// <summary>
-    /// Copies a command that can be cancelled: the server may still propose it later, when the caller already uses the buffer
-    /// for something else.
+    /// Copies the command if the call is cancellable: the server may still propose it after the caller has reused the buffer.
     /// </summary>
     internal static ReadOnlyMemory<byte> Kept(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
         cancellationToken.CanBeCanceled && command.Length <= Limits.CommandBytesMax ? command.ToArray() : command;
 
-    /// <summary>Returns the state machine's answer, or throws the error.</summary>
+    /// <summary>Returns the state machine's result, or throws the error.</summary>
     internal static ReadOnlyMemory<byte> ResultOf(ServerReply reply) => reply switch
     {
         CommandReply applied => applied.Result,
@@ -279,9 +278,9 @@ public sealed class RaftClient(IOperator server)
             _ => throw new InvariantException($"{reply.GetType().Name} came in place of {typeof(TReply).Name}"),
         };
 
-    /// <summary>Makes a call that takes and returns bytes with a typed command or query.</summary>
+    /// <summary>Serializes a typed command or query, sends it, and deserializes the result.</summary>
     /// <typeparam name="TRequest">The type of the command or query.</typeparam>
-    /// <typeparam name="TResult">The type of the answer.</typeparam>
+    /// <typeparam name="TResult">The type of the result.</typeparam>
     internal static async Task<TResult> AskTypedAsync<TRequest, TResult>(
         TRequest request, RaftSerializer serializer,
         Func<ReadOnlyMemory<byte>, CancellationToken, Task<ReadOnlyMemory<byte>>> ask, CancellationToken cancellationToken)
@@ -290,7 +289,7 @@ public sealed class RaftClient(IOperator server)
         return serializer.Read<TResult>(await ask(serializer.ToBytes(request), cancellationToken).ConfigureAwait(false));
     }
 
-    /// <summary>Throws if every server would refuse the request because of its size.</summary>
+    /// <summary>Throws if the request exceeds the size limit that all servers enforce.</summary>
     internal static void CheckSize(ServerRequest request)
     {
         if (request.SizeProblem() is { } problem)

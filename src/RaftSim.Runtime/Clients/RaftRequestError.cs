@@ -1,26 +1,26 @@
 namespace RaftSim.Runtime;
 
-/// <summary>Why a request of a <see cref="RaftClient"/> has no result. New members may be added.</summary>
+/// <summary>Why a request of a <see cref="RaftClient"/> failed. New members may be added.</summary>
 public enum RaftRequestError
 {
-    /// <summary>The cluster or the state machine refused the request, and the message says why. Nothing was done.</summary>
+    /// <summary>The cluster or the state machine rejected the request; the message gives the reason. It had no effect.</summary>
     Refused,
 
-    /// <summary>The request is larger than <see cref="Limits.CommandBytesMax"/>. Nothing was done.</summary>
+    /// <summary>The request is larger than <see cref="Limits.CommandBytesMax"/>. It had no effect.</summary>
     TooLarge,
 
-    /// <summary>No leader was found in time, as during an election or without a majority. Nothing was done.</summary>
+    /// <summary>No leader was found in time, as during an election or without a quorum. The request had no effect.</summary>
     NoLeader,
 
-    /// <summary>The server that was asked does not run, or cannot be reached. Nothing was done.</summary>
+    /// <summary>The server is not running or is unreachable. The request had no effect.</summary>
     Unavailable,
 
-    /// <summary>Too many requests are waiting, or too many client sessions are open. Nothing was done.</summary>
+    /// <summary>Too many requests are pending, or too many client sessions are open. The request had no effect.</summary>
     Busy,
 
     /// <summary>
-    /// The leader did not answer in time, or was lost. The command may have been applied, or may still be. A
-    /// <see cref="ClientSession"/> repeats commands safely.
+    /// The leader timed out or was lost. The command may have been applied, or may still be. A <see cref="ClientSession"/> makes
+    /// retries idempotent.
     /// </summary>
     OutcomeUnknown,
 

@@ -2,22 +2,24 @@ using RaftSim.Server;
 
 namespace RaftSim.Runtime;
 
-/// <summary>A request to the cluster has no result. <see cref="Error"/> says why, and whether anything was done.</summary>
+/// <summary>
+/// A request to the cluster failed. <see cref="Error"/> gives the reason, and whether it may have taken effect.
+/// </summary>
 public sealed class RaftRequestException : Exception
 {
-    /// <summary>Creates a refusal without a text.</summary>
+    /// <summary>Creates a <see cref="RaftRequestError.Refused"/> exception without a message.</summary>
     public RaftRequestException()
     {
     }
 
-    /// <summary>Creates a refusal.</summary>
+    /// <summary>Creates a <see cref="RaftRequestError.Refused"/> exception.</summary>
     /// <param name="message">The reason.</param>
     public RaftRequestException(string message)
         : base(message)
     {
     }
 
-    /// <summary>Creates a refusal.</summary>
+    /// <summary>Creates a <see cref="RaftRequestError.Refused"/> exception with an inner exception.</summary>
     /// <param name="message">The reason.</param>
     /// <param name="inner">The cause.</param>
     public RaftRequestException(string message, Exception inner)
@@ -34,10 +36,12 @@ public sealed class RaftRequestException : Exception
     /// <summary>The kind of failure.</summary>
     public RaftRequestError Error { get; }
 
-    /// <summary>Whether nothing was done and the same request may succeed a little later.</summary>
+    /// <summary>Whether the request had no effect and may succeed if retried later.</summary>
     public bool IsTransient => Error is RaftRequestError.NoLeader or RaftRequestError.Unavailable or RaftRequestError.Busy;
 
-    /// <summary>The status with which a web service should answer. It is 500 if the command may have been applied.</summary>
+    /// <summary>
+    /// The HTTP status with which a web service should respond. It is 500 if the command may have been applied.
+    /// </summary>
     public int HttpStatus => Error switch
     {
         RaftRequestError.Refused => 400,

@@ -3,7 +3,7 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Keeps a session for as long as a program runs: it opens one at the first command, and again when that has expired.
+/// Provides a session for the application's lifetime: opens one on the first command, and a new one after it has expired.
 /// </summary>
 internal sealed class SessionKeeper(IOperator server, ClientSessionOptions options)
 {
@@ -14,7 +14,7 @@ internal sealed class SessionKeeper(IOperator server, ClientSessionOptions optio
     public ClientSession? Current => _opening is { IsCompletedSuccessfully: true } opened ? opened.Result.Session : null;
 
     /// <summary>
-    /// Has a command applied once. One that meets the end of its session is not repeated: it may have been applied.
+    /// Applies a command exactly once. If its session expires, the command is not retried, because it may have been applied.
     /// </summary>
     public async Task<ServerReply> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken ending, CancellationToken caller)
     {
@@ -30,7 +30,7 @@ internal sealed class SessionKeeper(IOperator server, ClientSessionOptions optio
         (ClientSession? session, ErrorReply? error) = await opening.WaitAsync(caller).ConfigureAwait(false);
         if (session is null)
         {
-            // Whatever has become of the session, the command was not sent.
+            // Whether or not the session was opened, the command was not sent, so its outcome is not unknown.
             return error!.Kind is ServerErrorKind.OutcomeUnknown ? error with { Kind = ServerErrorKind.NoLeader } : error;
         }
 

@@ -4,7 +4,7 @@ using RaftSim.Storage;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// The data folder of a stopped server, for tools. While it is open, no server can use the folder. Not thread-safe.
+/// The data directory of a stopped server, for tools. While it is open, no server can use the directory. Not thread-safe.
 /// </summary>
 public sealed class DataFolder : IDisposable
 {
@@ -22,8 +22,8 @@ public sealed class DataFolder : IDisposable
     }
 
     /// <summary>
-    /// Opens a folder for reading only; nothing in it is created or changed. Throws <see cref="DataFolderException"/>
-    /// when the folder does not exist or a server uses it.
+    /// Opens a directory for reading only; nothing in it is created or changed. Throws <see cref="DataFolderException"/>
+    /// when the directory does not exist or a server uses it.
     /// </summary>
     public static DataFolder OpenToRead(string folder)
     {
@@ -34,12 +34,12 @@ public sealed class DataFolder : IDisposable
     }
 
     /// <summary>
-    /// Opens a folder that holds a log, for exclusive use. Throws <see cref="DataFolderException"/> when the folder
+    /// Opens a directory that holds a log, for exclusive use. Throws <see cref="DataFolderException"/> when the directory
     /// does not exist, is empty, or is in use.
     /// </summary>
     public static DataFolder OpenToAppend(string folder)
     {
-        // Opening a folder for writing would turn it into a server's folder, so this first checks that it is one.
+        // Opening for writing would initialize any directory as a data directory, so first check that it contains a log.
         using (DataFolder look = OpenToRead(folder))
         {
             if (!Directory.EnumerateFiles(look._folder, "log-*.seg").Any())
@@ -53,11 +53,11 @@ public sealed class DataFolder : IDisposable
         return new DataFolder(Path.GetFullPath(folder), disk, completions.Take);
     }
 
-    /// <summary>Reads the whole log. Damage is part of the result.</summary>
+    /// <summary>Reads the whole log. Corruption is reported in the result.</summary>
     /// <param name="progress">Called after every step.</param>
     public LogReading Read(Action<LogProgress>? progress = null) => Read(new LogReader(_disk), progress);
 
-    /// <summary>Does the same in little memory. A long log is read again for its entries, while this is open.</summary>
+    /// <summary>Reads the log with bounded memory. The entries of a long log are re-read on demand while this is open.</summary>
     internal LogReading ReadOutline(Action<LogProgress> progress)
     {
         LogReading reading = Read(new LogReader(_disk, _paging, visit: null), progress);
@@ -67,10 +67,10 @@ public sealed class DataFolder : IDisposable
 
     /// <summary>
     /// Appends a batch to the log, as its server would. The batch is durable when this returns. Must be called only
-    /// once. Throws <see cref="DataFolderException"/> when the log is refused or the disk fails; it is then unknown
+    /// once. Throws <see cref="DataFolderException"/> when the log is rejected or the disk fails; it is then unknown
     /// whether the batch is in the log.
     /// </summary>
-    /// <param name="reading">The result of reading this folder.</param>
+    /// <param name="reading">The result of reading this directory.</param>
     /// <param name="batch">The batch.</param>
     public void Append(LogReading reading, in LogBatch batch)
     {
@@ -84,7 +84,7 @@ public sealed class DataFolder : IDisposable
         Await(log, WriteAheadLogEventKind.Durable);
     }
 
-    /// <summary>Releases the folder.</summary>
+    /// <summary>Releases the directory.</summary>
     public void Dispose() => (_disk as IDisposable)?.Dispose();
 
     private LogReading Read(LogReader reader, Action<LogProgress>? progress)

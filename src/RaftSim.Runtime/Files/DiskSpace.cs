@@ -2,19 +2,19 @@ using RaftSim.Server;
 
 namespace RaftSim.Runtime;
 
-/// <summary>Asks the file system about the disk of a folder.</summary>
+/// <summary>Queries the volume that holds a directory.</summary>
 internal static class DiskSpace
 {
     /// <summary>Returns the bytes that this process may still write; <see langword="null"/> if that is not known.</summary>
     public static long? FreeIn(string? folder) => Ask(
         folder, static drive => drive.AvailableFreeSpace is var free && (free > 0 || drive.TotalSize > 0) ? free : (long?)null);
 
-    /// <summary>Whether the files of a folder are kept in memory, as in a tmpfs.</summary>
+    /// <summary>Whether the files of a directory are kept in memory, as in a tmpfs.</summary>
     public static bool IsMemory(string folder) => Ask(folder, static drive => drive.DriveType == DriveType.Ram);
 
     /// <summary>
-    /// Throws <see cref="IOException"/> unless a file can grow by <paramref name="more"/> bytes and leave a reserve on its disk,
-    /// which may hold the log of a server, too. Does nothing for other streams.
+    /// Throws <see cref="IOException"/> unless a file can grow by <paramref name="more"/> bytes and still leave a reserve on its
+    /// volume, which may also hold a server's log. Does nothing for other streams.
     /// </summary>
     public static void RequireRoom(Stream target, long more)
     {
@@ -35,7 +35,7 @@ internal static class DiskSpace
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            // The folder is missing, or it is a network share of Windows.
+            // The directory is missing, or is a Windows network share.
             return default;
         }
     }

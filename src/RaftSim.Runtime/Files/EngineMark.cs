@@ -4,13 +4,14 @@ using System.Text;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Records in a data folder that it belongs to an engine other than the built-in one. The mark is the header of a log
-/// segment with a format version that the built-in engine does not read, so that earlier releases also reject the
-/// folder.
+/// A marker file that assigns a data directory to an engine other than the built-in one. It is a log segment header with a format
+/// version that the built-in engine does not support, so that earlier releases also reject the directory.
 /// </summary>
 internal static class EngineMark
 {
-    /// <summary>The subdirectory of a marked directory that has the server's own log, its snapshots and the lock.</summary>
+    /// <summary>
+    /// The subdirectory of a marked directory that holds the server's own log, its snapshots and the lock file.
+    /// </summary>
     public const string ServerFolder = "server";
 
     private const string FileName = "log-0000000000000001.seg";
@@ -22,7 +23,7 @@ internal static class EngineMark
     // The same as in docs/STORAGE.md.
     private static ReadOnlySpan<byte> Magic => "RTSIMLOG"u8;
 
-    /// <summary>Returns the engine for which a folder is marked; <see langword="null"/> without a mark.</summary>
+    /// <summary>Returns the engine named in a directory's marker; <see langword="null"/> if there is no marker.</summary>
     public static string? Read(string folder)
     {
         string path = Path.Combine(folder, FileName);
@@ -37,13 +38,13 @@ internal static class EngineMark
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The error shows again when a server opens the folder.
+            // The error resurfaces when a server opens the directory.
             return null;
         }
     }
 
     /// <summary>
-    /// Throws <see cref="DataFolderException"/> when a folder belongs to an engine other than the built-in one.
+    /// Throws <see cref="DataFolderException"/> when a directory belongs to an engine other than the built-in one.
     /// </summary>
     public static void RequireNone(string folder)
     {
@@ -54,8 +55,8 @@ internal static class EngineMark
     }
 
     /// <summary>
-    /// Marks a folder for an engine, or checks its mark. Throws <see cref="DataFolderException"/> when it belongs to another
-    /// engine.
+    /// Writes the marker for an engine, or verifies the existing one. Throws <see cref="DataFolderException"/> if the directory
+    /// belongs to another engine.
     /// </summary>
     public static void Claim(string folder, string engine)
     {

@@ -4,8 +4,8 @@ using RaftSim.Storage;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// The files of one folder. A separate thread carries out operations one after another and reports each completion to a
-/// callback on that thread. While this object exists, no other server or tool can open the folder.
+/// An <see cref="IDisk"/> backed by the files of one directory. A dedicated thread executes operations sequentially and reports
+/// each completion to a callback on that thread. Until this is disposed, no other server or tool can open the directory.
 /// </summary>
 public sealed class FileDisk : IDisk, IDisposable
 {
@@ -23,11 +23,10 @@ public sealed class FileDisk : IDisk, IDisposable
     private string? _lost;
     private int _isDisposed;
 
-    /// <summary>Opens the folder, and creates it for its owner only if it does not exist.</summary>
-    /// <param name="folder">The path of the folder.</param>
-    /// <param name="completed">Receives the completions on the disk's thread. It must be quick and must not
-    /// throw.</param>
-    /// <exception cref="DataFolderException">The folder is in use, cannot be created, or cannot be written
+    /// <summary>Opens the directory. If it does not exist, creates it with owner-only permissions.</summary>
+    /// <param name="folder">The path of the directory.</param>
+    /// <param name="completed">Receives the completions on the disk thread. It must not block or throw.</param>
+    /// <exception cref="DataFolderException">The directory is in use, cannot be created, or cannot be written
     /// to.</exception>
     public FileDisk(string folder, Action<DiskCompletion> completed)
     {
@@ -40,16 +39,16 @@ public sealed class FileDisk : IDisk, IDisposable
         _thread.Start();
     }
 
-    /// <summary>Renames a file over another one. Tests replace this to simulate errors of the system.</summary>
+    /// <summary>Renames a file over another one. Tests replace this to simulate OS errors.</summary>
     internal Action<string, string> Move { private get; init; } = FileMove.Move;
 
     /// <summary>
-    /// Called on the disk's thread after it has reported completions, and before it continues. With it,
-    /// <see cref="Submit"/> does not wake that thread, so <see cref="Wake"/> must follow.
+    /// Called on the disk thread after it has reported completions, before the next operation. If set, <see cref="Submit"/> does
+    /// not wake that thread, so <see cref="Wake"/> must follow.
     /// </summary>
     internal Action? Reported { private get; set; }
 
-    /// <summary>The number of operations that wait for the disk's thread.</summary>
+    /// <summary>The number of queued operations.</summary>
     internal int Depth => _queue.Count;
 
     /// <inheritdoc/>
@@ -58,11 +57,11 @@ public sealed class FileDisk : IDisk, IDisposable
     /// <summary>Queues one operation. Throws <see cref="ObjectDisposedException"/> after <see cref="Dispose"/>.</summary>
     public void Submit(in DiskOp op) => ObjectDisposedException.ThrowIf(!_queue.TryAdd(op, wakes: Reported is null), this);
 
-    /// <summary>Wakes the disk's thread for the queued operations.</summary>
+    /// <summary>Wakes the disk thread for the queued operations.</summary>
     internal void Wake() => _queue.Wake();
 
     /// <summary>
-    /// Carries out the queued operations, reports them, and releases the folder. Must not be called from the callback.
+    /// Drains the queue, reports the completions, and unlocks the directory. Must not be called from the callback.
     /// </summary>
     public void Dispose()
     {
@@ -81,7 +80,7 @@ public sealed class FileDisk : IDisk, IDisposable
         _lock.Dispose();
     }
 
-    /// <summary>Sets where durations are recorded. Must be called before the first operation.</summary>
+    /// <summary>Sets the metrics that record sync latency. Must be called before the first operation.</summary>
     internal void Measure(ServerMetrics metrics) => _metrics = metrics;
 
     /// <summary>Whether a file could not be opened because another process holds it.</summary>
@@ -101,7 +100,7 @@ public sealed class FileDisk : IDisk, IDisposable
         return total;
     }
 
-    /// <summary>Lists the files of a folder in ordinal order, without the lock.</summary>
+    /// <summary>Lists the files of a directory in ordinal order, without the lock file.</summary>
     internal static FileId[] List(string folder)
     {
         FileId[] files = [.. Directory.EnumerateFiles(folder)
@@ -163,8 +162,7 @@ public sealed class FileDisk : IDisk, IDisposable
 
     private DiskCompletion Complete(in DiskOp op)
     {
-        // After a failed sync the system may have dropped the unwritten data, so this folder must not be used any
-        // longer.
+        // After a failed fsync the OS may have dropped the dirty pages, so all further operations must fail.
         if (_lost is not null)
         {
             return new(op.Ticket, DiskStatus.Failed, Detail: "an earlier sync failed: " + _lost);
@@ -193,8 +191,8 @@ public sealed class FileDisk : IDisk, IDisposable
     }
 
     /// <summary>
-    /// Returns how an operation has failed. File systems such as NFS may notice only at a sync that the disk is full. The data
-    /// may then be lost, so the server cannot wait for space.
+    /// Maps an exception to a status. File systems such as NFS may report a full disk only on sync. The data may then be lost, so
+    /// the server cannot wait for free space.
     /// </summary>
     internal static DiskStatus StatusOf(DiskOpKind kind, Exception failure) =>
         IsFull(failure.HResult) && !IsSync(kind) ? DiskStatus.Full : DiskStatus.Failed;

@@ -2,10 +2,12 @@ using System.Runtime.InteropServices;
 
 namespace RaftSim.Runtime;
 
-/// <summary>Renames files. On Windows it waits for other programs that hold them, such as virus scanners.</summary>
+/// <summary>
+/// Renames files. Supports retries on Windows, where other processes such as virus scanners may hold a file open.
+/// </summary>
 internal static partial class FileMove
 {
-    /// <summary>The number of repetitions while another program holds a file. They take 2.5 s in total.</summary>
+    /// <summary>The maximum number of retries while another process holds a file. The backoffs total 2.5 s.</summary>
     public const int RepeatsMax = 8;
 
     private const int ReplaceExisting = 1;
@@ -17,7 +19,7 @@ internal static partial class FileMove
 
     /// <summary>
     /// Renames a file over another one. On Windows the new name is durable when this returns, elsewhere after the next
-    /// sync of the folder.
+    /// sync of the directory.
     /// </summary>
     public static void Move(string from, string to)
     {
@@ -32,13 +34,13 @@ internal static partial class FileMove
         }
     }
 
-    /// <summary>Whether another program holds the file and will probably release it soon.</summary>
+    /// <summary>Whether another process holds the file, which is probably transient.</summary>
     public static bool IsHeld(Exception e) =>
         e.HResult is SharingViolation or LockViolation
         || (OperatingSystem.IsWindows() && e.HResult == (HResultOfWindows | 5));
 
-    /// <summary>Waits before a repetition, twice as long each time.</summary>
-    /// <param name="repeats">The number of repetitions so far.</param>
+    /// <summary>Sleeps before a retry, with exponential backoff.</summary>
+    /// <param name="repeats">The number of retries so far.</param>
     public static void Wait(int repeats)
     {
         using ManualResetEventSlim never = new();

@@ -4,7 +4,7 @@ using Microsoft.Win32.SafeHandles;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Makes files and folders durable with direct system calls. On Linux neither <c>FileStream.Flush(true)</c> nor
+/// Makes files and directories durable with direct system calls. On Linux neither <c>FileStream.Flush(true)</c> nor
 /// <c>RandomAccess.FlushToDisk</c> reports an error of <c>fsync</c> (seen with .NET 10.0.12), and an unreported error
 /// here means a lost log.
 /// </summary>
@@ -35,7 +35,7 @@ internal static partial class FileSync
     }
 
     /// <summary>
-    /// Makes the names in a folder durable. Does nothing on Windows, where <see cref="FileMove"/> does this.
+    /// Makes a directory's entries durable. Does nothing on Windows, where <see cref="FileMove"/> writes through.
     /// </summary>
     internal static void SyncFolder(string folder)
     {
@@ -56,12 +56,12 @@ internal static partial class FileSync
     }
 
     /// <summary>
-    /// Syncs in the first way that the file system supports. Throws <see cref="IOException"/> when that fails or it
-    /// supports none.
+    /// Syncs with the first system call that the file system supports. Throws <see cref="IOException"/> if that call fails or
+    /// none is supported.
     /// </summary>
-    /// <param name="path">The file or folder, for the error.</param>
-    /// <param name="isFolder">Whether it is a folder.</param>
-    /// <param name="ways">System calls that return 0 or an error number, the best one first.</param>
+    /// <param name="path">The file or directory, for the error message.</param>
+    /// <param name="isFolder">Whether it is a directory.</param>
+    /// <param name="ways">System calls that return 0 or an errno, in order of preference.</param>
     internal static void Require(string path, bool isFolder, params ReadOnlySpan<Func<int>> ways)
     {
         int errno = 0;
@@ -81,7 +81,7 @@ internal static partial class FileSync
         }
     }
 
-    /// <summary>Repeats a system call for as long as signals interrupt it.</summary>
+    /// <summary>Retries a system call while it fails with EINTR.</summary>
     internal static int Repeat(Func<int> call)
     {
         int errno;
@@ -93,17 +93,17 @@ internal static partial class FileSync
         return errno;
     }
 
-    /// <summary>Returns the error number of the system call that has just had this result; 0 for success.</summary>
+    /// <summary>Returns the errno of the system call that just returned this result; 0 on success.</summary>
     internal static int ErrnoOf(int result) => result < 0 ? Marshal.GetLastPInvokeError() : 0;
 
-    /// <summary>Describes an error of the system in words and with its number.</summary>
+    /// <summary>Formats an errno with its message.</summary>
     internal static string TextOf(int errno) => $"{Marshal.GetPInvokeErrorMessage(errno)} (errno {errno})";
 
     private static void RequireFullSync(SafeFileHandle file, string path, bool isFolder)
     {
         if (OperatingSystem.IsMacOS())
         {
-            // Network folders and some drives do not support the full sync.
+            // Network file systems and some drives do not support F_FULLFSYNC.
             Require(path, isFolder, () => ErrnoOf(Control(file, FullSyncCommand)), () => ErrnoOf(FullSync(file)));
         }
         else

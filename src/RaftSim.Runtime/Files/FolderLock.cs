@@ -4,9 +4,9 @@ using Microsoft.Win32.SafeHandles;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// The lock of a data folder, held by one server or by any number of readers. It ends with the process, however that
-/// ends. On Unix this calls <c>flock</c> directly, because .NET skips its own lock when a setting says so, and ignores
-/// most errors of it, such as those on network folders.
+/// The lock of a data directory: exclusive for a server, shared for readers. It is released when the process exits, even in a
+/// crash. On Unix this calls <c>flock</c> directly, because .NET's file locking can be disabled by a setting and ignores most
+/// errors, such as those on network file systems.
 /// </summary>
 internal static partial class FolderLock
 {
@@ -15,16 +15,16 @@ internal static partial class FolderLock
     private const int Exclusive = 2;
     private const int WithoutWaiting = 4;
 
-    /// <summary>Whether a file of the folder is the lock file.</summary>
+    /// <summary>Whether a file of the directory is the lock file.</summary>
     public static bool Is(string file) => string.Equals(file, Name, StringComparison.Ordinal);
 
-    /// <summary>Locks a folder for one server. Throws <see cref="IOException"/> when the lock cannot be taken.</summary>
+    /// <summary>Locks a directory for one server. Throws <see cref="IOException"/> when the lock cannot be taken.</summary>
     public static SafeFileHandle LockExclusive(string folder) =>
         Lock(Exclusive, PrivateFiles.OpenHandle(Path.Combine(folder, Name), FileMode.OpenOrCreate, FileShare.None));
 
     /// <summary>
-    /// Locks a folder against servers; <see langword="null"/> when it has no lock file, as can happen with a copied
-    /// folder.
+    /// Takes a shared lock, which excludes servers; <see langword="null"/> if there is no lock file, as can happen in a copied
+    /// directory.
     /// </summary>
     public static SafeFileHandle? LockShared(string folder)
     {
@@ -34,8 +34,8 @@ internal static partial class FolderLock
             : null;
     }
 
-    /// <summary>Throws <see cref="IOException"/> unless the system reports success.</summary>
-    /// <param name="flock">The system call, which returns 0 or an error number.</param>
+    /// <summary>Throws <see cref="IOException"/> unless the system call succeeds.</summary>
+    /// <param name="flock">The system call, which returns 0 or an errno.</param>
     internal static void Require(Func<int> flock)
     {
         int errno = FileSync.Repeat(flock);

@@ -2,14 +2,14 @@ using System.Runtime.InteropServices;
 
 namespace RaftSim.Runtime;
 
-/// <summary>Keeps files that are mapped into memory from counting as memory of this process.</summary>
+/// <summary>Keeps memory-mapped files from counting toward this process's resident set.</summary>
 internal static partial class MappedMemory
 {
     private const int DontNeed = 4;
 
     /// <summary>
-    /// On Linux, leaves a whole mapping to the system's cache. Its content stays, whether it was written back or not. It must be
-    /// a shared mapping of a file, because other memory would be zeroed.
+    /// On Linux, releases a whole mapping to the page cache (<c>MADV_DONTNEED</c>). Its content is preserved, including dirty
+    /// pages. It must be a shared file mapping, because other memory would be zeroed.
     /// </summary>
     public static unsafe void Release(ReadOnlySpan<byte> mapping)
     {

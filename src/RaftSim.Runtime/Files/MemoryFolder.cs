@@ -3,8 +3,8 @@ using RaftSim.Storage;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// A data folder in memory, used by one server at a time on its own thread. The content survives when the server is
-/// started again in the same process.
+/// An in-memory data directory, used by one server at a time on that server's thread. The content survives a restart of the
+/// server within the same process.
 /// </summary>
 internal sealed class MemoryFolder(MemoryDisk disk, Action<DiskCompletion> completed) : IDisk
 {

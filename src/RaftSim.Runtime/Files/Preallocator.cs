@@ -5,13 +5,13 @@ using RaftSim.Storage;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Extends files with zeros, in the way that makes the later writes cheapest. Real zeros double the bytes that the disk has to
-/// write. With space that is only reserved, every sync has to write metadata, too. So small writes get the first, and large ones
-/// the second.
+/// Preallocates files in the way that makes later writes cheapest. Writing zeros doubles the bytes written to disk. With
+/// <c>fallocate</c>, every sync must also write metadata. So files with small writes are zero-filled, and files with large writes
+/// use <c>fallocate</c>.
 /// </summary>
 internal sealed partial class Preallocator
 {
-    /// <summary>The mean size of writes from which space is only reserved.</summary>
+    /// <summary>The mean write size from which <c>fallocate</c> is used instead of zero-filling.</summary>
     public const int LargeWriteBytes = 32 << 10;
 
     private static readonly byte[] Zeros = new byte[256 << 10];
@@ -37,7 +37,7 @@ internal sealed partial class Preallocator
     /// <summary>Extends a file to <paramref name="length"/> bytes, unless it is that long already.</summary>
     public void Extend(FileId file, SafeFileHandle handle, long length)
     {
-        // Without a write in between, the space has not been enough for a single one.
+        // Also true if there was no write since the last extension: that space was too small for a single write.
         if (file == _file && _bytes >= _writes * LargeWriteBytes)
         {
             Reserve(handle, length);
@@ -52,7 +52,7 @@ internal sealed partial class Preallocator
         }
     }
 
-    // After a failure the rest is filled with real zeros, and that reports a full disk.
+    // Errors are ignored: the rest is then zero-filled, which reports a full disk.
     private static void ReserveOnLinux(SafeFileHandle file, long length)
     {
         long start = RandomAccess.GetLength(file);

@@ -3,18 +3,18 @@ using Microsoft.Win32.SafeHandles;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Creates folders and files that only their owner can use (modes 700 and 600), because the replicated state holds
-/// tokens. What exists already keeps its mode. On Windows they inherit the rights of their folder.
+/// Creates directories and files with owner-only permissions (modes 700 and 600), because the replicated state holds tokens.
+/// Existing ones keep their mode. On Windows they inherit the permissions of their parent directory.
 /// </summary>
 internal static class PrivateFiles
 {
     private const UnixFileMode ForFile = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const UnixFileMode ForFolder = ForFile | UnixFileMode.UserExecute;
 
-    /// <summary>Creates a folder and its missing parents. Their names are durable when this returns.</summary>
+    /// <summary>Creates a directory and its missing parents, and syncs their directory entries.</summary>
     public static void CreateFolder(string folder)
     {
-        // .NET would give the mode only to the last folder of the path.
+        // .NET would give the mode only to the last directory of the path.
         Stack<string> missing = new();
         string? path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder));
         for (; path is not null && !Directory.Exists(path); path = Path.GetDirectoryName(path))
@@ -32,7 +32,7 @@ internal static class PrivateFiles
         }
     }
 
-    /// <summary>Creates an empty file in place of any file of that name, which would keep its mode.</summary>
+    /// <summary>Creates an empty file. Deletes an existing file first, because that would keep its mode.</summary>
     public static FileStream Create(string path)
     {
         File.Delete(path);
@@ -55,7 +55,7 @@ internal static class PrivateFiles
     {
         if (!OperatingSystem.IsWindows())
         {
-            // Only a stream can be given a mode.
+            // Only FileStream accepts a Unix create mode.
             Open(path, new() { Mode = mode, Access = FileAccess.ReadWrite, Share = share }).Dispose();
             mode = FileMode.Open;
         }
@@ -63,7 +63,7 @@ internal static class PrivateFiles
         return File.OpenHandle(path, mode, FileAccess.ReadWrite, share);
     }
 
-    /// <summary>Sets the mode of a folder or file that a library has created.</summary>
+    /// <summary>Sets the mode of a directory or file that a library has created.</summary>
     public static void Restrict(FileSystemInfo created)
     {
         if (!OperatingSystem.IsWindows())

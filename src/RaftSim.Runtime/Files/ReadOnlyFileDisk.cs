@@ -4,9 +4,9 @@ using RaftSim.Storage;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// The files of a stopped server's folder, for reading only. It creates and changes no files, and all other operations
-/// fail. While this object exists, no server can open the folder, but other readers can. Operations are carried out
-/// when they are submitted, and their completions wait for <see cref="TakeCompletion"/>. Not thread-safe.
+/// Read-only access to a stopped server's directory. It creates and changes no files; such operations fail. Until this is
+/// disposed, no server can open the directory, but other readers can. Operations execute synchronously on submission, and their
+/// completions are queued for <see cref="TakeCompletion"/>. Not thread-safe.
 /// </summary>
 internal sealed class ReadOnlyFileDisk : IDisk, IDisposable
 {
@@ -15,7 +15,7 @@ internal sealed class ReadOnlyFileDisk : IDisk, IDisposable
     private readonly Queue<DiskCompletion> _completions = new();
 
     /// <summary>
-    /// Opens an existing folder. Throws <see cref="DataFolderException"/> when it does not exist or is in use.
+    /// Opens an existing directory. Throws <see cref="DataFolderException"/> when it does not exist or is in use.
     /// </summary>
     public ReadOnlyFileDisk(string folder)
     {
@@ -40,13 +40,13 @@ internal sealed class ReadOnlyFileDisk : IDisk, IDisposable
         }
     }
 
-    /// <summary>Takes the oldest waiting completion.</summary>
+    /// <summary>Dequeues the oldest completion.</summary>
     public DiskCompletion TakeCompletion() => _completions.Dequeue();
 
-    /// <summary>Releases the folder.</summary>
+    /// <summary>Releases the directory.</summary>
     public void Dispose() => _lock?.Dispose();
 
-    // A server holds the lock exclusively, so sharing it proves that no server runs. A copied folder may have no lock
+    // A server holds the lock exclusively, so a shared lock proves that none is running. A copied directory may have no lock
     // file.
     private static SafeFileHandle? OpenFolder(string folder)
     {

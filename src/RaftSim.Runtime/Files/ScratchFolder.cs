@@ -1,17 +1,17 @@
 namespace RaftSim.Runtime;
 
-/// <summary>A temporary folder, created when it is first needed.</summary>
+/// <summary>A temporary directory, created when it is first needed.</summary>
 internal sealed class ScratchFolder
 {
     private string? _path;
 
-    /// <summary>The environment variable that names the system's folder for temporary files.</summary>
+    /// <summary>The environment variable that names the system's directory for temporary files.</summary>
     public static string Variable => OperatingSystem.IsWindows() ? "TMP" : "TMPDIR";
 
-    /// <summary>The path of the folder. Throws <see cref="IOException"/> if it cannot be created.</summary>
+    /// <summary>The path of the directory. Throws <see cref="IOException"/> if it cannot be created.</summary>
     public string Path => _path ??= Create();
 
-    /// <summary>Deletes the folder with its content.</summary>
+    /// <summary>Deletes the directory with its content.</summary>
     public void Delete()
     {
         if (_path is { } path)

@@ -1,16 +1,16 @@
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Files for data that is too large for memory. They disappear with their stream, however the process ends.
+/// Creates files for data that is too large for memory. They are deleted when their stream closes or the process dies.
 /// </summary>
 internal static class TemporaryFile
 {
     /// <summary>
-    /// Creates an empty file in the system's folder for temporary files or in the data folder of a server, as
+    /// Creates an empty file in the system's directory for temporary files or in the data directory of a server, as
     /// <see cref="BestFirst"/> orders them. Without either, the content is kept in memory, and the stream throws
     /// <see cref="IOException"/> when it gets too large.
     /// </summary>
-    /// <param name="server">The server that needs the file; <see langword="null"/> for a command.</param>
+    /// <param name="server">The server that needs the file; <see langword="null"/> for a CLI command.</param>
     public static Stream Open(IOperator? server)
     {
         List<string> failures = [];
@@ -29,11 +29,11 @@ internal static class TemporaryFile
         return new InMemory(string.Join(' ', failures));
     }
 
-    /// <summary>Orders folders: those on a disk before those in memory, and then by their free space.</summary>
+    /// <summary>Orders directories: those on a disk before those in memory, and then by their free space.</summary>
     public static IEnumerable<string> BestFirst(string?[] folders) =>
         folders.OfType<string>().OrderBy(DiskSpace.IsMemory).ThenByDescending(static folder => DiskSpace.FreeIn(folder));
 
-    /// <summary>Returns the data folder of a server in this process, or <see langword="null"/>.</summary>
+    /// <summary>Returns the data directory of a server in this process, or <see langword="null"/>.</summary>
     public static string? DataFolderOf(IOperator? server) =>
         (server as ServerHost)?.DataFolder ?? (server as LocalServer)?.Options.DataFolder;
 
@@ -52,7 +52,7 @@ internal static class TemporaryFile
         });
         if (!OperatingSystem.IsWindows())
         {
-            // This deletes only the name now, because a killed process could not delete it later.
+            // Unlink now, because a killed process could not delete the file later.
             File.Delete(path);
         }
 

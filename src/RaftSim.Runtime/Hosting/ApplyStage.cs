@@ -3,8 +3,7 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Applies committed commands to the user's state machine on a thread of its own, so that a slow command never delays a
-/// heartbeat.
+/// Applies committed commands to the user's state machine on a dedicated thread, so that a slow command never delays a heartbeat.
 /// </summary>
 internal sealed class ApplyStage : IApplyStage
 {
@@ -18,8 +17,8 @@ internal sealed class ApplyStage : IApplyStage
     private readonly WorkQueue<Job> _queue = new();
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    // One thread captures and releases states, and others read them, one at a time. A read may take long, so only the release of
-    // the same state waits for it. The first lock is taken before the second.
+    // The apply thread captures and releases snapshots, and pool threads read them, one at a time. A read can be slow, so only
+    // the release of the same snapshot waits for it. Lock order: _readLock, then _sourcesLock.
     private readonly Lock _reading = new();
     private readonly Lock _sources = new();
     private ulong _beingRead;
@@ -52,31 +51,31 @@ internal sealed class ApplyStage : IApplyStage
         init => _runner.SkipSetting = value;
     }
 
-    /// <summary>The folder of a state on disk.</summary>
+    /// <summary>The directory of an on-disk state machine.</summary>
     public string Folder
     {
         init => (_runner.Folder, _runner.SyncFolder) = (value, FileSync.SyncFolder);
     }
 
-    /// <summary>Whether this server leads in a term.</summary>
+    /// <summary>Whether this server is the leader in a given term.</summary>
     public Func<Term, bool> LeadsIn { get; init; } = static _ => false;
 
     /// <inheritdoc cref="RaftServerOptions.ApplyObserver"/>
     public IApplyObserver? Observer { get; init; }
 
-    /// <summary>Records durations.</summary>
+    /// <summary>Records apply latency.</summary>
     public ServerMetrics? Metrics { get; init; }
 
-    /// <summary>Called after a result was posted; <see langword="null"/> if the server's own thread handles it.</summary>
+    /// <summary>Called after a result is posted; <see langword="null"/> to wake the server thread instead.</summary>
     public Action? Posted { get; init; }
 
-    /// <summary>How long the answer to a query may wait for those of the next ones; <see langword="null"/> if never.</summary>
+    /// <summary>How long a query result may be deferred to batch it with later ones; <see langword="null"/> for never.</summary>
     public Duration? DeferMax { get; init; }
 
     /// <summary>Whether the calling thread runs the state machine or one of its queries.</summary>
     public bool IsCalling => Thread.CurrentThread == _thread || _queries.IsCalling;
 
-    /// <summary>The number of jobs that wait for the thread.</summary>
+    /// <summary>The number of queued jobs.</summary>
     public int Depth => _queue.Count;
 
     /// <summary>The number of open client sessions, as far as this server has applied the log.</summary>
@@ -95,7 +94,7 @@ internal sealed class ApplyStage : IApplyStage
     }
 
     /// <summary>Wakes the thread for commands and queries. Only a stage with <see cref="Posted"/> needs this.</summary>
-    /// <param name="isAwaited">Whether a caller may wait for them. Otherwise, those of several rounds share a wake-up.</param>
+    /// <param name="isAwaited">Whether a client may be waiting for them. Otherwise, wake-ups are coalesced across rounds.</param>
     public void Wake(bool isAwaited)
     {
         if (isAwaited || DeferMax is null)
@@ -130,7 +129,7 @@ internal sealed class ApplyStage : IApplyStage
 
         if (op.Kind == SnapshotOpKind.Read)
         {
-            // Reading neither waits for commands nor delays them.
+            // Snapshot reads run concurrently with commands.
             ThreadPool.UnsafeQueueUserWorkItem(Read, op, preferLocal: false);
         }
         else
@@ -150,9 +149,7 @@ internal sealed class ApplyStage : IApplyStage
         return _checksums;
     }
 
-    /// <summary>
-    /// Stops after the command in progress. Must be called only when nothing is submitted any longer.
-    /// </summary>
+    /// <summary>Stops after the command in progress. Must be called only after the last submission.</summary>
     public void Stop()
     {
         _isStopping = true;
@@ -240,7 +237,7 @@ internal sealed class ApplyStage : IApplyStage
             results[i] = _runner.Apply(entries[i]);
             Observer?.Applied(entries[i], results[i]);
 
-            // Only the leader's refusal ends a restore. Another server, or a replay, must follow what is committed.
+            // Only a rejection by the leader aborts a restore. Followers and log replay must apply what is committed.
             if (entries[i].Restore is { Verb: < RestoreVerb.Commit } && results[i].Outcome == ApplyOutcome.Applied
                 && LeadsIn(entries[i].Term) && HeapHeadroom.FindShortage() is { } shortage)
             {
@@ -346,7 +343,7 @@ internal sealed class ApplyStage : IApplyStage
         }
     }
 
-    // Commands to apply, or a query if there is a question number, or a snapshot step if the step has a number, or a poll.
+    // A query if QueryId is set, a checksum poll if Poll is set, a snapshot step if Snapshot.Number is set, else commands.
     private readonly record struct Job(
         ReadOnlyMemory<AppliedEntry> Entries,
         LogIndex Through,

@@ -8,16 +8,16 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Binds options as .NET's binder does, but also in a trimmed program. It reports the mistakes that the binder would skip
-/// silently or refuse without giving the rule: unknown keys and invalid values.
+/// Binds options like .NET's configuration binder, but is safe for trimming. It reports the errors that the binder would ignore
+/// or reject without stating the rule: unknown keys and invalid values.
 /// </summary>
-/// <param name="root">The program's configuration, which knows the order of the sources.</param>
+/// <param name="root">The application's configuration root, which defines the precedence of the providers.</param>
 internal sealed class ConfigurationBinding(IConfigurationRoot? root)
 {
-    // A program's whole configuration, passed by mistake, would have hundreds of unknown keys.
+    // An application's whole configuration, passed by accident, would have hundreds of unknown keys.
     private const int UnknownShownMax = 3;
 
-    // The types of single values, with the rule for their text if the converter's exception does not state it.
+    // Converters for scalar types, with the validation rule if the converter's exception does not state it.
     private static readonly Dictionary<Type, (TypeConverter Converter, string? Rule)> _values = new()
     {
         [typeof(string)] = (new StringConverter(), null),
@@ -35,8 +35,8 @@ internal sealed class ConfigurationBinding(IConfigurationRoot? root)
     private readonly List<string> _problems = [];
 
     /// <summary>
-    /// Sets the options. Returns the problems, one line each with the key, the value and the rule. If there are any, it
-    /// sets nothing.
+    /// Binds the options. Returns the errors, one line each with the key, the value and the rule. If there are any, the options
+    /// are unchanged.
     /// </summary>
     public static IReadOnlyList<string> Bind(IConfiguration section, RaftServerOptions options, IConfigurationRoot? root = null)
     {
@@ -55,7 +55,7 @@ internal sealed class ConfigurationBinding(IConfigurationRoot? root)
     private static bool IsCode(Type type) =>
         type.IsAssignableTo(typeof(Delegate)) || type == typeof(TlsCertificates) || type == typeof(IRaftEngine);
 
-    // The attribute makes a trimmed program keep the properties.
+    // The attribute preserves the properties when the application is trimmed.
     private T Fill<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicProperties)] T>(
         IConfiguration section, T target)
         where T : notnull
@@ -72,7 +72,7 @@ internal sealed class ConfigurationBinding(IConfigurationRoot? root)
             }
             else
             {
-                // The value belongs to another program and may be secret, so it is not shown.
+                // The value is not ours and may be a secret, so it is not shown.
                 unknown.Add(entry.Path);
             }
         }
@@ -117,7 +117,8 @@ internal sealed class ConfigurationBinding(IConfigurationRoot? root)
         }
     }
 
-    // An environment variable or a command line has all items in one text. Of a text and a list, the stronger source counts.
+    // Environment variables and command lines give a list as one comma-separated string. If both a string and child items exist,
+    // the provider with the higher precedence wins.
     private void AddItems<T>(IConfigurationSection entry, IList<T> list, Func<IConfigurationSection, T> read)
     {
         T[] listed = [.. entry.GetChildren().Select(read)];
@@ -141,7 +142,7 @@ internal sealed class ConfigurationBinding(IConfigurationRoot? root)
 
     private T? Read<T>(IConfigurationSection entry) => Read(entry, typeof(T)) is T value ? value : default;
 
-    // Returns null for a missing or invalid value. A type without an empty text does not allow a missing value.
+    // Returns null for a missing or invalid value. A missing value is an error unless the type accepts an empty string.
     private object? Read(IConfigurationSection entry, Type type)
     {
         if (entry.GetChildren().Any())

@@ -1,17 +1,17 @@
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Makes calls that may block or throw, such as those of a logger, in their order on a thread of its own. The caller never waits.
-/// A call that fails, or that finds too many others waiting, is lost and counted. Thread-safe.
+/// Runs callbacks that may block or throw, such as logger calls, in order on a dedicated thread. Posting never blocks. A callback
+/// that throws or finds the queue full is dropped and counted. Thread-safe.
 /// </summary>
 /// <remarks>
 /// Not a channel: that wakes its reader through the thread pool, and logging must go on while the pool is starved.
 /// </remarks>
 /// <param name="name">The name of the thread.</param>
-/// <param name="reportLost">Gets the number of lost calls on that thread, once calls succeed again and none waits.</param>
+/// <param name="reportLost">Receives the drop count on that thread, once a callback succeeds and the queue is empty.</param>
 internal sealed class Courier(string name, Action<long> reportLost)
 {
-    /// <summary>The most calls that wait.</summary>
+    /// <summary>The capacity of the queue.</summary>
     public const int WaitingMax = 10_000;
 
     private static readonly TimeSpan _idleMax = TimeSpan.FromSeconds(5);
@@ -23,7 +23,7 @@ internal sealed class Courier(string name, Action<long> reportLost)
     private bool _hasThread;
     private long _lost;
 
-    /// <summary>Queues a call.</summary>
+    /// <summary>Queues a callback.</summary>
     public void Post(Action call)
     {
         lock (_gate)
@@ -45,7 +45,7 @@ internal sealed class Courier(string name, Action<long> reportLost)
         }
     }
 
-    /// <summary>Waits until all calls were made, but at most for 2 s.</summary>
+    /// <summary>Waits until the queue has drained, for at most 2 s.</summary>
     public async Task FlushAsync(TimeProvider time)
     {
         Task busy = Volatile.Read(ref _busy)?.Task ?? Task.CompletedTask;
@@ -61,7 +61,7 @@ internal sealed class Courier(string name, Action<long> reportLost)
         }
         catch (Exception)
         {
-            // The usual place to report a failure is the one that has failed.
+            // The failure cannot be logged, because it is usually the logger that failed.
             return false;
         }
     }
@@ -89,7 +89,7 @@ internal sealed class Courier(string name, Action<long> reportLost)
         }
     }
 
-    // Returns null if the thread has been idle for long. The next call starts another one.
+    // Returns null after the idle timeout, which ends the thread. The next Post starts a new one.
     private Action? Next()
     {
         lock (_gate)

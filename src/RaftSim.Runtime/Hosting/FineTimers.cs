@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Lets the waits of this process end within a millisecond, until it is disposed. On Windows they would last until the next tick,
-/// up to 15.6 ms, although a server holds a batch back for only 2 ms.
+/// Raises the Windows timer resolution to 1 ms until disposed. Otherwise waits last until the next tick, up to 15.6 ms, although
+/// a server delays a batch by only 2 ms.
 /// </summary>
 internal sealed partial class FineTimers : IDisposable
 {

@@ -1,12 +1,12 @@
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Tells when the managed heap is close to its limit. At the limit any allocation on any thread can fail, and the server cannot
-/// recover from most of these. So a restore that builds a second copy of the state must be refused before that.
+/// Detects when the managed heap is close to its limit. At the limit any allocation on any thread can fail, and the server cannot
+/// recover from most such failures. So a restore, which builds a second copy of the state, must be rejected earlier.
 /// </summary>
 internal static class HeapHeadroom
 {
-    // The parts in flight, the buffers of the log, and the collector's own overhead.
+    // Covers in-flight chunks, log buffers and GC overhead.
     private const long ReserveBytesMax = 24 << 20;
 
     /// <summary>Returns a description if less than the reserve is free even after a full collection.</summary>

@@ -8,10 +8,10 @@ namespace RaftSim.Runtime;
 /// </summary>
 internal sealed class IPEndPointConverter : TypeConverter
 {
-    /// <summary>The rule for a valid text.</summary>
+    /// <summary>The validation message for an invalid value.</summary>
     public const string Rule = "must be an IP address and port such as 127.0.0.1:4647";
 
-    /// <summary>Registers the converter for the whole process, unless the program has its own.</summary>
+    /// <summary>Registers the converter for the whole process, unless the application has its own.</summary>
     public static void Register()
     {
         if (!TypeDescriptor.GetAttributes(typeof(IPEndPoint)).OfType<TypeConverterAttribute>().Any())
@@ -30,7 +30,7 @@ internal sealed class IPEndPointConverter : TypeConverter
             ? Parse(text.Trim()) ?? throw new FormatException(Rule)
             : base.ConvertFrom(context, culture, value);
 
-    // .NET also accepts an address without a port, and "1" or "127.1" as addresses. Here those count as typing errors.
+    // .NET also accepts an address without a port, and "1" or "127.1" as addresses. Here those are rejected as typos.
     private static IPEndPoint? Parse(string text) => IPEndPoint.TryParse(text, out IPEndPoint? endPoint)
         && (text.Contains("]:", StringComparison.Ordinal) || string.Equals(text, endPoint.ToString(), StringComparison.Ordinal))
             ? endPoint

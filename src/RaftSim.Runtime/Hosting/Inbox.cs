@@ -3,12 +3,12 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// An <see cref="InputQueue"/> for several threads. Any thread can post inputs, and one thread takes all of them at
-/// once. Messages from other servers are dropped when too many wait, but the server's own inputs never are.
+/// A thread-safe <see cref="InputQueue"/> with many producers and one consumer, which takes all inputs in one batch. Messages
+/// from other servers are dropped when too many are queued; local inputs never are.
 /// </summary>
 /// <remarks>
-/// While the server's thread sleeps, a thread that has posted inputs can borrow them and handle them itself. That saves the
-/// time until the other thread runs, which is most of the time of a commit when there is little load.
+/// While the server thread sleeps, a producer can borrow the inputs and handle them inline. That avoids the wake-up latency,
+/// which dominates commit latency under light load.
 /// </remarks>
 internal sealed class Inbox(MonotonicClock clock, int receivedMax)
 {
@@ -23,7 +23,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
     private bool _isBorrowed;
     private bool _isClosed;
 
-    /// <summary>The number of waiting inputs.</summary>
+    /// <summary>The number of queued inputs.</summary>
     public int Depth
     {
         get
@@ -35,17 +35,17 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
         }
     }
 
-    /// <summary>The number of held requests. It is read without the gate, so it may be slightly outdated.</summary>
+    /// <summary>The number of requests in the pending batch. Read without the lock, so it may be slightly stale.</summary>
     public int HeldCount => _inputs.HeldCount;
 
     /// <summary>Posts a message from another server; false when it was dropped.</summary>
     /// <param name="envelope">The message.</param>
-    /// <param name="wakes">Whether to wake the server's thread. Otherwise, <see cref="TryBorrow"/> must follow.</param>
+    /// <param name="wakes">Whether to wake the server thread. Otherwise, <see cref="TryBorrow"/> must follow.</param>
     public bool TryPostReceived(in Envelope envelope, bool wakes = true) => TryPost(ServerInput.Received(envelope), wakes);
 
     /// <summary>Posts an input that must not be lost; false when the server has stopped.</summary>
     /// <param name="input">The input.</param>
-    /// <param name="wakes">Whether to wake the server's thread. Otherwise, <see cref="TryBorrow"/> must follow.</param>
+    /// <param name="wakes">Whether to wake the server thread. Otherwise, <see cref="TryBorrow"/> must follow.</param>
     public bool TryPost(in ServerInput input, bool wakes = true)
     {
         bool isMessage = input.Kind == ServerInputKind.Received;
@@ -70,8 +70,8 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
     }
 
     /// <summary>
-    /// Holds a request back until <see cref="Release"/> or the next posted request, but no longer than the limit.
-    /// Returns false when the server has stopped.
+    /// Buffers a request until <see cref="Release"/> or the next posted request, but no longer than the limit. Returns false if
+    /// the server has stopped.
     /// </summary>
     public bool TryHold(ulong id, ServerRequest request, Duration limit)
     {
@@ -130,7 +130,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
         }
     }
 
-    /// <summary>Posts the requests that were held back. <see cref="TryBorrow"/> must follow.</summary>
+    /// <summary>Posts the batched requests. <see cref="TryBorrow"/> must follow.</summary>
     public void Release()
     {
         lock (_gate)
@@ -140,8 +140,8 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
     }
 
     /// <summary>
-    /// Waits until there is an input or the deadline has come, and takes all inputs in the order of posting. Returns
-    /// false when the inbox is closed. The inputs are valid until the next call.
+    /// Blocks until an input arrives or the deadline passes, and takes all inputs in FIFO order. Returns false if the inbox is
+    /// closed. The inputs are valid until the next call.
     /// </summary>
     public bool TryTake(MonoTime deadline, out ReadOnlySpan<ServerInput> inputs)
     {
@@ -170,7 +170,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
     }
 
     /// <summary>
-    /// Takes all inputs if the server's thread sleeps; false if it is awake and will take them itself.
+    /// Takes all inputs if the server thread sleeps; false if it is awake and will take them itself.
     /// <see cref="Return"/> must follow. Until then, the caller is the only thread that may use the server.
     /// </summary>
     public bool TryBorrow(out ReadOnlySpan<ServerInput> inputs)
@@ -189,9 +189,9 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
         }
     }
 
-    /// <summary>Ends the use of the server by a thread that has borrowed its inputs.</summary>
-    /// <param name="deadline">When the server's thread must wake.</param>
-    /// <returns>Whether further inputs wait. Then <see cref="TryBorrow"/> or <see cref="Wake"/> must follow.</returns>
+    /// <summary>Ends the exclusive access that <see cref="TryBorrow"/> granted.</summary>
+    /// <param name="deadline">When the server thread must wake.</param>
+    /// <returns>Whether more inputs are queued. If so, <see cref="TryBorrow"/> or <see cref="Wake"/> must follow.</returns>
     public bool Return(MonoTime deadline)
     {
         _inputs.Forget();
@@ -209,10 +209,10 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
         return false;
     }
 
-    /// <summary>Wakes the server's thread, which takes the inputs that were posted without waking it.</summary>
+    /// <summary>Wakes the server thread, which takes the inputs that were posted without waking it.</summary>
     public void Wake() => _signal.Set();
 
-    /// <summary>Stops accepting inputs, and wakes the thread that takes them. Waiting inputs are lost.</summary>
+    /// <summary>Stops accepting inputs, and wakes the consumer. Queued inputs are dropped.</summary>
     public void Close()
     {
         lock (_gate)

@@ -1,8 +1,8 @@
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// The clock of one incarnation of a server: nanoseconds since its creation, never going back. It reads time only from
-/// a <see cref="TimeProvider"/>.
+/// The monotonic clock of one incarnation of a server, in nanoseconds since its creation. It reads time only from a
+/// <see cref="TimeProvider"/>.
 /// </summary>
 internal sealed class MonotonicClock
 {
@@ -31,14 +31,14 @@ internal sealed class MonotonicClock
     /// <summary>The wall clock at <see cref="MonoTime"/> 0, as of the last <see cref="FollowWallClock"/>.</summary>
     public WallTime WallClockOrigin { get; private set; }
 
-    /// <summary>The present time.</summary>
+    /// <summary>The current time.</summary>
     public MonoTime Now => new((long)((Int128)(_time.GetTimestamp() - _origin) * 1_000_000_000 / _time.TimestampFrequency));
 
     /// <summary>
-    /// Returns true when the wall clock has been corrected since the last call by more than its usual drift. This can
-    /// happen because a machine may start with a wrong clock.
+    /// Updates the origin and returns true if the wall clock has been stepped by more than normal drift since the last update.
+    /// This can happen when a machine boots with a wrong clock.
     /// </summary>
-    /// <param name="now">The present time.</param>
+    /// <param name="now">The current time.</param>
     public bool FollowWallClock(MonoTime now)
     {
         WallTime origin = OriginBy(_time.GetUtcNow(), now);
@@ -54,7 +54,7 @@ internal sealed class MonotonicClock
     private static WallTime OriginBy(DateTimeOffset wall, MonoTime now) =>
         new(((wall - DateTimeOffset.UnixEpoch).Ticks * NanosPerTick) - now.Nanos);
 
-    /// <summary>Waits until a signal is set or the time has come. May return early.</summary>
+    /// <summary>Waits until the signal is set or the deadline passes. May return early.</summary>
     public void Wait(Signal signal, MonoTime until)
     {
         if (until == MonoTime.Never)
@@ -73,7 +73,7 @@ internal sealed class MonotonicClock
         long milliseconds = Math.Min(((nanos - 1) / NanosPerMillisecond) + 1, int.MaxValue);
         if (IsSystem)
         {
-            // This does not use a timer of the thread pool, because an exhausted pool must not delay heartbeats.
+            // No thread-pool timer here, because thread-pool starvation must not delay heartbeats.
             signal.Wait((int)milliseconds);
             return;
         }

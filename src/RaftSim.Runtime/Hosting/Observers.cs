@@ -1,6 +1,6 @@
 namespace RaftSim.Runtime;
 
-/// <summary>Registered callbacks. Adding and removing create a new array, so calling them needs no lock.</summary>
+/// <summary>A copy-on-write list of callbacks, so that invoking them needs no lock.</summary>
 /// <typeparam name="T">The type of the callbacks.</typeparam>
 internal sealed class Observers<T>
     where T : class

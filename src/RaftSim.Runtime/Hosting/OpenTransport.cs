@@ -22,7 +22,7 @@ internal sealed class OpenTransport : IAsyncDisposable
     public static OpenTransport Of(RaftServerOptions options, Microsoft.Extensions.Logging.ILoggerFactory? loggers) =>
         new(received => ServerParts.OpenTransportOf(options, received, loggers));
 
-    /// <summary>Passes messages to a server from now on.</summary>
+    /// <summary>Delivers messages to a server from now on.</summary>
     public (ITransport Transport, ServerAddress Address) HandOver(Action<Envelope> received)
     {
         _received = received;

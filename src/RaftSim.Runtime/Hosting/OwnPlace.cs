@@ -4,16 +4,14 @@ using RaftSim.Server;
 
 namespace RaftSim.Runtime;
 
-/// <summary>Where a server listens, and where others reach it.</summary>
-/// <param name="Listen">The endpoint of its TCP transport.</param>
-/// <param name="Address">Its Raft address; none if it is the one at which the transport listens.</param>
+/// <summary>A server's bind endpoint and advertised address.</summary>
+/// <param name="Listen">The bind endpoint of its TCP transport.</param>
+/// <param name="Address">Its advertised Raft address; none if that is the bound endpoint.</param>
 internal readonly record struct OwnPlace(IPEndPoint Listen, ServerAddress Address)
 {
     private static readonly IPEndPoint _unset = new(IPAddress.Loopback, 0);
 
-    /// <summary>
-    /// Finds the place in the options. What is not set there comes from the server's own entry in the list of peers.
-    /// </summary>
+    /// <summary>Resolves both from the options. Unset values default to the server's entry in the initial peers.</summary>
     public static OwnPlace Of(RaftServerOptions options)
     {
         OwnPlace given = new(options.Bind, options.Address);
@@ -35,13 +33,13 @@ internal readonly record struct OwnPlace(IPEndPoint Listen, ServerAddress Addres
             return given;
         }
 
-        // Another IP address than the one to listen at is more likely a typing error.
+        // A peer entry whose IP address differs from the bind address is more likely a typo.
         bool isWildcard = options.Bind.Address.Equals(IPAddress.Any) || options.Bind.Address.Equals(IPAddress.IPv6Any);
         return isWildcard || isHostName ? given with { Address = entry.Address } : given;
     }
 
     /// <summary>
-    /// Returns the problem if the place is in neither the settings nor the list of peers; otherwise <see langword="null"/>.
+    /// Returns an error if neither the settings nor the initial peers give an address; otherwise <see langword="null"/>.
     /// </summary>
     public static string? Problem(RaftServerOptions options)
     {
@@ -60,8 +58,7 @@ internal readonly record struct OwnPlace(IPEndPoint Listen, ServerAddress Addres
 
     private static bool IsOpen(RaftServerOptions options) => options is { Transport: null, Bind: not null };
 
-    // The addresses of a name may change, and its own machine may not know them. So the server listens at all addresses,
-    // as in ASP.NET Core.
+    // A host name's addresses may change, and the host itself may not know them. So bind to all interfaces, as ASP.NET Core does.
     private static IPAddress AddressesOf(string host)
     {
         if (host.Equals("localhost", StringComparison.OrdinalIgnoreCase))

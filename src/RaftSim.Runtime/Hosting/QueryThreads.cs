@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Runs queries beside commands and beside each other. The threads are its own, because slow queries would exhaust the thread
-/// pool, which commands need. It adds a thread only when a query waits and all others are busy.
+/// Runs queries concurrently with commands and with each other. It uses dedicated threads, because slow queries would starve the
+/// thread pool, which commands need. It adds a thread only when a query is queued and all threads are busy.
 /// </summary>
 /// <param name="server">The server's name.</param>
 internal sealed class QueryThreads(string server)
@@ -17,7 +17,7 @@ internal sealed class QueryThreads(string server)
     private int _idle;
     private bool _isFinishing;
 
-    // Whether a thread was woken or started, and has not looked at the queue yet. It will call the next one.
+    // Whether a worker was woken or started and has not checked the queue yet. That worker wakes the next one if needed.
     private bool _isThreadComing;
 
     /// <summary>Whether the calling thread is one of these.</summary>
@@ -81,7 +81,7 @@ internal sealed class QueryThreads(string server)
         }
     }
 
-    // Returns false at the end. An idle thread must not keep its last query, which may hold a large, outdated state.
+    // Returns false on shutdown. An idle thread must not retain its last query, which may reference a large, outdated state.
     private bool RunNext()
     {
         Action? query;

@@ -4,7 +4,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace RaftSim.Runtime;
 
-/// <summary>Calls a program's loggers through a <see cref="Courier"/>, so that they cannot delay or end a server.</summary>
+/// <summary>
+/// Calls the application's loggers through a <see cref="Courier"/>, so that they cannot block or crash a server.
+/// </summary>
 internal sealed class QueuedLoggers : ILoggerFactory
 {
     private static readonly ConditionalWeakTable<ILoggerFactory, QueuedLoggers> _all = [];
@@ -17,7 +19,7 @@ internal sealed class QueuedLoggers : ILoggerFactory
         Courier = new("log", lost => ServerLog.EntriesLost(loggers.CreateLogger<ServerHost>(), lost));
     }
 
-    /// <summary>Makes the calls.</summary>
+    /// <summary>Runs the logger calls.</summary>
     public Courier Courier { get; }
 
     /// <summary>Returns the same instance for all users of a factory, so that their entries stay in order.</summary>
@@ -30,7 +32,7 @@ internal sealed class QueuedLoggers : ILoggerFactory
     /// <inheritdoc/>
     public void AddProvider(ILoggerProvider provider) => _loggers.AddProvider(provider);
 
-    /// <summary>Does nothing, because the factory belongs to the program.</summary>
+    /// <summary>Does nothing, because the factory belongs to the application.</summary>
     public void Dispose()
     {
     }
@@ -48,7 +50,7 @@ internal sealed class QueuedLoggers : ILoggerFactory
             }
             catch (Exception)
             {
-                // The entry will be counted as lost.
+                // The entry will be counted as dropped.
                 return true;
             }
         }

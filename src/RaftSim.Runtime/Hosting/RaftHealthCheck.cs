@@ -18,7 +18,7 @@ internal sealed class RaftHealthCheck(ServerHost server, TimeSpan timeout) : IHe
         string? problem;
         try
         {
-            // The leader answers only while a majority follows it.
+            // The leader responds only while it has a quorum.
             ServerReply reply =
                 await server.RequestAsync(new GetRaftConfigurationRequest(Stale: false), patience.Token).ConfigureAwait(false);
             problem = (reply as ErrorReply)?.Text;
@@ -30,7 +30,7 @@ internal sealed class RaftHealthCheck(ServerHost server, TimeSpan timeout) : IHe
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             problem = committed == LogIndex.Zero
-                ? $"{server.Name} received no answer from a leader"
+                ? $"{server.Name} received no response from a leader"
                 : $"{server.Name} has applied the log up to {server.Status.Applied}, but {committed} is committed";
         }
 
@@ -44,7 +44,7 @@ internal sealed class RaftHealthCheck(ServerHost server, TimeSpan timeout) : IHe
         };
         if (problem is null && status.Divergence is { IsFound: true } divergence)
         {
-            // In a tie every server is reported, and a load balancer must not drop them all. An upgrade must be able to finish.
+            // A tie flags every server, and a load balancer must not drop them all. Version skew must not block an upgrade.
             HealthStatus health =
                 divergence is { IsTie: false, IsOfVersions: false } ? context.Registration.FailureStatus : HealthStatus.Degraded;
             return new(health, divergence.ReportOn(server.Name), data: data);
@@ -53,7 +53,7 @@ internal sealed class RaftHealthCheck(ServerHost server, TimeSpan timeout) : IHe
         return new(problem is null ? HealthStatus.Healthy : context.Registration.FailureStatus, problem, data: data);
     }
 
-    // A rolling update stops the next server when this one is ready. If this one lacks its vote then, the majority may be lost.
+    // A rolling update stops the next server when this one is ready. If this one is not a voter by then, quorum may be lost.
     private async Task<string?> ProblemOfVoteAsync(RaftConfigurationReply configuration, CancellationToken cancellation)
     {
         ServerId own = server.Status.Id;
@@ -72,20 +72,20 @@ internal sealed class RaftHealthCheck(ServerHost server, TimeSpan timeout) : IHe
     }
 }
 
-/// <summary>Adds the health of a server to the health checks of its program.</summary>
+/// <summary>Adds the health of a server to the health checks of its application.</summary>
 public static class RaftHealthCheckExtensions
 {
-    // Kubernetes waits a second for an answer.
+    // Kubernetes probes time out after one second.
     internal static TimeSpan UsualTimeout => TimeSpan.FromMilliseconds(800);
 
     /// <summary>
-    /// Adds a check for readiness of the server that <see cref="RaftServerExtensions"/> has added. It is healthy while
-    /// a leader with a majority answers this server, and this server has applied everything that was committed when the
-    /// check began. It must also have its vote, unless autopilot means it to have none. So a load balancer leaves out a server
-    /// that is cut off, and a rolling update waits until a restarted server counts again. The check also fails if the server's
-    /// state differs from that of the majority. Do not use it for liveness: a restart does not bring back a lost majority.
+    /// Adds a readiness check for the server that <see cref="RaftServerExtensions"/> has added. It is healthy while a leader with
+    /// a quorum responds to this server, and this server has applied everything that was committed when the check began. The
+    /// server must also be a voter, unless autopilot keeps it as a non-voter. So a load balancer excludes a partitioned server,
+    /// and a rolling update waits until a restarted server counts toward quorum again. The check also fails if the server's state
+    /// has diverged from the majority's. Do not use it for liveness: a restart does not restore a lost quorum.
     /// </summary>
-    /// <param name="builder">The program's health checks.</param>
+    /// <param name="builder">The application's health checks.</param>
     /// <param name="name">The name of the check.</param>
     /// <param name="failureStatus">The status when the server is not ready; <see langword="null"/> for unhealthy.</param>
     /// <param name="tags">Tags to select the check by.</param>

@@ -10,7 +10,7 @@ namespace RaftSim.Runtime;
 /// </summary>
 public sealed class RaftServerOptions
 {
-    // Preallocated zeros cost nothing in a file, but in memory they do.
+    // Preallocated space is free in a file, but not in memory.
     private const long MemorySegmentBytesMax = 1 << 20;
 
     private ServerOptions _server = new()
@@ -46,9 +46,9 @@ public sealed class RaftServerOptions
     }
 
     /// <summary>
-    /// The folder that holds the server's log. It is created if it does not exist, and only one server at a time can
-    /// use it. With <see langword="null"/> everything is kept in memory and lost when the server stops. The server warns of
-    /// that, unless <see cref="Ephemeral"/> is set.
+    /// The data directory, which holds the server's log. It is created if it does not exist, and only one server at a time can
+    /// use it. With <see langword="null"/> everything is kept in memory and lost when the server stops. The server then logs a
+    /// warning, unless <see cref="Ephemeral"/> is set.
     /// </summary>
     public string? DataFolder { get; set; }
 
@@ -63,15 +63,15 @@ public sealed class RaftServerOptions
     public IPEndPoint Bind { get; set; } = new(IPAddress.Loopback, 0);
 
     /// <summary>
-    /// The Raft address at which other servers reach this one. Default: the one in <see cref="Peers"/>, or the one at
+    /// The advertised Raft address, at which other servers reach this one. Default: the one in <see cref="Peers"/>, or the one at
     /// which the transport listens.
     /// </summary>
     public ServerAddress Address { get; set; }
 
     /// <summary>
-    /// All servers of the cluster to form, including this one. The list must be the same on every server. With an empty
-    /// list the server forms a cluster alone. A leader admits listed servers, and others that ask (<see cref="Join"/>).
-    /// A server with <see cref="Join"/> need not be in the list.
+    /// The initial peers: all servers that bootstrap the cluster, including this one. The list must be the same on every server.
+    /// With an empty list the server bootstraps a single-server cluster. A leader admits the initial peers, and other servers
+    /// that request it (<see cref="Join"/>). A server with <see cref="Join"/> need not be in the list.
     /// </summary>
     public IList<ListedPeer> Peers { get; } = [];
 
@@ -288,8 +288,8 @@ public sealed class RaftServerOptions
     }
 
     /// <summary>
-    /// Creates the transport, given the callback for arriving messages; <see langword="null"/> for TCP. With your own
-    /// transport, <see cref="Address"/> must be set. The transport is disposed with the server if it is disposable.
+    /// Creates the transport, given the callback for incoming messages; <see langword="null"/> for TCP. With a custom transport,
+    /// <see cref="Address"/> must be set. The transport is disposed with the server if it is disposable.
     /// </summary>
     public Func<Action<Envelope>, ITransport>? Transport { get; set; }
 
@@ -309,13 +309,13 @@ public sealed class RaftServerOptions
     public TlsCertificates? Certificates { get; set; }
 
     /// <summary>
-    /// The consensus engine; <see langword="null"/> for the built-in one. A data folder opens only with the engine that
+    /// The consensus engine; <see langword="null"/> for the built-in one. A data directory opens only with the engine that
     /// created it, and all servers of a cluster need the same one.
     /// </summary>
     public IRaftEngine? Engine { get; set; }
 
     /// <summary>
-    /// Returns the problems of the settings, one line each with the value and the rule; empty when all are valid.
+    /// Validates the settings. Returns one line per error, with the value and the rule; empty if all are valid.
     /// </summary>
     public IReadOnlyList<string> Problems()
     {
@@ -385,10 +385,10 @@ public sealed class RaftServerOptions
     /// <inheritdoc cref="TcpTransportOptions.SystemTime"/>
     internal TimeProvider SystemTime { get; set; } = TimeProvider.System;
 
-    /// <summary>Whether other servers connect to the program's web server.</summary>
+    /// <summary>Whether other servers connect to the application's web server.</summary>
     internal bool SharesHttpPort { get; set; }
 
-    /// <summary>Watches the state machine in a fault test; otherwise <see langword="null"/>.</summary>
+    /// <summary>Observes the state machine in a fault test; otherwise <see langword="null"/>.</summary>
     internal IApplyObserver? ApplyObserver { get; set; }
 
     /// <inheritdoc cref="ServerOptions.RefusesForeignCommands"/>
@@ -424,7 +424,7 @@ public sealed class RaftServerOptions
         SegmentBytes = DataFolder is null && Engine is null ? Math.Min(SegmentBytes, MemorySegmentBytesMax) : SegmentBytes,
     };
 
-    // A later server that has the same settings as the founders.
+    // True for a joining server that reuses the initial servers' settings, and so is not in Peers.
     private bool JoinsPeers(ServerAddress address) => Join.Count > 0
         && !Peers.Any(peer => peer.Address.IsSameAs(address) || string.Equals(peer.Name, Name, StringComparison.Ordinal));
 }

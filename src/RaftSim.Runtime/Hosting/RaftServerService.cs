@@ -37,7 +37,7 @@ internal sealed class RaftServerService(
 
     public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    // Other services stop before this one, and may take long. Meanwhile the server still serves them, but as a follower.
+    // Other services stop before this one and may be slow. Transfer leadership now, and keep serving them as a follower.
     public async Task StoppingAsync(CancellationToken cancellationToken)
     {
         if (server.Status is { Role: RaftRole.Leader, Configuration.VoterCount: > 1 })
@@ -54,7 +54,7 @@ internal sealed class RaftServerService(
         }
     }
 
-    // The stop has time limits of its own. Other services may have used up that of the host, which is no failure of the server.
+    // The stop has its own timeouts. Other services may have used up the host's shutdown timeout, which is not a server failure.
     public override async Task StopAsync(CancellationToken cancellationToken)
     {
         await server.StopAsync(CancellationToken.None).ConfigureAwait(false);
@@ -72,7 +72,7 @@ internal sealed class RaftServerService(
         catch (ServerFailedException)
             when (host.Value.BackgroundServiceExceptionBehavior == BackgroundServiceExceptionBehavior.StopHost)
         {
-            // The host of .NET 10 stops as if there were no error, and a supervisor would not start the program again.
+            // The .NET 10 host would exit with code 0, and a supervisor would not restart the process.
             Environment.ExitCode = Environment.ExitCode == 0 ? 1 : Environment.ExitCode;
             throw;
         }
@@ -93,7 +93,7 @@ internal sealed class RaftServerOptionsValidator(IEnumerable<BoundSection> secti
             ? ValidateOptionsResult.Fail(problems.Select(WithSource))
             : ValidateOptionsResult.Success;
 
-    // A problem begins with the name of the property.
+    // Each error message begins with the property name.
     private string WithSource(string problem)
     {
         string property = problem.Split(' ', ':')[0];
@@ -104,18 +104,18 @@ internal sealed class RaftServerOptionsValidator(IEnumerable<BoundSection> secti
     }
 }
 
-/// <summary>Adds a RaftSim server to a program.</summary>
+/// <summary>Adds a RaftSim server to an application.</summary>
 public static class RaftServerExtensions
 {
     /// <summary>
     /// Adds one server, which starts and stops with the host. A <see cref="RaftClient"/> uses its state machine, and an
-    /// <see cref="IOperator"/> accepts every request. The server uses the program's own <see cref="IStateMachine"/>,
+    /// <see cref="IOperator"/> accepts every request. The server uses the application's <see cref="IStateMachine"/>,
     /// <see cref="TimeProvider"/>, logging and metrics if they are registered. Invalid settings fail the start with an
-    /// <see cref="OptionsValidationException"/> that names the value and the rule. A program that catches neither this
-    /// nor <see cref="ServerFailedException"/> ends with exit code 1 and one line on the error output. The same happens
+    /// <see cref="OptionsValidationException"/> that names the value and the rule. An application that catches neither this
+    /// nor <see cref="ServerFailedException"/> ends with exit code 1 and one line on stderr. The same happens
     /// when its server fails later.
     /// <example>
-    /// One server of three, beside the program's own endpoints:
+    /// One server of three, alongside custom endpoints:
     /// <code>
     /// var builder = WebApplication.CreateBuilder(args);
     /// builder.Services.AddRaftServer(options =>
@@ -136,12 +136,14 @@ public static class RaftServerExtensions
     public static IServiceCollection AddRaftServer(this IServiceCollection services, Action<RaftServerOptions> configure) =>
         services.AddRaftServer(configure, exitOnUncaughtFailure: true);
 
-    /// <summary>Adds one server, and lets the program decline the handler for uncaught exceptions.</summary>
-    /// <param name="services">The program's services.</param>
+    /// <summary>Adds one server, with the option to omit the handler for unhandled exceptions.</summary>
+    /// <param name="services">The application's services.</param>
     /// <param name="configure">Sets the server's settings.</param>
-    /// <param name="exitOnUncaughtFailure">Whether to add a handler to <see cref="AppDomain.UnhandledException"/>. It ends
-    /// the process with one line and exit code 1 when the program does not catch the failure of a server. The handler
-    /// belongs to the whole process, so it exists as soon as one call has asked for it.</param>
+    /// <param name="exitOnUncaughtFailure">
+    /// Whether to add a handler to <see cref="AppDomain.UnhandledException"/>. It exits with a one-line message and code 1 if the
+    /// application does not catch a server failure. The handler is process-wide, so it is installed as soon as any call requests
+    /// it.
+    /// </param>
     public static IServiceCollection AddRaftServer(
         this IServiceCollection services, Action<RaftServerOptions> configure, bool exitOnUncaughtFailure)
     {
@@ -195,7 +197,7 @@ public static class RaftServerExtensions
     /// </code>
     /// </example>
     /// </summary>
-    /// <param name="services">The program's services.</param>
+    /// <param name="services">The application's services.</param>
     /// <param name="section">The section that holds this server's settings and nothing else.</param>
     /// <param name="configure">Changes the settings after they are bound; <see langword="null"/> for no
     /// changes.</param>
@@ -206,10 +208,10 @@ public static class RaftServerExtensions
 #pragma warning restore RS0027
 
     /// <summary>
-    /// Adds one server with its settings from a configuration section, and lets the program decline the handler for
-    /// uncaught exceptions.
+    /// Adds one server with its settings from a configuration section, with the option to omit the handler for unhandled
+    /// exceptions.
     /// </summary>
-    /// <param name="services">The program's services.</param>
+    /// <param name="services">The application's services.</param>
     /// <param name="section">The section that holds this server's settings and nothing else.</param>
     /// <param name="configure">Changes the settings after they are bound; <see langword="null"/> for no changes.</param>
     /// <param name="exitOnUncaughtFailure">As in

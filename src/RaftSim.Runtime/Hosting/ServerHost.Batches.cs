@@ -2,7 +2,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Runtime;
 
-// Lets the thread pool pass held commands and deferred queries to the server. OpenCalls decides when they are due.
+// Flushes batched commands and deferred queries to the server from the thread pool. PendingCalls decides when.
 public sealed partial class ServerHost
 {
     private const int FullBatch = 64;
@@ -10,20 +10,20 @@ public sealed partial class ServerHost
     private bool _isBatchScheduled;
     private bool _areQueriesScheduled;
 
-    /// <summary>The time after which the server's own thread takes held commands and deferred inputs.</summary>
+    /// <summary>The maximum delay, after which the server thread takes batched commands and deferred inputs itself.</summary>
     internal Duration HoldMax { private get; set; } = InputQueue.HoldMax;
 
-    /// <summary>The number of commands that are held back.</summary>
+    /// <summary>The number of commands in the pending batch.</summary>
     internal int HeldCount => _inbox.HeldCount;
 
-    // Another clock than the system's may never reach the limit.
+    // Batching needs the system clock: a custom TimeProvider may never reach the batch deadline.
     private bool MayGather => _options.Engine is null && _clock.IsSystem;
 
-    // Reads without locks. A wrong result only makes a batch smaller, or leaves it to the time limit of the inbox.
+    // Reads without locks. A stale result only makes a batch smaller, or delays it until the inbox's batch deadline.
     private bool IsBatchDue => _calls.IsBatchDue(_inbox.HeldCount);
 
-    // The batch goes to the end of the thread pool's queue. Callers that have just got their answers, and requests that a web
-    // server has just read, come before it there and can still join it.
+    // The flush goes to the back of the thread pool's global queue. Clients that just received replies, and requests that the web
+    // server just read, run first and can still join the batch.
     private void ScheduleBatchIfDue()
     {
         if (IsBatchDue && !Interlocked.Exchange(ref _isBatchScheduled, true))

@@ -8,7 +8,7 @@ public sealed partial class ServerHost
     /// the token is cancelled, and the last run has returned. It may be called before <see cref="StartAsync"/>.
     /// </summary>
     /// <param name="job">The job.</param>
-    /// <param name="cancellationToken">Ends the present run, and prevents further ones.</param>
+    /// <param name="cancellationToken">Cancels the current run, and prevents further ones.</param>
     public async Task RunLeaderJobAsync(Func<Tenure, CancellationToken, Task> job, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(job);

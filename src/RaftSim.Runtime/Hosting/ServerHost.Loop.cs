@@ -3,9 +3,9 @@ using RaftSim.Server;
 
 namespace RaftSim.Runtime;
 
-// Only one thread at a time touches the server: the loop, or one that handles inputs while the loop sleeps. The server's
-// output is collected while it works and delivered afterwards, so an observer never finds a status that is older than the
-// event it got.
+// The event loop. Only one thread at a time accesses the server: the loop, or a thread that handles inputs inline while the loop
+// sleeps. Output is buffered during a round and delivered afterwards, so an observer never sees a status older than the event it
+// received.
 public sealed partial class ServerHost
 {
     private readonly List<(ulong RequestId, ServerReply Reply)> _replies = [];
@@ -16,7 +16,7 @@ public sealed partial class ServerHost
     private ServerFailedException? _failure;
 
     /// <summary>
-    /// Calls <paramref name="observer"/> with every event from now on, in order and on a thread of its own. The server does not
+    /// Calls <paramref name="observer"/> with every event from now on, in order and on a dedicated thread. The server does not
     /// wait for it: while 10,000 events are queued, further ones are dropped. Dispose the result to end the subscription.
     /// </summary>
     public IDisposable Subscribe(Action<ServerEvent> observer)
@@ -75,14 +75,14 @@ public sealed partial class ServerHost
     // itself.
     private void HandleHere()
     {
-        // This thread has work of its own, so it leaves a third round to the loop.
+        // This thread has other work, so it runs at most two rounds and leaves the rest to the loop.
         if (HandleBorrowed() && HandleBorrowed())
         {
             _inbox.Wake();
         }
     }
 
-    // Returns whether further inputs wait for a thread.
+    // Returns whether more inputs are queued.
     private bool HandleBorrowed()
     {
         if (!_inbox.TryBorrow(out ReadOnlySpan<ServerInput> inputs))
@@ -106,7 +106,7 @@ public sealed partial class ServerHost
         return hasMore;
     }
 
-    // A woken thread may take the processor from this one. So it is woken after the round, when all its work is queued.
+    // A woken worker may preempt this thread, so workers are woken only after the round, when all their work is queued.
     private void WakeWorkers()
     {
         (_disk as FileDisk)?.Wake();
@@ -119,8 +119,8 @@ public sealed partial class ServerHost
         long? startedAt = _metrics.BeginRound();
         DateTimeOffset tracedAt = ServerTraces.IsOn ? _time.GetUtcNow() : default;
 
-        // The clock is read after the inbox, so that neither a promise nor an answer that depends on a lease is older than
-        // the request for it.
+        // Read the clock after taking the inputs, so that no lease promise or lease-based reply uses a time earlier than its
+        // request.
         MonoTime now = _clock.Now;
         if (_clock.FollowWallClock(now))
         {
@@ -145,11 +145,11 @@ public sealed partial class ServerHost
         }
     }
 
-    // This is a broken invariant or an unexpected fault. The state cannot be trusted, so the server stops sending.
+    // Handles an invariant violation or unexpected exception. The state cannot be trusted, so the server stops sending.
     private void Break(Exception reason) =>
         Fail(new ServerFailedException($"{Name} has failed: {ServerLog.LineOf(reason)}", reason));
 
-    // Any thread may call this. The first reason is kept.
+    // Thread-safe. The first failure wins.
     private void Fail(Exception reason)
     {
         lock (_lifecycle)
@@ -241,7 +241,7 @@ public sealed partial class ServerHost
         _events.Clear();
     }
 
-    // What was logged or raised so far must not be overtaken by the program's next step, which may be its end.
+    // Flushes queued log entries and events before the application continues, because it may exit next.
     private async Task FlushOutputAsync()
     {
         await Task.WhenAll(_subscribers.All.Select(one => one.Courier.FlushAsync(_options.SystemTime))).ConfigureAwait(false);

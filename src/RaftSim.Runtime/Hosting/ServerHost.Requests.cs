@@ -2,7 +2,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Runtime;
 
-// Each caller waits for its own entry until the server answers, the caller gives up, or the server stops.
+// Each request stays pending until the server replies, the client cancels, or the server stops.
 public sealed partial class ServerHost
 {
     private const string ShuttingDown = "the server is shutting down";
@@ -19,7 +19,7 @@ public sealed partial class ServerHost
             ? _traces.FollowAsync(request, traced => AskAsync(traced, cancellationToken))
             : AskAsync(request!, cancellationToken);
 
-    // This method is not async, so that the answer resumes the caller without a step in between.
+    // Not async, so that the reply resumes the caller without an extra continuation.
     private Task<ServerReply> AskAsync(ServerRequest request, CancellationToken cancellationToken)
     {
         if (request is null)
@@ -65,7 +65,7 @@ public sealed partial class ServerHost
         return reply;
     }
 
-    // Passes a call to the server. Returns the reason if that is not possible.
+    // Posts a call to the server. Returns an error if it is rejected.
     private ErrorReply? Post(Call call)
     {
         if (_apply is { IsCalling: true })
@@ -88,7 +88,7 @@ public sealed partial class ServerHost
 
             route = _calls.RouteOf(request, _handlesAnywhere && MayGather);
 
-            // With several callers it is faster to let requests gather until the loop takes them together.
+            // With concurrent clients it is faster to let requests accumulate, so that the loop takes them as a batch.
             isAlone = _handlesAnywhere && route == CallRoute.Alone;
             ulong id = call.Id = ++_lastRequestId;
             bool isTaken = !_isStopping && !_isClosedToCalls && route switch
@@ -136,7 +136,7 @@ public sealed partial class ServerHost
         }
     }
 
-    // Answers all remaining callers, because the server will not.
+    // Fails all pending calls, because the server will not reply to them.
     private void AnswerEverybody()
     {
         (Call Caller, ErrorReply Reply)[] left;
@@ -163,7 +163,7 @@ public sealed partial class ServerHost
 
         public bool HasEnded() => Task.IsCompleted;
 
-        // The answer may come at the same time. The lock ensures that a long-lived token never keeps an answered call.
+        // Races with the reply. The lock ensures that a long-lived token never retains a completed call.
         public void EndWhenCancelled(CancellationToken token)
         {
             if (!token.CanBeCanceled)

@@ -9,7 +9,7 @@ namespace RaftSim.Runtime;
 
 /// <summary>
 /// Runs one server in this process, with a thread that passes inputs to its <see cref="ServerNode"/> and sleeps until
-/// the next input or deadline, a thread for the user's state machine, a transport and a data folder. Thread-safe. It
+/// the next input or deadline, a thread for the user's state machine, a transport and a data directory. Thread-safe. It
 /// can be started only once.
 /// </summary>
 public sealed partial class ServerHost : IOperator, IAsyncDisposable
@@ -23,7 +23,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     /// <summary>The name of the source of activities, for a listener such as OpenTelemetry's <c>AddSource</c>.</summary>
     public const string ActivitySourceName = "RaftSim";
 
-    // This is enough for several rounds of a large cluster. Messages lost beyond it are sent again.
+    // Enough for several rounds of a large cluster. Messages beyond it are dropped and later retransmitted.
     private const int ReceivedMax = 4_096;
 
     private readonly RaftServerOptions _options;
@@ -51,7 +51,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     private bool _hasStarted;
     private volatile bool _isKilled;
 
-    // Whether threads that post inputs may handle them. Other engines expect to be called by one thread only.
+    // Whether threads that post inputs may handle them inline. Other engines expect to be called by one thread only.
     private volatile bool _handlesAnywhere;
 
     /// <summary>Prepares a server. Nothing is opened before <see cref="StartAsync"/>.</summary>
@@ -114,13 +114,13 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     /// </summary>
     public Task Completion => _completion.Task;
 
-    /// <summary>The data folder; <see langword="null"/> if the server keeps everything in memory.</summary>
+    /// <summary>The data directory; <see langword="null"/> if the server keeps everything in memory.</summary>
     internal string? DataFolder => _options.DataFolder;
 
     /// <summary>
-    /// Opens the transport and the data folder and starts the server. Returns when the server has read its folder and
-    /// takes part. Throws <see cref="ServerFailedException"/> with one clear line when a setting is invalid, the
-    /// address or the folder is in use, or the folder cannot be read. Cancelling stops the server again.
+    /// Opens the transport and the data directory and starts the server. Returns when the server has loaded its data and
+    /// participates in the cluster. Throws <see cref="ServerFailedException"/> with a one-line message if a setting is invalid,
+    /// the address or the directory is in use, or the directory cannot be read. Cancellation stops the server again.
     /// </summary>
     public async Task StartAsync(CancellationToken cancellationToken = default)
     {
@@ -166,10 +166,10 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     }
 
     /// <summary>
-    /// Stops the server. A leader first transfers leadership to another voter, and requests in progress are answered;
-    /// this takes at most one election timeout. Then the threads end, and the transport and the data folder are
-    /// released. A second call only waits for the end. This does not throw for a server that has failed. Cancelling
-    /// ends the wait, not the stop.
+    /// Stops the server gracefully. A leader first transfers leadership to another voter, and in-flight requests get their
+    /// replies; this takes at most one election timeout. Then the threads exit, and the transport and the data directory are
+    /// released. A second call only waits for the shutdown. Does not throw for a server that has failed. Cancellation ends the
+    /// wait, not the shutdown.
     /// </summary>
     public Task StopAsync(CancellationToken cancellationToken = default) => StopAsync(Ending.Graceful, cancellationToken);
 
@@ -182,8 +182,8 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     internal Task KillAsync(CancellationToken cancellationToken = default) => StopAsync(Ending.Killed, cancellationToken);
 
     /// <summary>
-    /// Pauses the server, like a process that is stopped by a signal: its inputs wait, and its clock continues. Returns
-    /// when the server is paused. Stopping the server ends the pause.
+    /// Pauses the server, like SIGSTOP: its inputs queue up, and its clock keeps running. Returns when the server is paused.
+    /// Stopping the server ends the pause.
     /// </summary>
     internal Task PauseAsync()
     {
@@ -323,8 +323,8 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         await CloseAsync().ConfigureAwait(false);
     }
 
-    // The transport is closed first, so that others notice immediately that the server is gone. The folder is released
-    // last, because it may be opened again from then on.
+    // Close the transport first, so that peers notice the shutdown immediately. Release the directory last, because it can be
+    // reopened from then on.
     private async Task CloseAsync()
     {
         AnswerEverybody();
@@ -355,8 +355,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             _completion.TrySetException(_failure);
         }
 
-        // Reading the exceptions marks them as observed. Otherwise one that no caller awaits would come up again in a
-        // finalizer.
+        // Reading the exceptions marks them as observed. Otherwise one that nobody awaits would raise UnobservedTaskException.
         _ = _started.Task.Exception;
         _ = _completion.Task.Exception;
     }

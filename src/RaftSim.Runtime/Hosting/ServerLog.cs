@@ -4,7 +4,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Runtime;
 
-/// <summary>Every line that the shell of a server logs.</summary>
+/// <summary>The log messages of the server host.</summary>
 internal static partial class ServerLog
 {
     [LoggerMessage(1, LogLevel.Information, "{Server} listens on {Address}; data in {Folder}")]

@@ -4,10 +4,10 @@ using RaftSim.Storage;
 
 namespace RaftSim.Runtime;
 
-/// <summary>How a server gets its transport and its folders.</summary>
+/// <summary>Factories for a server's transport and directories.</summary>
 /// <param name="OpenTransport">Creates a listening transport and returns the address at which others reach it.</param>
-/// <param name="OpenDisk">Opens the data folder, given the callback for completions.</param>
-/// <param name="EngineFolder">Returns the folder in which an engine and a state on disk get their own folders.</param>
+/// <param name="OpenDisk">Opens the data directory, given the callback for completions.</param>
+/// <param name="EngineFolder">Returns the parent of the directories of the engine and of an on-disk state machine.</param>
 internal sealed record ServerParts(
     Func<Action<Envelope>, (ITransport Transport, ServerAddress Address)> OpenTransport,
     Func<Action<DiskCompletion>, IDisk> OpenDisk,
@@ -16,10 +16,10 @@ internal sealed record ServerParts(
     /// <summary>Called when the server has stopped.</summary>
     public Action Release { get; init; } = static () => { };
 
-    /// <summary>The link that can cut the server off; <see langword="null"/> if nothing can.</summary>
+    /// <summary>The link for injecting network partitions; <see langword="null"/> if there is none.</summary>
     public ServerLink? Link { get; init; }
 
-    /// <summary>Creates the folder of a state on disk if it does not exist, and returns its path.</summary>
+    /// <summary>Creates the directory of an on-disk state machine if it does not exist, and returns its path.</summary>
     public string CreateStateFolder()
     {
         string folder = Path.GetFullPath(Path.Combine(EngineFolder(), "state"));
@@ -27,7 +27,7 @@ internal sealed record ServerParts(
         return folder;
     }
 
-    /// <summary>Returns the parts that the options describe.</summary>
+    /// <summary>Returns the factories that the options describe.</summary>
     public static ServerParts Of(RaftServerOptions options, ILoggerFactory? loggers)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -72,7 +72,7 @@ internal sealed record ServerParts(
         {
             if (options.Engine is null)
             {
-                // Other engines may send from threads of their own.
+                // Only for the built-in engine: others may send from their own threads.
                 tcp.HoldUntilFlush();
             }
 
@@ -89,8 +89,8 @@ internal sealed record ServerParts(
     }
 
     /// <summary>
-    /// Opens the data folder that the options describe. With an engine other than the built-in one, the folder is
-    /// marked for that engine, and the server's own files are in a folder inside.
+    /// Opens the data directory that the options describe. With an engine other than the built-in one, the directory gets that
+    /// engine's marker, and the server's own files go into a subdirectory.
     /// </summary>
     public static IDisk OpenDiskOf(RaftServerOptions options, MemoryDisk memory, Action<DiskCompletion> completed)
     {

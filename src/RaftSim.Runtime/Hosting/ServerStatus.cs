@@ -9,16 +9,16 @@ namespace RaftSim.Runtime;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ServerStatus
 {
-    /// <summary>The status of a server that has not read its data folder yet.</summary>
+    /// <summary>The status of a server that has not read its data directory yet.</summary>
     public static ServerStatus Unknown { get; } = new();
 
-    /// <summary>Whether the data folder was read and the server takes part.</summary>
+    /// <summary>Whether the server has loaded its data directory and participates in the cluster.</summary>
     public bool IsStarted { get; init; }
 
     /// <summary>Its id.</summary>
     public ServerId Id { get; init; }
 
-    /// <summary>The identity of its data folder.</summary>
+    /// <summary>The identity of its data directory.</summary>
     public DiskId Disk { get; init; }
 
     /// <summary>Its cluster; the default before it has joined one.</summary>
@@ -36,7 +36,7 @@ public sealed record ServerStatus
     /// <summary>The position before the first entry of its log; (0, 0) when nothing was compacted.</summary>
     public LogPosition LogStart { get; init; }
 
-    /// <summary>The end of its latest snapshot; (0, 0) without one.</summary>
+    /// <summary>The last entry included in its latest snapshot; (0, 0) without one.</summary>
     public LogPosition Snapshot { get; init; }
 
     /// <summary>The last index of its log.</summary>
@@ -51,10 +51,10 @@ public sealed record ServerStatus
     /// <summary>The index at which the records of the cluster last changed; 0 without records.</summary>
     internal LogIndex RecordsIndex { get; init; }
 
-    /// <summary>Whether it holds committed entries back, also those of records, such as for a slow state machine.</summary>
+    /// <summary>Whether it defers committed entries, including record changes, for example behind a slow state machine.</summary>
     internal bool IsBehind { get; init; }
 
-    /// <summary>Whether its state was found to differ from that of the others.</summary>
+    /// <summary>Whether its state has diverged from that of the other servers.</summary>
     internal Divergence Divergence { get; init; }
 
     /// <summary>The index of the latest configuration in its log; 0 for none.</summary>

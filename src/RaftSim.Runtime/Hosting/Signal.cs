@@ -2,12 +2,10 @@ using System.Runtime.InteropServices;
 
 namespace RaftSim.Runtime;
 
-/// <summary>
-/// Wakes one thread, which waits without spinning. Any thread may set the signal, but only one may wait for it.
-/// </summary>
+/// <summary>An auto-reset event that waits without spinning. Any thread may set it, but only one may wait for it.</summary>
 /// <remarks>
-/// The waits of .NET wake a thread while they hold a lock that it needs. On a busy machine it then takes the processor from the
-/// lock's owner, and has to sleep a second time. On Linux this class uses a futex, which needs no lock.
+/// .NET's wait primitives wake a thread while holding a lock that it needs. On a busy machine it then preempts the lock's owner
+/// and has to sleep a second time. On Linux this class uses a futex, which needs no lock.
 /// </remarks>
 /// <param name="mayUseFutex">Whether to use a futex where there is one.</param>
 internal sealed partial class Signal(bool mayUseFutex = true)
@@ -20,10 +18,10 @@ internal sealed partial class Signal(bool mayUseFutex = true)
     private const int FutexWait = 128;
     private const int FutexWake = 129;
 
-    // The kernel knows the state by its address, so it must never move.
+    // Pinned, because the kernel identifies a futex by its address.
     private readonly int[] _state = GC.AllocateArray<int>(1, pinned: true);
 
-    // The number of the system call; 0 without one.
+    // The futex syscall number; 0 if unavailable.
     private readonly int _futex = (mayUseFutex && OperatingSystem.IsLinux(), RuntimeInformation.ProcessArchitecture) switch
     {
         (true, Architecture.X64) => 202,
@@ -51,7 +49,7 @@ internal sealed partial class Signal(bool mayUseFutex = true)
         }
     }
 
-    /// <summary>Waits until the signal is set or the time is over, and clears it. May return early.</summary>
+    /// <summary>Waits until the signal is set or the timeout elapses, and resets it. May return early.</summary>
     public void Wait(int milliseconds = Timeout.Infinite)
     {
         if (Interlocked.CompareExchange(ref _state[0], Awaited, Clear) == Clear)

@@ -3,15 +3,15 @@ using RaftSim.Server;
 
 namespace RaftSim.Runtime;
 
-/// <summary>A program's observer of a server's events. It has a thread of its own, so it delays nothing else.</summary>
+/// <summary>A subscription to a server's events. The observer runs on a dedicated thread, so it delays nothing else.</summary>
 internal sealed class Subscriber(Action<ServerEvent> observer, string server, ILogger logger) : IDisposable
 {
     private volatile bool _hasEnded;
 
-    /// <summary>Makes the calls.</summary>
+    /// <summary>Invokes the observer.</summary>
     public Courier Courier { get; } = new($"events {server}", lost => ServerLog.EventsLost(logger, server, lost));
 
-    /// <summary>Removes it from the server.</summary>
+    /// <summary>Unregisters the subscriber from the server when disposed.</summary>
     public IDisposable? Registration { get; set; }
 
     /// <summary>Queues an event.</summary>
@@ -30,7 +30,7 @@ internal sealed class Subscriber(Action<ServerEvent> observer, string server, IL
         }
     });
 
-    /// <summary>Ends the subscription, also for events that wait.</summary>
+    /// <summary>Ends the subscription. Queued events are not delivered.</summary>
     public void Dispose()
     {
         _hasEnded = true;

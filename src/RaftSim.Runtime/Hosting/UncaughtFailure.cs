@@ -3,18 +3,18 @@ using Microsoft.Extensions.Options;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Ends a program with exit code 1 and one line when a server cannot start and the program does not catch the
-/// exception. .NET itself would print a stack trace and abort.
+/// Exits with code 1 and a one-line message when a server cannot start and the application does not catch the exception. By
+/// default .NET would print a stack trace and abort.
 /// </summary>
 internal static class UncaughtFailure
 {
     private const string StopMark = "RaftSim.Stop";
 
-    /// <summary>Marks the end of a start that a signal has interrupted. If that is not caught, the exit code is 0.</summary>
+    /// <summary>Marks a cancellation as a shutdown signal during startup. If it is not caught, the exit code is 0.</summary>
     public static OperationCanceledException MarkAsStop(OperationCanceledException cause) =>
         new("the program was stopped during its start", cause, cause.CancellationToken) { Data = { [StopMark] = true } };
 
-    /// <summary>Enables this for the whole process. Further calls change nothing.</summary>
+    /// <summary>Installs the process-wide handler. Idempotent.</summary>
     public static void EndWithOneLine()
     {
         AppDomain.CurrentDomain.UnhandledException -= End;

@@ -3,8 +3,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Passes work to one thread, which waits without spinning: a commit wakes several threads, and threads that spin take the
-/// processor from each other.
+/// A single-consumer queue whose consumer blocks without spinning: a commit wakes several threads, and spinning ones would
+/// compete for the CPU.
 /// </summary>
 /// <typeparam name="T">The type of the items.</typeparam>
 internal sealed class WorkQueue<T>
@@ -14,11 +14,11 @@ internal sealed class WorkQueue<T>
     private readonly Signal _added = new();
     private bool _isComplete;
 
-    // How long the thread's next wait and its current one last, in milliseconds.
+    // The timeouts of the consumer's next and current waits, in milliseconds.
     private int _nextWait = Timeout.Infinite;
     private int _wait = Timeout.Infinite;
 
-    /// <summary>The number of waiting items.</summary>
+    /// <summary>The number of queued items.</summary>
     public int Count
     {
         get
@@ -53,7 +53,7 @@ internal sealed class WorkQueue<T>
         return true;
     }
 
-    /// <summary>Wakes the thread if items wait.</summary>
+    /// <summary>Wakes the consumer if the queue is not empty.</summary>
     public void Wake()
     {
         if (Count > 0)
@@ -63,8 +63,8 @@ internal sealed class WorkQueue<T>
     }
 
     /// <summary>
-    /// Lets the thread take the waiting items within a limit. While these calls keep coming, it looks for items at that interval
-    /// and is not woken for each one.
+    /// Ensures that the consumer takes the queued items within the given time. While these calls keep coming, it polls at that
+    /// interval instead of being woken for each item.
     /// </summary>
     public void WakeWithin(int milliseconds)
     {
@@ -85,7 +85,7 @@ internal sealed class WorkQueue<T>
         _added.Set();
     }
 
-    /// <summary>Accepts no further items. Those that wait are still taken.</summary>
+    /// <summary>Stops accepting items. Queued items are still delivered.</summary>
     public void Complete()
     {
         lock (_gate)
@@ -115,7 +115,7 @@ internal sealed class WorkQueue<T>
         }
     }
 
-    /// <summary>Returns the next item without taking it; false if none waits.</summary>
+    /// <summary>Returns the next item without removing it; false if the queue is empty.</summary>
     public bool TryPeek([MaybeNullWhen(false)] out T item)
     {
         lock (_gate)

@@ -4,10 +4,10 @@ namespace RaftSim.Runtime;
 public interface ILeaderJob
 {
     /// <summary>
-    /// Runs for one tenure. If it returns, it is called again in the next tenure. If it throws, the exception is logged, and
-    /// it is called again after a pause.
+    /// Runs for one leadership session. If it returns, it is called again in the next session. If it throws, the exception is
+    /// logged, and it is retried after a backoff.
     /// </summary>
-    /// <param name="tenure">The fencing number of this run, and a client for its server.</param>
+    /// <param name="tenure">The leadership session: this run's fencing token, and a client for its server.</param>
     /// <param name="cancellationToken">Cancelled when the leadership has ended or is in doubt.</param>
     Task RunAsync(Tenure tenure, CancellationToken cancellationToken);
 }

@@ -8,16 +8,16 @@ namespace RaftSim.Runtime;
 /// <summary>Adds work that runs only while the server of <c>AddRaftServer</c> leads.</summary>
 public static class LeaderJobExtensions
 {
-    /// <summary>Adds a job. Each run creates it in a scope of its own, unless the program has registered it otherwise.</summary>
+    /// <summary>Adds a job. Each run creates it in a new DI scope, unless the application has registered it otherwise.</summary>
     /// <typeparam name="TJob">The job.</typeparam>
-    /// <param name="services">The program's services.</param>
+    /// <param name="services">The application's services.</param>
     public static IServiceCollection AddLeaderJob<
         [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TJob>(this IServiceCollection services)
         where TJob : class, ILeaderJob
     {
         ArgumentNullException.ThrowIfNull(services);
 
-        // A second copy would run beside the first.
+        // A duplicate registration would run the job twice concurrently.
         Added added = new(typeof(TJob));
         if (services.Any(service => !service.IsKeyedService && added.Equals(service.ImplementationInstance)))
         {
@@ -34,7 +34,7 @@ public static class LeaderJobExtensions
     }
 
     /// <summary>Adds a job, which is called like <see cref="ILeaderJob.RunAsync"/>.</summary>
-    /// <param name="services">The program's services.</param>
+    /// <param name="services">The application's services.</param>
     /// <param name="job">The job.</param>
     public static IServiceCollection AddLeaderJob(this IServiceCollection services, Func<Tenure, CancellationToken, Task> job)
     {
@@ -58,7 +58,7 @@ public static class LeaderJobExtensions
 
         public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-        // The job returns before the server hands over its leadership, in whatever order the two were added.
+        // Ensures that the job returns before the server transfers leadership, regardless of registration order.
         public Task StoppingAsync(CancellationToken cancellationToken) => StopAsync(cancellationToken);
 
         public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;

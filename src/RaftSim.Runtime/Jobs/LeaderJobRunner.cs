@@ -3,19 +3,21 @@ using RaftSim.Server;
 
 namespace RaftSim.Runtime;
 
-/// <summary>Runs a job in one tenure after the other. It asks for the next one only when the last run has returned.</summary>
+/// <summary>
+/// Runs a job in successive leadership sessions. It requests the next session only after the previous run has returned.
+/// </summary>
 /// <param name="server">The server.</param>
 /// <param name="inbox">Its inbox.</param>
 /// <param name="clock">Its clock.</param>
 /// <param name="time">The source of that clock.</param>
-/// <param name="logger">Gets the beginnings, ends and failures of runs.</param>
+/// <param name="logger">Logs the start, end and failure of each run.</param>
 internal sealed partial class LeaderJobRunner(
     IOperator server, Inbox inbox, MonotonicClock clock, TimeProvider time, ILogger logger)
 {
     private static readonly TimeSpan _pauseMin = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _pauseMax = TimeSpan.FromSeconds(30);
 
-    // How long a run may take to return after its tenure before that is worth a warning.
+    // How long a run may outlast its session before a warning is logged.
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(10);
 
     /// <summary>Runs the job until the token is cancelled and the last run has returned.</summary>
@@ -45,7 +47,7 @@ internal sealed partial class LeaderJobRunner(
         await using var stop = stopping.Register(holder.End).ConfigureAwait(false);
         Task ended = Task.Delay(Timeout.InfiniteTimeSpan, time, holder.Token);
 
-        // If the inbox is closed, the server has stopped, and the token follows.
+        // If the inbox is closed, the server has stopped, and the stopping token is about to be cancelled.
         inbox.TryPost(ServerInput.TenureWanted(holder));
         await Task.WhenAny(holder.Begun, ended).ConfigureAwait(false);
         if (!holder.IsCurrent())
@@ -86,7 +88,7 @@ internal sealed partial class LeaderJobRunner(
         }
         catch (Exception e) when (e is OperationCanceledException or RaftRequestException && token.IsCancellationRequested)
         {
-            // These are the usual ways in which a job notices the end of its tenure.
+            // The usual ways in which a job observes the end of its leadership session.
             return true;
         }
         catch (Exception e)
@@ -96,16 +98,16 @@ internal sealed partial class LeaderJobRunner(
         }
     }
 
-    [LoggerMessage(40, LogLevel.Information, "{Server} starts a leader's job with the fencing number {FencingNumber}")]
+    [LoggerMessage(40, LogLevel.Information, "{Server} starts a leader's job with the fencing token {FencingNumber}")]
     private static partial void Began(ILogger logger, string server, ulong fencingNumber);
 
-    [LoggerMessage(41, LogLevel.Information, "{Server} has ended the leader's job with the fencing number {FencingNumber}")]
+    [LoggerMessage(41, LogLevel.Information, "{Server} has ended the leader's job with the fencing token {FencingNumber}")]
     private static partial void Ended(ILogger logger, string server, ulong fencingNumber);
 
     [LoggerMessage(42, LogLevel.Error, "A leader's job on {Server} has failed")]
     private static partial void Failed(ILogger logger, string server, Exception exception);
 
     [LoggerMessage(43, LogLevel.Warning,
-        "The leader's job on {Server} with the fencing number {FencingNumber} still runs {Seconds} s after it was cancelled")]
+        "The leader's job on {Server} with the fencing token {FencingNumber} still runs {Seconds} s after it was cancelled")]
     private static partial void Lingers(ILogger logger, string server, ulong fencingNumber, double seconds);
 }

@@ -1,6 +1,6 @@
 namespace RaftSim.Runtime;
 
-/// <summary>The time in which one run of a leader's job may act. Thread-safe.</summary>
+/// <summary>A leadership session: the period in which one run of a leader job may act. Thread-safe.</summary>
 public sealed class Tenure
 {
     private readonly TenureHolder _holder;
@@ -14,20 +14,20 @@ public sealed class Tenure
     }
 
     /// <summary>
-    /// Higher than the number of every earlier tenure, on any server. Send it with whatever the job changes, and let the
-    /// receiver refuse a number below the highest that it has seen.
+    /// The fencing token: higher than that of every earlier session, on any server. Send it with every write of the job, and have
+    /// the receiver reject tokens below the highest it has seen.
     /// </summary>
     public ulong FencingNumber { get; }
 
-    /// <summary>The name of the server that leads.</summary>
+    /// <summary>The name of the leader.</summary>
     public string Server { get; }
 
-    /// <summary>A client for that server. Like every client, it also works after the tenure, through the next leader.</summary>
+    /// <summary>A client for that server. Like any client, it keeps working after the session, through the next leader.</summary>
     public RaftClient Raft { get; }
 
     /// <summary>
-    /// Whether the tenure still lasts. This reads the clock, so right after a pause of the process it is already false while the
-    /// token may not be cancelled yet. Once it is false, it stays so, and the token is cancelled.
+    /// Whether the session is still valid. This reads the clock, so right after a process pause it is already false, even if the
+    /// cancellation token has not fired yet. Once false, it stays false, and the cancellation token is cancelled.
     /// </summary>
     public bool IsCurrent => _holder.IsCurrent();
 }

@@ -3,12 +3,12 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Turns the server's decisions about one tenure into a task and a token. It has a timer of its own, so that the tenure also ends
-/// in time when the server's thread is stuck. Thread-safe.
+/// Exposes one leadership session as a task and a cancellation token. It has its own timer, so that the session expires on time
+/// even if the server thread is stuck. Thread-safe.
 /// </summary>
 internal sealed class TenureHolder : ITenureHolder, IAsyncDisposable
 {
-    // Timers refuse more than 49 days.
+    // Timers support at most 49 days.
     private static readonly Duration _timerMax = Duration.Seconds(86_400 * 49);
 
     private readonly Lock _changing = new();
@@ -20,10 +20,10 @@ internal sealed class TenureHolder : ITenureHolder, IAsyncDisposable
     private MonoTime _until;
     private volatile Task? _callbacks;
 
-    /// <summary>Creates a holder that waits for its tenure.</summary>
+    /// <summary>Creates a holder whose session has not begun yet.</summary>
     /// <param name="clock">The server's clock.</param>
     /// <param name="time">The source of that clock.</param>
-    /// <param name="callbackFailed">Gets what callbacks of the token have thrown.</param>
+    /// <param name="callbackFailed">Receives exceptions thrown by cancellation callbacks.</param>
     public TenureHolder(MonotonicClock clock, TimeProvider time, Action<Exception> callbackFailed)
     {
         _clock = clock;
@@ -32,16 +32,16 @@ internal sealed class TenureHolder : ITenureHolder, IAsyncDisposable
         Token = _ended.Token;
     }
 
-    /// <summary>Gives the fencing number when the tenure begins.</summary>
+    /// <summary>Completes with the fencing token when the session begins.</summary>
     public Task<ulong> Begun => _begun.Task;
 
-    /// <summary>Cancelled when the tenure ends.</summary>
+    /// <summary>Cancelled when the session ends.</summary>
     public CancellationToken Token { get; }
 
     /// <inheritdoc/>
     public bool IsInterested => _callbacks is null;
 
-    /// <summary>Returns whether the tenure lasts, and ends it if its time is over.</summary>
+    /// <summary>Returns whether the session is still valid, and ends it if it has expired.</summary>
     public bool IsCurrent()
     {
         lock (_changing)
@@ -76,7 +76,7 @@ internal sealed class TenureHolder : ITenureHolder, IAsyncDisposable
         }
     }
 
-    /// <summary>Cancels the token at once. Its callbacks run on the thread pool, so they cannot hold up the server.</summary>
+    /// <summary>Cancels the token immediately. Its callbacks run on the thread pool, so they cannot block the server.</summary>
     public void End()
     {
         lock (_changing)
@@ -85,7 +85,7 @@ internal sealed class TenureHolder : ITenureHolder, IAsyncDisposable
         }
     }
 
-    /// <summary>Ends the tenure, and waits for the callbacks of its token, which are part of the run.</summary>
+    /// <summary>Ends the session, and waits for the cancellation callbacks, which count as part of the run.</summary>
     public async ValueTask DisposeAsync()
     {
         End();

@@ -1,15 +1,16 @@
 namespace RaftSim.Runtime;
 
-// A cluster grows while it runs.
+// Adds servers to a running cluster.
 public sealed partial class LocalCluster
 {
     private bool _isAdding;
 
     /// <summary>
-    /// Adds the next server and starts it. It asks the others to let it in, and autopilot gives it a vote when it is stable; to
-    /// wait for that, watch the events or the health. To open the same folder later, make the cluster with that many servers.
-    /// Throws <see cref="InvalidOperationException"/> when the cluster does not run, has 9 servers or is adding one, and
-    /// <see cref="ServerFailedException"/> with one clear line when the server cannot start; nothing has changed then.
+    /// Adds the next server and starts it. It joins through the others, and autopilot promotes it to voter once it is stable; to
+    /// wait for that, watch the events or the health. To reopen the same directory later, create the cluster with the new number
+    /// of servers. Throws <see cref="InvalidOperationException"/> if the cluster is not running, has 9 servers or is already
+    /// adding one, and <see cref="ServerFailedException"/> with a one-line message if the server cannot start; the cluster is
+    /// then unchanged.
     /// </summary>
     public async Task<LocalServer> AddServerAsync(CancellationToken cancellationToken = default)
     {

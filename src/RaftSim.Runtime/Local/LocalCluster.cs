@@ -5,12 +5,12 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Several servers in one process, each with its own listener and data folder: for development, demonstrations and tests.
-/// They are real: they talk over TCP and write files, and each can be stopped, killed, paused, cut off and started again.
+/// Several servers in one process, each with its own listener and data directory, for development, demos and tests. They are not
+/// simulated: they use TCP and real files, and each can be stopped, killed, paused, partitioned and restarted.
 /// </summary>
 public sealed partial class LocalCluster : IAsyncDisposable
 {
-    /// <summary>Most servers of a local cluster.</summary>
+    /// <summary>The maximum number of servers in a local cluster.</summary>
     public const int ServersMax = 9;
 
     private readonly LocalClusterOptions _options;
@@ -42,22 +42,22 @@ public sealed partial class LocalCluster : IAsyncDisposable
     public IReadOnlyList<LocalServer> Servers => _servers;
 
     /// <summary>
-    /// A server that leads as far as it knows, that of the newest term; <see langword="null"/> if there is none. One that is
-    /// paused or cut off does not count.
+    /// The server that considers itself the leader, in the highest term; <see langword="null"/> if there is none. Paused and
+    /// partitioned servers are ignored.
     /// </summary>
     public LocalServer? Leader => _servers
         .Where(server => server is { State: LocalServerState.Running, Status.Role: RaftRole.Leader })
         .MaxBy(server => server.Status.Term);
 
     /// <summary>
-    /// Ends when the cluster is disposed. Fails with <see cref="ServerFailedException"/> as soon as one of its servers
-    /// stopped because it could not go on. When all such servers have been started again, this is a new task.
+    /// Completes when the cluster is disposed. Faults with <see cref="ServerFailedException"/> as soon as one of its servers
+    /// fails. Once all failed servers have been restarted, this is a new task.
     /// </summary>
     public Task Completion => _completion.Task;
 
     /// <summary>
-    /// Starts all servers. Throws <see cref="ServerFailedException"/> with one clear line when one cannot start; the others
-    /// are stopped again then. Throws <see cref="InvalidOperationException"/> the second time.
+    /// Starts all servers. Throws <see cref="ServerFailedException"/> with a one-line message if one cannot start, after stopping
+    /// the others. Throws <see cref="InvalidOperationException"/> on a second call.
     /// </summary>
     public async Task StartAsync(CancellationToken cancellationToken = default)
     {
@@ -70,7 +70,7 @@ public sealed partial class LocalCluster : IAsyncDisposable
         _hasStarted = true;
         try
         {
-            // All listeners first: a server has to know the addresses of all when it starts.
+            // Open all listeners first, because each server needs every peer's address when it starts.
             foreach (LocalServer server in _servers)
             {
                 server.Listen();
@@ -97,8 +97,8 @@ public sealed partial class LocalCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Calls <paramref name="observer"/> with every event of every server from now on, possibly for several servers at once.
-    /// No server waits for it, but the other observers of this cluster do. Dispose the result to end the subscription.
+    /// Calls <paramref name="observer"/> with every event of every server from now on, possibly concurrently for different
+    /// servers. It blocks no server, but delays this cluster's other observers. Dispose the result to end the subscription.
     /// </summary>
     public IDisposable Subscribe(Action<LocalServer, ServerEvent> observer) => _observers.Add(observer);
 
@@ -121,7 +121,7 @@ public sealed partial class LocalCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Stops all servers at once: none hands leadership to another one that stops, too.</summary>
+    /// <summary>Stops all servers concurrently, without leadership transfers to servers that are also stopping.</summary>
     public async ValueTask DisposeAsync()
     {
         _isDisposed = true;

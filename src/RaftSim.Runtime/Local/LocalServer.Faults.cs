@@ -1,6 +1,6 @@
 namespace RaftSim.Runtime;
 
-// Faults other than a crash: the server is paused, or the others can no longer reach it.
+// Faults other than a crash: pauses and network partitions.
 public sealed partial class LocalServer
 {
     private readonly Lock _condition = new();
@@ -26,9 +26,8 @@ public sealed partial class LocalServer
     }
 
     /// <summary>
-    /// Pauses the server, like a process that is stopped by a signal. It sends and answers nothing, its inputs wait, and
-    /// its clock continues. Returns when the server is paused. Throws <see cref="InvalidOperationException"/> when it is
-    /// stopped, paused or cut off.
+    /// Pauses the server, like SIGSTOP: it neither sends nor responds, its inputs queue up, and its clock keeps running. Returns
+    /// when the server is paused. Throws <see cref="InvalidOperationException"/> if it is stopped, paused or partitioned.
     /// </summary>
     public Task PauseAsync()
     {
@@ -51,8 +50,8 @@ public sealed partial class LocalServer
     }
 
     /// <summary>
-    /// Cuts the network between this server and all others. It continues to run, and answers requests like a server that is
-    /// alone. Throws <see cref="InvalidOperationException"/> when it is stopped, paused or cut off.
+    /// Partitions this server from all others. It keeps running, and responds to requests as an isolated server would. Throws
+    /// <see cref="InvalidOperationException"/> if it is stopped, paused or partitioned.
     /// </summary>
     public void CutOff()
     {
@@ -63,9 +62,7 @@ public sealed partial class LocalServer
         }
     }
 
-    /// <summary>
-    /// Lets the other servers reach this one again. Throws <see cref="InvalidOperationException"/> when it is not cut off.
-    /// </summary>
+    /// <summary>Heals the partition. Throws <see cref="InvalidOperationException"/> if the server is not partitioned.</summary>
     public void Reconnect()
     {
         lock (_condition)

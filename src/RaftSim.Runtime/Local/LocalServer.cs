@@ -4,8 +4,8 @@ using RaftSim.Storage;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// One server of a <see cref="LocalCluster"/>. It can be stopped, killed, paused, cut off and started again; as an
-/// <see cref="IOperator"/> it represents the running incarnation. Thread-safe, but one start or stop at a time.
+/// One server of a <see cref="LocalCluster"/>. It can be stopped, killed, paused, partitioned and restarted; as an
+/// <see cref="IOperator"/> it represents the running incarnation. Thread-safe, but starts and stops must not overlap.
 /// </summary>
 public sealed partial class LocalServer : IOperator
 {
@@ -40,10 +40,10 @@ public sealed partial class LocalServer : IOperator
     /// <summary>The Raft address; the same after every start.</summary>
     public ServerAddress Address => Options.Address;
 
-    /// <summary>Whether it runs.</summary>
+    /// <summary>Whether the server is running.</summary>
     public bool IsRunning => _host is { Completion.IsCompleted: false };
 
-    /// <summary>How the latest incarnation last stood.</summary>
+    /// <summary>The last known status of the latest incarnation.</summary>
     public ServerStatus Status => _host?.Status ?? ServerStatus.Unknown;
 
     /// <summary>The <see cref="RaftServerOptions.SkipCommands"/> of its next start.</summary>
@@ -58,7 +58,7 @@ public sealed partial class LocalServer : IOperator
     /// <summary>The latest incarnation, if there is one.</summary>
     internal ServerHost? Host => _host;
 
-    /// <summary>Why the latest incarnation that has started could not go on, if it has failed.</summary>
+    /// <summary>The failure of the latest incarnation that started successfully, if any.</summary>
     internal ServerFailedException? Failure => _started?.Completion.Exception?.InnerException as ServerFailedException;
 
     /// <inheritdoc/>
@@ -68,8 +68,8 @@ public sealed partial class LocalServer : IOperator
             : Task.FromResult<ServerReply>(HostReplies.Unavailable($"{Name} is not running"));
 
     /// <summary>
-    /// Starts it, or starts it again with the data it had. Throws <see cref="ServerFailedException"/> with one clear line
-    /// when it cannot, and <see cref="InvalidOperationException"/> when it runs.
+    /// Starts the server, or restarts it with its existing data. Throws <see cref="ServerFailedException"/> with a one-line
+    /// message if that fails, and <see cref="InvalidOperationException"/> if it is already running.
     /// </summary>
     public async Task StartAsync(CancellationToken cancellationToken = default)
     {
@@ -110,7 +110,7 @@ public sealed partial class LocalServer : IOperator
     }
 
     /// <summary>
-    /// Stops it. If it leads, it transfers leadership to another voter first. Does nothing when it does not run.
+    /// Stops the server gracefully. A leader first transfers leadership to another voter. Does nothing if it is not running.
     /// </summary>
     public Task StopAsync(CancellationToken cancellationToken = default)
     {
@@ -122,13 +122,11 @@ public sealed partial class LocalServer : IOperator
         return _host?.StopAsync(cancellationToken) ?? Task.CompletedTask;
     }
 
-    /// <summary>
-    /// Stops it as a crash would: from this moment it sends and writes nothing more, not even what it was about to.
-    /// </summary>
+    /// <summary>Stops the server as a crash would: from now on it sends and writes nothing, not even pending output.</summary>
     public Task KillAsync(CancellationToken cancellationToken = default) =>
         _host?.KillAsync(cancellationToken) ?? Task.CompletedTask;
 
-    /// <summary>Stops it without a transfer of leadership: the whole cluster stops.</summary>
+    /// <summary>Stops the server without a leadership transfer, because the whole cluster is stopping.</summary>
     internal Task StopAtOnceAsync() => _host?.StopAtOnceAsync() ?? Task.CompletedTask;
 
     /// <summary>Opens the listener, so that the address is known before any server starts.</summary>
@@ -145,13 +143,13 @@ public sealed partial class LocalServer : IOperator
             Options.Address = _opened.Address;
             if (_opened.Transport is TcpTransport { UsesWebSockets: false } tcp)
             {
-                // Started again, it has to be where it was.
+                // Pin the port, so that a restart binds to the same endpoint.
                 Options.Bind = tcp.BoundEndPoint;
             }
         }
     }
 
-    /// <summary>Closes a listener that no server took over, and deletes what was kept in place of memory.</summary>
+    /// <summary>Closes a listener that was never attached to a server, and deletes the scratch directory.</summary>
     internal async ValueTask CloseListenerAsync()
     {
         _scratch.Delete();

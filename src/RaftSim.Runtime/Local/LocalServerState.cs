@@ -1,6 +1,6 @@
 namespace RaftSim.Runtime;
 
-/// <summary>The state into which a server of a <see cref="LocalCluster"/> was put.</summary>
+/// <summary>The state of a server in a <see cref="LocalCluster"/>.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum LocalServerState
 {
@@ -13,6 +13,6 @@ public enum LocalServerState
     /// <summary>It was paused with <see cref="LocalServer.PauseAsync"/>.</summary>
     Paused,
 
-    /// <summary>It runs, but no other server can reach it since <see cref="LocalServer.CutOff"/>.</summary>
+    /// <summary>It is running, but was partitioned from all others by <see cref="LocalServer.CutOff"/>.</summary>
     CutOff,
 }

@@ -88,7 +88,7 @@ internal sealed class LoopbackStream : Stream
     {
         if (disposing && Interlocked.Exchange(ref _isDisposed, 1) == 0)
         {
-            // A pending read ends with the data that has arrived, and the other side finds the end of the stream.
+            // A pending read returns the data received so far, and the peer sees end of stream.
             _reader.CancelPendingRead();
             _reader.Complete();
             _writer.Complete();

@@ -7,28 +7,27 @@ using RaftSim.Wire;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Connects servers of one process without sockets, for tests and for programs that hold a whole cluster. An address
-/// can be any text. Thread-safe.
+/// Connects servers in one process without sockets, for tests and for applications that host a whole cluster. An address can be
+/// any string. Thread-safe.
 /// </summary>
 public sealed class LoopbackHub
 {
     private readonly ConcurrentDictionary<string, LoopbackTransport> _servers = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// Whether messages are encoded and decoded with <see cref="WireCodec"/> on their way. Then servers share no
-    /// objects, and a message that cannot be encoded is found. Default: false, and the receiver gets the same object.
+    /// Whether messages make a round trip through <see cref="WireCodec"/>. Servers then share no objects, and messages that
+    /// cannot be encoded are detected. Default: false, and the receiver gets the same object.
     /// </summary>
     public bool EncodesMessages { get; init; }
 
     /// <summary>
-    /// The maximum number of messages of one lane that wait for one server; further ones are refused. Positive; default
-    /// 4096.
+    /// The queue capacity per lane and receiving server; further messages are rejected. Positive; default 4096.
     /// </summary>
     public int QueueMessagesMax { get; init; } = 4_096;
 
     /// <summary>
     /// Connects a server. Arriving messages go to <paramref name="received"/>, one message of each lane at a time.
-    /// Throws <see cref="TransportStartException"/> when the address is taken.
+    /// Throws <see cref="TransportStartException"/> when the address is in use.
     /// </summary>
     public LoopbackTransport Connect(ServerAddress address, Action<Envelope> received)
     {
@@ -125,7 +124,7 @@ public sealed class LoopbackTransport : IStreamTransport, IAsyncDisposable
 
     internal void Start() => _delivering = Task.WhenAll(_lanes.Select(lane => Task.Run(() => DeliverAsync(lane.Reader))));
 
-    // Remembers a stream until it is disposed, which happens with the server at the latest.
+    // Tracks a stream until it is disposed, at the latest together with the transport.
     private void Keep(LoopbackStream stream)
     {
         _streams[stream] = true;

@@ -1,8 +1,6 @@
 namespace RaftSim.Runtime;
 
-/// <summary>
-/// Pauses the thread of a server between two steps, and lets others wait until it is paused. Thread-safe.
-/// </summary>
+/// <summary>Pauses a server's thread between rounds, and lets others wait until it is paused. Thread-safe.</summary>
 internal sealed class PauseGate
 {
     // An object for Monitor instead of a Lock, because Wait needs it.
@@ -11,8 +9,8 @@ internal sealed class PauseGate
     private bool _isClosed;
 
     /// <summary>
-    /// Holds the thread at its next <see cref="Pass"/>. The task completes when the thread is held there, or when it
-    /// will never get there again.
+    /// Pauses the thread at its next <see cref="Pass"/>. The task completes when the thread is blocked there, or when it will
+    /// never get there again.
     /// </summary>
     public Task Hold()
     {
@@ -39,7 +37,7 @@ internal sealed class PauseGate
         }
     }
 
-    /// <summary>Lets the thread continue, and never holds it again, because the server is stopping.</summary>
+    /// <summary>Resumes the thread and disables further pauses, because the server is stopping.</summary>
     public void Close()
     {
         lock (_gate)
@@ -49,7 +47,7 @@ internal sealed class PauseGate
         }
     }
 
-    /// <summary>Returns when the thread may continue.</summary>
+    /// <summary>Blocks while the gate is paused.</summary>
     public void Pass()
     {
         lock (_gate)

@@ -1,8 +1,8 @@
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// The connection of one server to all others, which can be cut. Messages are then lost, as on a network. Streams pause
-/// and continue later, as TCP connections do. Thread-safe.
+/// A server's network link, for injecting partitions. While it is partitioned, messages are dropped, and streams stall and later
+/// resume, as TCP connections do. Thread-safe.
 /// </summary>
 internal sealed class ServerLink
 {
@@ -11,10 +11,10 @@ internal sealed class ServerLink
     private volatile bool _isCut;
     private bool _isClosed;
 
-    /// <summary>Whether messages are lost.</summary>
+    /// <summary>Whether messages are dropped.</summary>
     public bool IsCut => _isCut;
 
-    /// <summary>Pauses all streams, and loses messages if asked to.</summary>
+    /// <summary>Pauses all streams, and optionally drops messages.</summary>
     public void Interrupt(bool losesMessages)
     {
         lock (_gate)
@@ -27,7 +27,7 @@ internal sealed class ServerLink
         }
     }
 
-    /// <summary>Lets streams continue and messages pass again.</summary>
+    /// <summary>Resumes streams and message delivery.</summary>
     public void Restore()
     {
         lock (_gate)

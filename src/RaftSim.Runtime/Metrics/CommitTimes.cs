@@ -3,8 +3,8 @@ using RaftSim.Raft;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// The times when a leader's loop accepted the entries that are not committed yet. Entries of one round share one
-/// record. Raft limits the number of waiting entries, so this is bounded, too. Only a round may use it.
+/// Tracks when the leader accepted its uncommitted entries, to measure commit latency. Entries of one round share one record.
+/// Raft limits the number of uncommitted entries, so this is bounded, too. May be used only within a round.
 /// </summary>
 internal sealed class CommitTimes
 {
@@ -28,7 +28,7 @@ internal sealed class CommitTimes
         bool isNew = _term != status.Term;
         if (isNew)
         {
-            // The times of entries are unknown if they came from other leaders.
+            // The acceptance times of entries from earlier leaders are unknown.
             _taken.Clear();
             _term = status.Term;
             _noted = EndOfUntimed(raft, status);
@@ -47,7 +47,7 @@ internal sealed class CommitTimes
     /// <summary>Whether there is a committed entry to report.</summary>
     public bool HasCommitted(LogIndex commit) => _taken.Count > 0 && _committed < commit;
 
-    /// <summary>Takes the oldest committed entries that were not reported yet, as far as one round accepted them.</summary>
+    /// <summary>Takes the oldest committed entries that were not reported yet, all accepted in the same round.</summary>
     public (long Count, MonoTime TakenAt) TakeCommitted(LogIndex commit)
     {
         (LogIndex through, MonoTime takenAt) = _taken.Peek();
@@ -61,7 +61,7 @@ internal sealed class CommitTimes
         return ((long)(_committed.Value - before.Value), takenAt);
     }
 
-    // The entries of the leader's own term have all come in this round.
+    // All entries of the leader's own term were appended in this round.
     private static LogIndex EndOfUntimed(IConsensus raft, in RaftStatus status)
     {
         LogIndex last = status.LastIndex;

@@ -4,8 +4,8 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Collects the counter and the samples that Nomad's leader reports: the entries that it commits, and its last contact with each
-/// voter. Only a round may record, and any thread may read.
+/// Collects the counter and the samples that Nomad's leader reports: the entries that it commits, and its last contact with
+/// each voter. Record only from within a round of the server loop; any thread may read.
 /// </summary>
 internal sealed class LeaderTelemetry
 {
@@ -26,7 +26,9 @@ internal sealed class LeaderTelemetry
     /// <summary>Counts entries that this server has committed as the leader.</summary>
     public void AddCommitted(long entries) => Interlocked.Add(ref _entries, entries);
 
-    /// <summary>Takes the next samples if they are due. A voter that has not responded counts from the election.</summary>
+    /// <summary>
+    /// Takes the next samples if they are due. A voter that has not responded is measured from the start of this leadership.
+    /// </summary>
     public void Sample(IConsensus raft, in RaftStatus status, MonoTime now)
     {
         bool leads = status.Role == RaftRole.Leader;
@@ -53,7 +55,7 @@ internal sealed class LeaderTelemetry
         }
     }
 
-    /// <summary>Returns the totals, and the figures of the last interval.</summary>
+    /// <summary>Returns the totals, and the statistics of the last interval.</summary>
     public LeaderFigures Read(MonoTime now)
     {
         lock (_gate)

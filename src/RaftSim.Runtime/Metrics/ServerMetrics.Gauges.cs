@@ -8,8 +8,8 @@ namespace RaftSim.Runtime;
 /// <summary>The sources of a server's gauges. A collector may call them on any thread.</summary>
 /// <param name="Status">The latest status of the server.</param>
 /// <param name="Now">The server's clock.</param>
-/// <param name="InboxDepth">The number of inputs that wait for the loop.</param>
-/// <param name="Waiting">The number of callers that wait for an answer.</param>
+/// <param name="InboxDepth">The number of inputs queued for the loop.</param>
+/// <param name="Waiting">The number of requests waiting for a reply.</param>
 /// <param name="Disk">The disk, if it has a queue.</param>
 /// <param name="Apply">The apply stage, once it exists.</param>
 /// <param name="Transport">The transport, if its queues are visible.</param>
@@ -22,11 +22,11 @@ internal sealed record MeasuredParts(
     Func<ApplyStage?> Apply,
     Func<TcpTransport?> Transport);
 
-// The gauges, which are read when a collector asks for them. They never touch the server, but read values that its loop
+// Observable gauges, evaluated when a collector polls. They never access the server directly; they read values that its loop
 // has published.
 public sealed partial class ServerMetrics
 {
-    // The leader's knowledge of the others changes with every message, but is published at most this often.
+    // The leader's view of follower progress changes with every message, but is published at most this often.
     private static readonly TimeSpan _leadingInterval = TimeSpan.FromMilliseconds(10);
 
     private readonly RaftServerOptions _options;
@@ -59,7 +59,7 @@ public sealed partial class ServerMetrics
     private void ObserveQueues()
     {
         Observe("raftsim.inbox.depth", "{input}", "Inputs waiting for the server's loop.", () => _parts.InboxDepth());
-        Observe("raftsim.requests.waiting", "{request}", "Callers waiting for an answer.", () => _parts.Waiting());
+        Observe("raftsim.requests.waiting", "{request}", "Requests waiting for a reply.", () => _parts.Waiting());
         Observe("raftsim.disk.queue.depth", "{operation}", "Operations waiting for the disk thread.",
             () => _parts.Disk()?.Depth);
         Observe("raftsim.apply.queue.depth", "{batch}", "Batches and queries waiting for the state machine thread.",
@@ -81,7 +81,7 @@ public sealed partial class ServerMetrics
             (leading, follower) => (long)leading.LastIndex.Value - (long)follower.Match.Value),
         OfFollowers<long>("raftsim.follower.state", "{state}", "Replication state of the peer: 0 probe, 1 replicate, 2 snapshot.",
             (_, follower) => (long)follower.State),
-        OfFollowers<double>("raftsim.follower.last_contact", "s", "Time since the peer last answered in this term.",
+        OfFollowers<double>("raftsim.follower.last_contact", "s", "Time since the peer last responded in this term.",
             (_, follower) => follower.LastContact is { } heard ? (_parts.Now() - heard).Nanos / 1e9 : null),
     ];
 
@@ -89,14 +89,14 @@ public sealed partial class ServerMetrics
     [
         Observe("raftsim.autopilot.healthy", "{state}", "1 if autopilot considers every server healthy, otherwise 0.",
             () => Volatile.Read(ref _leading)?.Autopilot is { } state ? Convert.ToInt64(state.Healthy) : null),
-        Observe("raftsim.autopilot.diverged", "{server}", "Servers with a state that differs from that of most voters.",
+        Observe("raftsim.autopilot.diverged", "{server}", "Servers whose state has diverged from that of most voters.",
             () => Volatile.Read(ref _leading)?.Autopilot?.Servers.Count(static server => server.Stats.Divergence.IsFound)),
         Observe("raftsim.autopilot.failure_tolerance", "{server}", "Healthy voters that can fail without loss of quorum.",
             () => Volatile.Read(ref _leading)?.Autopilot?.FailureTolerance),
     ];
 
-    // Runs in a round. A leader has a round at least for every heartbeat, so the published values are hardly
-    // older.
+    // Called from a round. A leader runs at least one round per heartbeat, so the published values are at most about one
+    // heartbeat interval old.
     private void PublishLeading(ServerNode node)
     {
         bool isWanted = Array.Exists(_followerGauges, gauge => gauge.Enabled)
@@ -159,7 +159,7 @@ public sealed partial class ServerMetrics
         }
     }
 
-    // Finds the name in the operator's list of peers, which has addresses.
+    // Looks up the server's name by address in the configured peer list.
     private string? NameOf(Configuration configuration, ServerId id)
     {
         ServerAddress address = configuration.TryFind(id, out ConfiguredServer server) ? server.Address : default;

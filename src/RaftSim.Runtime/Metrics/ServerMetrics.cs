@@ -6,7 +6,7 @@ using RaftSim.Storage;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// The measurements of one server, as instruments of the meter <see cref="MeterName"/>, each tagged with the server's
+/// The metrics of one server, exposed as instruments of the meter <see cref="MeterName"/>, each tagged with the server's
 /// name. Durations are in seconds. Instruments without a listener measure nothing. <c>raftsim help metrics</c> lists all
 /// instruments.
 /// </summary>
@@ -15,8 +15,7 @@ public sealed partial class ServerMetrics : IDisposable
     /// <summary>The name of the meter to which a listener subscribes.</summary>
     public const string MeterName = "RaftSim";
 
-    // The range covers everything from a memory access to a dying disk. The usual default begins at 5 and is meant for
-    // milliseconds.
+    // The buckets range from a memory access to a failing disk. The default buckets start at 5 and are meant for milliseconds.
     private static readonly InstrumentAdvice<double> _seconds = new()
     {
         HistogramBucketBoundaries =
@@ -48,8 +47,8 @@ public sealed partial class ServerMetrics : IDisposable
         _ownsMeter = factory is null;
         _server = new KeyValuePair<string, object?>("server", options.Name);
 
-        // The tag distinguishes the meters of one process. When a meter is disposed, OpenTelemetry ends the instruments
-        // of all meters that are equal to it.
+        // The tag distinguishes the meters of one process. When a meter is disposed, OpenTelemetry stops the instruments of all
+        // meters that are equal to it.
         MeterOptions meter = new(MeterName) { Tags = [_server] };
         _meter = factory?.Create(meter) ?? new Meter(meter);
         _time = time;
@@ -62,8 +61,8 @@ public sealed partial class ServerMetrics : IDisposable
         _dropped = _meter.CreateCounter<long>(
             "raftsim.messages.dropped", "{message}", "Messages dropped by the transport or a full inbox, by direction and kind.");
         _requests = _meter.CreateCounter<long>(
-            "raftsim.requests", "{request}", "Requests answered, by kind and outcome.");
-        _requestSeconds = Time("raftsim.request.duration", "Time from request to answer, by kind.");
+            "raftsim.requests", "{request}", "Requests completed, by kind and outcome.");
+        _requestSeconds = Time("raftsim.request.duration", "Request latency, by kind.");
         _roundSeconds = Time("raftsim.round.duration", "Duration of one round of the server's loop.");
         _commitSeconds = Time("raftsim.commit.duration",
             "Time on the leader from accepting an entry to committing it.");
@@ -75,10 +74,10 @@ public sealed partial class ServerMetrics : IDisposable
         _autopilotGauges = ObserveAutopilot();
     }
 
-    /// <summary>The figures that have Nomad's names.</summary>
+    /// <summary>The leader metrics that are exposed under Nomad's names.</summary>
     internal LeaderTelemetry Leader { get; } = new();
 
-    /// <summary>Ends the measurements.</summary>
+    /// <summary>Stops reporting metrics.</summary>
     public void Dispose()
     {
         // A meter from a factory continues to exist, and so do its gauges.
@@ -153,8 +152,8 @@ public sealed partial class ServerMetrics : IDisposable
     internal long? BeginRound() => Start(_roundSeconds.Enabled);
 
     /// <summary>
-    /// Records the state of the server after it has handled a round. Called in the round, before callers get
-    /// their answers. Commits are measured even without a listener, because the live page shows them.
+    /// Records the state of the server after it has handled a round. Called in the round, before replies are delivered to
+    /// clients. Commits are measured even without a listener, because the web UI shows them.
     /// </summary>
     internal void Handled(ServerNode node, MonoTime startedAt)
     {

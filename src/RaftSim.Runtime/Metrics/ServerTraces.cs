@@ -19,13 +19,13 @@ internal sealed class ServerTraces(string server, TimeProvider time)
     private readonly EntryTimes _appended = new();
     private readonly EntryTimes _committed = new();
 
-    /// <summary>Whether anything listens. Without a listener no other member has to be called.</summary>
+    /// <summary>Whether the source has a listener. Without one, no other member needs to be called.</summary>
     public static bool IsOn => _source.HasListeners();
 
-    /// <summary>Traces a request of a caller until its answer.</summary>
+    /// <summary>Traces a client request until its reply.</summary>
     public async Task<ServerReply> FollowAsync(ServerRequest request, Func<ServerRequest, Task<ServerReply>> ask)
     {
-        // The live page reads the status of the cluster all the time, which no one wants to see as traces.
+        // The web UI polls the cluster status continuously, and tracing those reads would only add noise.
         bool isWanted = request is QueryRequest or { IsWrite: true } or { TraceParent: not null } || Activity.Current is not null;
         DateTimeOffset startedAt = time.GetUtcNow();
         using Activity? activity =
@@ -40,7 +40,7 @@ internal sealed class ServerTraces(string server, TimeProvider time)
         return reply;
     }
 
-    /// <summary>Notes that another server has forwarded a request to this one.</summary>
+    /// <summary>Records that another server has forwarded a request to this one.</summary>
     public void Received(ForwardedRequest forwarded)
     {
         if (forwarded.Request.TraceParent is null)
@@ -50,7 +50,7 @@ internal sealed class ServerTraces(string server, TimeProvider time)
 
         lock (_gate)
         {
-            // Late copies are never answered. Now and then all are forgotten, which costs a few activities.
+            // Late duplicates never get a reply, so the table is cleared when it is full. That loses a few activities.
             if (_forwarded.Count >= Limits.PendingRequestsMax)
             {
                 _forwarded.Clear();
@@ -60,7 +60,7 @@ internal sealed class ServerTraces(string server, TimeProvider time)
         }
     }
 
-    /// <summary>Traces a forwarded request, which this server answers now.</summary>
+    /// <summary>Emits the activity for a forwarded request when this server replies to it.</summary>
     public void Answered(ForwardedReply answer)
     {
         (ServerRequest Request, DateTimeOffset At) from;
@@ -80,7 +80,7 @@ internal sealed class ServerTraces(string server, TimeProvider time)
         }
     }
 
-    /// <summary>Notes what a leader has appended and committed in a round of its loop.</summary>
+    /// <summary>Records what a leader has appended and committed in a round of its loop.</summary>
     public void EndRound(in RaftStatus status, DateTimeOffset startedAt)
     {
         lock (_gate)
@@ -100,7 +100,7 @@ internal sealed class ServerTraces(string server, TimeProvider time)
 
     private Activity? Start(string name, ActivityKind kind, string? parent, DateTimeOffset at)
     {
-        // Without a parent of its own, the activity belongs to the caller's.
+        // Without an explicit trace parent, the activity is a child of the current activity.
         bool isGiven = ActivityContext.TryParse(parent, null, isRemote: true, out ActivityContext given);
         return _source.StartActivity(name, kind, isGiven ? given : default, [new("server", server)], startTime: at);
     }
@@ -118,7 +118,7 @@ internal sealed class ServerTraces(string server, TimeProvider time)
         }
     }
 
-    // Only the leader knows the times. A repeated command of a session was committed before its request.
+    // Only the leader knows the times. A retried session command was committed before this request began.
     private void AddCommit(Activity activity, LogIndex index, DateTimeOffset startedAt)
     {
         DateTimeOffset? appendedAt;
@@ -136,7 +136,7 @@ internal sealed class ServerTraces(string server, TimeProvider time)
         }
     }
 
-    /// <summary>When the log of a leader had reached an index, for its latest rounds.</summary>
+    /// <summary>Records when a leader's log reached each index, for its most recent rounds.</summary>
     private sealed class EntryTimes
     {
         private const int RoundsMax = 1_000;
@@ -149,7 +149,7 @@ internal sealed class ServerTraces(string server, TimeProvider time)
         {
             if (!leads || _last is not { } last)
             {
-                // What came before has no time.
+                // Earlier indexes have no timestamp.
                 _rounds.Clear();
                 _forgotten = index;
                 _last = leads ? index : null;

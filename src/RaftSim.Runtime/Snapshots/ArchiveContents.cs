@@ -11,10 +11,12 @@ namespace RaftSim.Runtime;
 /// <param name="MachineBytes">Bytes of the user's state machine.</param>
 internal readonly record struct ArchiveContents(long ClusterBytes, int Sessions, long SessionBytes, long MachineBytes);
 
-/// <summary>Reads a <c>state.bin</c> like a server that restores it, but with a state machine that accepts anything.</summary>
+/// <summary>
+/// Validates a <c>state.bin</c> by restoring it as a server would, into a state machine that accepts any bytes.
+/// </summary>
 internal sealed class StateCheck : IDisposable
 {
-    // The head, and the length of the cluster's own state.
+    // The header, and the length of the cluster's own state.
     private readonly byte[] _start = new byte[SnapshotArchive.HeadBytes + sizeof(int)];
     private readonly Counter _counter = new();
     private readonly SessionMachine _machine;
@@ -33,7 +35,10 @@ internal sealed class StateCheck : IDisposable
     /// <summary>The first <see cref="SnapshotArchive.HeadBytes"/>; empty if there are fewer.</summary>
     public ReadOnlySpan<byte> Head => _start.AsSpan(0, Length < SnapshotArchive.HeadBytes ? 0 : SnapshotArchive.HeadBytes);
 
-    /// <summary>Takes the next bytes. A problem waits for <see cref="End"/>, because checksums may explain it better.</summary>
+    /// <summary>
+    /// Consumes the next bytes. Errors are deferred to <see cref="End"/>, because a checksum mismatch may explain them
+    /// better.
+    /// </summary>
     public void Write(ReadOnlySpan<byte> bytes)
     {
         if (Length < _start.Length)

@@ -11,7 +11,7 @@ namespace RaftSim.Runtime;
 /// <param name="Term">The term of that entry.</param>
 /// <param name="Size">Bytes of <c>state.bin</c>.</param>
 /// <param name="StateMachine">The <see cref="IStateMachine.SnapshotName"/>.</param>
-/// <param name="Format">The format of the archive. Those of format 1 do not name it.</param>
+/// <param name="Format">The format of the archive. Format 1 archives omit this field.</param>
 internal sealed record ArchiveMeta(
     int Version, string ID, ulong Index, ulong Term, long Size, string StateMachine, int Format = 1)
 {
@@ -23,11 +23,11 @@ internal sealed record ArchiveMeta(
             ? DateTimeOffset.FromUnixTimeMilliseconds(ms)
             : null;
 
-    /// <summary>The parts of the state, in an archive that was read.</summary>
+    /// <summary>The sizes of the state's sections; set when an archive is read.</summary>
     [JsonIgnore]
     public ArchiveContents Contents { get; init; }
 
-    /// <summary>Creates the description of a state.</summary>
+    /// <summary>Creates the metadata for a saved state.</summary>
     public static ArchiveMeta Of(in LogPosition last, string stateMachine, long size, DateTimeOffset now) => new(
         SnapshotArchive.Version,
         string.Create(CultureInfo.InvariantCulture, $"{last.Term}-{last.Index}-{now.ToUnixTimeMilliseconds()}"),

@@ -7,15 +7,15 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Writes a <see cref="SnapshotArchive"/> in one pass. Each part of the state becomes a gzip member of its own (RFC 1952 §2.2),
-/// so that parts are compressed in parallel, and only if that pays. The size of the state stands before the state, so the first
-/// member is not compressed, and is overwritten at the end.
+/// Writes a <see cref="SnapshotArchive"/> in one pass. Each part of the state becomes a separate gzip member (RFC 1952
+/// §2.2), so parts are compressed in parallel, and only if they are compressible. The state's size precedes the state, so
+/// the first member is stored uncompressed and overwritten at the end.
 /// </summary>
-/// <param name="archive">Receives the archive, from its current position on. It must be able to seek.</param>
+/// <param name="archive">Receives the archive, from its current position on. Must be seekable.</param>
 /// <param name="now">The time that the archive records.</param>
 internal sealed class ArchiveWriter(Stream archive, DateTimeOffset now) : IAsyncDisposable
 {
-    // A part is compressed if this many pieces from all over it shrink by a fifth.
+    // A part is compressed if this many evenly spaced samples of it shrink by at least 20%.
     private const int Samples = 4;
     private const int SampleBytes = 4_096;
 
@@ -76,7 +76,7 @@ internal sealed class ArchiveWriter(Stream archive, DateTimeOffset now) : IAsync
         }
     }
 
-    /// <summary>Waits until nothing uses the stream any longer, and removes an archive that is not complete.</summary>
+    /// <summary>Waits for pending writes, and truncates the archive if it is incomplete.</summary>
     public async ValueTask DisposeAsync()
     {
         await _written.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -111,7 +111,7 @@ internal sealed class ArchiveWriter(Stream archive, DateTimeOffset now) : IAsync
         return buffer.Length <= sample.Length * 4 / 5 ? CompressionLevel.Fastest : CompressionLevel.NoCompression;
     }
 
-    // Begins to write a member after all earlier ones. Waits only if too many are under way.
+    // Compresses a gzip member in the background and writes it after all earlier ones. Waits only if too many are in flight.
     private async Task PackAsync(ReadOnlyMemory<byte> content, CompressionLevel? level, CancellationToken cancellation)
     {
         (Task free, MemoryStream buffer) = _packing.Count < _packingMax ? (Task.CompletedTask, new()) : _packing.Dequeue();
@@ -130,7 +130,7 @@ internal sealed class ArchiveWriter(Stream archive, DateTimeOffset now) : IAsync
         }
     }
 
-    // Spaces keep the length the same for every size of the state.
+    // Padded with spaces, so that the length does not depend on the state's size.
     private byte[] MetaOf(SavedPartReply part)
     {
         const int DigitsMax = 19;

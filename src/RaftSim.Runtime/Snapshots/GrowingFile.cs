@@ -13,10 +13,10 @@ internal sealed class GrowingFile(FileStream file)
     private readonly SafeFileHandle _handle = file.SafeFileHandle;
     private long _syncedAt;
 
-    /// <summary>The latest sync. One that has failed stays, because the system reports the failure only once.</summary>
+    /// <summary>The latest sync. A failed one is never replaced, because the OS reports an fsync error only once.</summary>
     public Task Syncing { get; private set; } = Task.CompletedTask;
 
-    /// <summary>Notes the bytes that were written so far.</summary>
+    /// <summary>Records the number of bytes written so far, and starts a sync if enough have accumulated.</summary>
     public void NoteLength(long length)
     {
         if (Syncing.IsCompletedSuccessfully && Math.Abs(length - _syncedAt) >= SyncBytes)

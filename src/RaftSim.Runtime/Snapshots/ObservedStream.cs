@@ -1,11 +1,11 @@
 namespace RaftSim.Runtime;
 
-/// <summary>Reads a stream, and shows each piece to an observer. A read fills its buffer unless the stream ends.</summary>
+/// <summary>Wraps a stream and passes each chunk read to an observer. A read fills its buffer unless the stream ends.</summary>
 /// <param name="source">The stream. It is not disposed.</param>
-/// <param name="observe">Gets each piece before the reader does.</param>
+/// <param name="observe">Receives each chunk before the reader does.</param>
 internal sealed class ObservedStream(Stream source, Func<ReadOnlyMemory<byte>, ValueTask> observe) : Stream
 {
-    /// <summary>Why the source could not be read; <see langword="null"/> while it can.</summary>
+    /// <summary>The exception from a failed read of the source; <see langword="null"/> if no read has failed.</summary>
     public IOException? Failure { get; private set; }
 
     public override bool CanRead => true;

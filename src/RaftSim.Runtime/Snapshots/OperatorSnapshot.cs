@@ -14,12 +14,14 @@ internal static class OperatorSnapshot
     /// Writes an archive of the state to <paramref name="archive"/>. Returns the error, or <see langword="null"/> when
     /// the archive is complete.
     /// </summary>
-    /// <param name="server">The server to ask.</param>
-    /// <param name="isStale">Whether to save the server's own state, even without a leader.</param>
-    /// <param name="archive">Receives the archive. It must be able to seek.</param>
+    /// <param name="server">The server that receives the requests.</param>
+    /// <param name="isStale">Whether to save the server's local state, even without a leader.</param>
+    /// <param name="archive">Receives the archive. Must be seekable.</param>
     /// <param name="now">The time that the archive records.</param>
-    /// <param name="cancellation">Ends the attempt.</param>
-    /// <param name="isKept">Whether the archive will be synced, so that it pays to begin with that.</param>
+    /// <param name="cancellation">Cancels the operation.</param>
+    /// <param name="isKept">
+    /// Whether the archive will be synced, so that background syncing during the save is worthwhile.
+    /// </param>
     public static async Task<ErrorReply?> SaveAsync(
         IOperator server, bool isStale, Stream archive, DateTimeOffset now, CancellationToken cancellation, bool isKept = false)
     {
@@ -45,8 +47,8 @@ internal static class OperatorSnapshot
     }
 
     /// <summary>
-    /// Passes the parts of the state to <paramref name="take"/>, while the next one is fetched. If the copy is lost, the parts
-    /// begin again at 0. Returns the error, or <see langword="null"/> after the last part.
+    /// Passes the parts of the state to <paramref name="take"/>, while the next one is fetched. If the copy is lost, the
+    /// transfer restarts at part 0. Returns the error, or <see langword="null"/> after the last part.
     /// </summary>
     public static async Task<ErrorReply?> CopyAsync(
         IOperator server, bool isStale, Func<SavedPartReply, Task> take, CancellationToken cancellation)
@@ -78,16 +80,17 @@ internal static class OperatorSnapshot
     }
 
     /// <summary>
-    /// Replaces the state of the cluster with that of an archive that has already been checked. Returns an error when
-    /// nothing has changed or the outcome is unknown, and <see langword="null"/> when every server will follow the
-    /// restored state. If the leader is replaced meanwhile, the restore begins again.
+    /// Replaces the state of the cluster with that of an archive that has already been validated. Returns an error when nothing
+    /// has changed or the outcome is unknown, and <see langword="null"/> when every server will follow the restored state. If
+    /// the leader is replaced meanwhile, the restore restarts.
     /// </summary>
-    /// <param name="server">The server to ask.</param>
-    /// <param name="meta">The description in the archive.</param>
+    /// <param name="server">The server that receives the requests.</param>
+    /// <param name="meta">The archive's metadata.</param>
     /// <param name="archive">The archive. It is read again from its beginning.</param>
-    /// <param name="cancellation">Ends the attempt. Nothing has changed then, unless the last step was in
-    /// progress.</param>
-    /// <param name="report">Gets the bytes of <c>state.bin</c> that were sent so far.</param>
+    /// <param name="cancellation">
+    /// Cancels the restore. The state is then unchanged, unless the final step was in progress.
+    /// </param>
+    /// <param name="report">Progress callback: the number of bytes of <c>state.bin</c> sent so far.</param>
     public static async Task<ErrorReply?> RestoreAsync(
         IOperator server, ArchiveMeta meta, Stream archive, CancellationToken cancellation, Func<long, Task>? report = null)
     {
@@ -141,7 +144,7 @@ internal static class OperatorSnapshot
             new RestoreSnapshotRequest(new(verb, restore, number) { SavedIndex = new(meta.Index) }, payload), cancellation);
     }
 
-    // Before the last step the state has certainly not changed, whatever the outcome of the step.
+    // The state cannot change before the final step, so an unknown outcome of an earlier step is reported as a refusal.
     private static ErrorReply? NothingDone(ServerReply? reply) =>
         reply is ErrorReply { Kind: ServerErrorKind.OutcomeUnknown } error
         ? error with { Kind = ServerErrorKind.Refused, Text = "the leader was lost; nothing was changed" }
@@ -172,7 +175,7 @@ internal static class OperatorSnapshot
                 await (report?.Invoke(sent) ?? Task.CompletedTask).ConfigureAwait(false);
             }
 
-            // The checksum at the end finds damage that has happened since the archive was checked.
+            // The gzip trailer's checksum detects corruption since the archive was validated.
             await gzip.CopyToAsync(Stream.Null, cancellation).ConfigureAwait(false);
             return await parts.EndAsync().ConfigureAwait(false);
         }

@@ -3,10 +3,10 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Sends the parts of a restore, several at a time. A part that overtakes another one is refused without any effect. It is then
-/// sent again, and the rest go one by one.
+/// Pipelines the parts of a restore with a sliding window. A part that arrives out of order is rejected without effect. It is
+/// then retried, and the remaining parts are sent one at a time.
 /// </summary>
-/// <param name="write">Sends the part with a number.</param>
+/// <param name="write">Sends one part, given its sequence number.</param>
 internal sealed class RestoreWindow(Func<ulong, ReadOnlyMemory<byte>, Task<ServerReply>> write)
 {
     private const int PartsMax = 4;
@@ -19,10 +19,12 @@ internal sealed class RestoreWindow(Func<ulong, ReadOnlyMemory<byte>, Task<Serve
     /// <summary>The number of parts so far.</summary>
     public ulong Count { get; private set; }
 
-    /// <summary>The place for the next part.</summary>
+    /// <summary>The buffer for the next part.</summary>
     public Memory<byte> Buffer => _buffer ??= _free.TryPop(out byte[]? free) ? free : new byte[Limits.CommandBytesMax];
 
-    /// <summary>Sends the start of <see cref="Buffer"/>, and waits for room. Returns the error of any part.</summary>
+    /// <summary>
+    /// Sends the start of <see cref="Buffer"/>, and waits for a free slot in the window. Returns the error of any part.
+    /// </summary>
     public Task<ErrorReply?> SendAsync(int length)
     {
         _sent.Enqueue(new Part(Count, _buffer!, length, IsAlone: _sent.Count == 0, write(Count, Buffer[..length])));

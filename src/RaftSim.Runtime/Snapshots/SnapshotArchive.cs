@@ -9,9 +9,9 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// The file in which operators keep the replicated state, with the same structure as Nomad's: a gzip'd tar of
-/// <c>meta.json</c>, <c>state.bin</c> and <c>SHA256SUMS</c>. docs/STORAGE.md describes the format. It is read as a
-/// stream, whatever its size, and <see cref="ArchiveWriter"/> writes it.
+/// The backup file format for the replicated state. It has the same structure as Nomad's: a gzip'd tar of <c>meta.json</c>,
+/// <c>state.bin</c> and <c>SHA256SUMS</c>. docs/STORAGE.md describes the format. It is read as a stream, whatever its size,
+/// and <see cref="ArchiveWriter"/> writes it.
 /// </summary>
 internal static class SnapshotArchive
 {
@@ -32,11 +32,11 @@ internal static class SnapshotArchive
     private const int StateVersion = 1;
     private const int PieceBytes = 256 << 10;
 
-    // Beyond this size, another thread computes the checksum while the next piece is read.
+    // Beyond this size, another thread computes the checksum while the next chunk is read.
     private const int AloneBytesMax = 16 << 20;
 
-    // Nomad does not check the origin of a state, and one that it cannot read ends its server for good. It expects an
-    // object in this member of meta.json, so a text makes it refuse the archive before it changes anything.
+    // Nomad does not check where a state came from, and one that it cannot read takes its server down permanently. It expects
+    // an object in this field of meta.json, so a string makes it reject the archive before it changes anything.
     private const string StopsNomad = "Configuration";
 
     private static ReadOnlySpan<byte> Magic => "RTSIMSTA"u8;
@@ -50,7 +50,7 @@ internal static class SnapshotArchive
         return head;
     }
 
-    /// <summary>Returns the text of <c>meta.json</c>.</summary>
+    /// <summary>Returns the JSON of <c>meta.json</c>.</summary>
     public static string JsonOf(ArchiveMeta meta)
     {
         JsonNode members = JsonSerializer.SerializeToNode(meta, ArchiveJson.Default.ArchiveMeta)!;
@@ -62,13 +62,15 @@ internal static class SnapshotArchive
     public static string Line(byte[] sum, string name) => $"{Convert.ToHexStringLower(sum)}  {name}\n";
 
     /// <summary>
-    /// Reads an archive to its end and checks everything. Throws <see cref="InvalidDataException"/> with the rule that it breaks,
-    /// and <see cref="IOException"/> for a lack of disk space.
+    /// Reads and validates a whole archive. Throws <see cref="InvalidDataException"/> with the reason if it is invalid, and
+    /// <see cref="IOException"/> if disk space is insufficient.
     /// </summary>
     /// <param name="archive">The archive.</param>
-    /// <param name="copy">Receives the archive as it is, with its compression.</param>
-    /// <param name="cancellation">Ends the attempt.</param>
-    /// <param name="server">A server that needs room for the state, which is checked before the state is read.</param>
+    /// <param name="copy">Receives a verbatim, still compressed copy of the archive.</param>
+    /// <param name="cancellation">Cancels the operation.</param>
+    /// <param name="server">
+    /// A server that needs disk space for the state, which is checked before the state is read.
+    /// </param>
     public static async Task<ArchiveMeta> ReadAsync(
         Stream archive, Stream copy, CancellationToken cancellation, IOperator? server = null)
     {
@@ -92,13 +94,13 @@ internal static class SnapshotArchive
         }
         catch (Exception e) when (e is InvalidDataException or EndOfStreamException or JsonException)
         {
-            throw new InvalidDataException("it is not an archive, or it is damaged", e);
+            throw new InvalidDataException("it is not an archive, or it is corrupt", e);
         }
 
         return meta with { Contents = state.End() };
     }
 
-    /// <summary>Returns the tar in an archive. Disposing it leaves the archive open.</summary>
+    /// <summary>Returns the decompressed tar stream of an archive. Disposing it leaves the archive open.</summary>
     public static GZipStream Unpack(Stream archive) =>
         new(new BufferedStream(archive, PieceBytes), CompressionMode.Decompress, leaveOpen: true);
 

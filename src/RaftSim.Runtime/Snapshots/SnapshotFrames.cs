@@ -4,10 +4,12 @@ using RaftSim.Server;
 
 namespace RaftSim.Runtime;
 
-/// <summary>The kinds of <see cref="SnapshotFrames"/>. The numbers are sent, so they must never change.</summary>
+/// <summary>
+/// The kinds of <see cref="SnapshotFrames"/>. The values are part of the wire format, so they must never change.
+/// </summary>
 internal enum FrameKind : byte
 {
-    /// <summary>A saved state begins, or begins again. Index and term in 8 bytes each, then the state machine's name.</summary>
+    /// <summary>A saved state starts or restarts. Index and term in 8 bytes each, then the state machine's name.</summary>
     Begin = 1,
 
     /// <summary>The next bytes of the state.</summary>
@@ -19,18 +21,19 @@ internal enum FrameKind : byte
     /// <summary>The request has failed. The reason, in UTF-8.</summary>
     Failure = 4,
 
-    /// <summary>The bytes of a restore that were sent, and all its bytes, in 8 bytes each.</summary>
+    /// <summary>Restore progress: bytes sent and total bytes, in 8 bytes each.</summary>
     Progress = 5,
 }
 
 /// <summary>
-/// The reply to a save or restore for a caller that accepts <see cref="MediaType"/>. An archive cannot be sent before it is
-/// complete, but frames can. Each has its kind, its length and a CRC-32C of these and its content, and then the content.
+/// The framed response to a save or restore, for a client that accepts <see cref="MediaType"/>. An archive cannot be sent
+/// before it is complete, but frames can be streamed. A frame is its kind, its length, a CRC-32C over these and the
+/// content, and then the content.
 /// </summary>
-/// <param name="stream">The body of the reply.</param>
+/// <param name="stream">The response body.</param>
 internal sealed class SnapshotFrames(Stream stream)
 {
-    /// <summary>The name of the format, with its number.</summary>
+    /// <summary>The media type, including the format version.</summary>
     public const string MediaType = "application/vnd.raftsim.snapshot-frames.v1";
 
     private const int ChecksumOffset = 1 + sizeof(int);
@@ -66,11 +69,12 @@ internal sealed class SnapshotFrames(Stream stream)
 
     /// <summary>
     /// Reads to the end. Returns the server's reason for a failure, or <see langword="null"/> for success. Throws
-    /// <see cref="InvalidDataException"/> for damage, and <see cref="EndOfStreamException"/> if the reply breaks off.
+    /// <see cref="InvalidDataException"/> for corruption, and <see cref="EndOfStreamException"/> if the response is
+    /// truncated.
     /// </summary>
-    /// <param name="take">Gets the parts of a saved state; <see langword="null"/> for a restore.</param>
-    /// <param name="report">Gets the progress of a restore.</param>
-    /// <param name="cancellation">Ends the wait.</param>
+    /// <param name="take">Receives the parts of a saved state; <see langword="null"/> for a restore.</param>
+    /// <param name="report">Receives the progress of a restore.</param>
+    /// <param name="cancellation">Cancels the read.</param>
     public async Task<string?> ReadAsync(
         Func<SavedPartReply, Task>? take, Action<long, long>? report, CancellationToken cancellation)
     {
@@ -106,7 +110,7 @@ internal sealed class SnapshotFrames(Stream stream)
         }
     }
 
-    private static InvalidDataException Damaged() => new("the reply was damaged on its way");
+    private static InvalidDataException Damaged() => new("the response was corrupted in transit");
 
     private static ulong NumberIn(byte[] pair, int place) =>
         BinaryPrimitives.ReadUInt64LittleEndian(pair.AsSpan(place * sizeof(long)));

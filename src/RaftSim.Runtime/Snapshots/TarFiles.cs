@@ -4,9 +4,9 @@ using System.Text;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Reads the files of a tar, one after another, and writes their headers. The reader of .NET cannot be used: it reserves the size
-/// that an extended header claims, up to 2 GiB, before it returns anything. Throws <see cref="InvalidDataException"/> or
-/// <see cref="EndOfStreamException"/> for damage. Source: POSIX, "ustar Interchange Format".
+/// Reads the files of a tar, one after another, and writes their headers. .NET's TarReader cannot be used: it allocates the
+/// size that an extended header claims, up to 2 GiB, before it returns anything. Throws <see cref="InvalidDataException"/>
+/// or <see cref="EndOfStreamException"/> for corrupt input. Source: POSIX, "ustar Interchange Format".
 /// </summary>
 /// <param name="tar">The bytes. The caller checks their integrity.</param>
 internal sealed class TarFiles(Stream tar)
@@ -19,7 +19,7 @@ internal sealed class TarFiles(Stream tar)
     // Extended headers, which programs add for times and owners, are skipped up to this size in total.
     private const int ExtendedBytesMax = 1 << 16;
 
-    // A larger size does not fit into 11 octal digits. As in GNU tar, it is a binary number after this mark.
+    // A larger size does not fit into 11 octal digits. As in GNU tar, it is a binary number after this marker.
     private const long OctalMax = (8L << 30) - 1;
     private const uint BinaryMark = 0x8000_0000;
 

@@ -5,8 +5,8 @@ using System.Net.Sockets;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// The parts of a server's address: <c>10.0.0.1:4647</c>, <c>[fd00::1]:4647</c> or <c>host.example:4647</c>. A name is
-/// looked up at every connect, because its addresses may change.
+/// The parts of a server's address: <c>10.0.0.1:4647</c>, <c>[fd00::1]:4647</c> or <c>host.example:4647</c>. A host name is
+/// resolved on every connect, because its addresses may change.
 /// </summary>
 internal sealed record TcpAddress(string Host, int Port)
 {

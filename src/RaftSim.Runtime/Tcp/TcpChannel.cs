@@ -9,7 +9,7 @@ namespace RaftSim.Runtime;
 /// <param name="socket">The connected socket.</param>
 internal sealed class TcpChannel(Socket socket) : TransportChannel
 {
-    /// <summary>The first byte of every TLS connection: a record of the handshake. Source: RFC 8446, section 5.1.</summary>
+    /// <summary>The first byte of every TLS connection: the handshake record type. Source: RFC 8446, section 5.1.</summary>
     public const byte TlsHandshake = 22;
 
     private TlsWire? _wire;
@@ -21,8 +21,8 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
     public override bool IsSecure => _tls is not null;
 
     /// <summary>
-    /// Waits for data in place of the runtime, until it is set to <see langword="null"/>. Each wait may continue on its
-    /// thread.
+    /// While set, reads wait for readability through the acceptor instead of .NET's async socket engine. Continuations may then
+    /// run on the acceptor's thread.
     /// </summary>
     public TcpGreeter? Greeter
     {
@@ -34,7 +34,7 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
         }
     }
 
-    /// <summary>Whether the other side begins with TLS. Waits for its first byte and leaves it there.</summary>
+    /// <summary>Whether the peer starts a TLS handshake. Waits for the first byte and peeks at it.</summary>
     public async Task<bool> BeginsWithTlsAsync(CancellationToken cancellation)
     {
         await Greeter!.WhenReadableAsync(socket, cancellation).ConfigureAwait(false);
@@ -43,13 +43,15 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
     }
 
     /// <summary>
-    /// Starts TLS on a connection that the other side has made. Throws <see cref="TcpHandshakeException"/> if that fails.
+    /// Performs the server side of the TLS handshake on an inbound connection. Throws <see cref="TcpHandshakeException"/>
+    /// if that fails.
     /// </summary>
     public Task AcceptTlsAsync(TlsCertificates certificates, CancellationToken cancellation) => SecureAsync(
         (tls, refused) => tls.AuthenticateAsServerAsync(certificates.OfListener(refused), cancellation));
 
     /// <summary>
-    /// Starts TLS on a connection that this side has made. Throws <see cref="TcpHandshakeException"/> if that fails.
+    /// Performs the client side of the TLS handshake on an outbound connection. Throws <see cref="TcpHandshakeException"/>
+    /// if that fails.
     /// </summary>
     public Task OfferTlsAsync(TlsCertificates certificates, CancellationToken cancellation) => SecureAsync(
         (tls, refused) => tls.AuthenticateAsClientAsync(certificates.OfDialer(refused), cancellation));
@@ -76,13 +78,13 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
         return await socket.ReceiveAsync(buffer, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Receives data on a thread that has nothing else to do; 0 at the end of the connection.</summary>
+    /// <summary>Blocking receive for a dedicated thread; returns 0 at the end of the connection.</summary>
     public int Receive(Memory<byte> buffer)
     {
         if (_tls is null)
         {
-            // The handshake may have left the socket in the mode that does not block. A plain read would then register it
-            // for events, and wait for another thread that gets the events of all sockets.
+            // The handshake may have left the socket in non-blocking mode. A plain read would then register it with the async
+            // socket engine, and depend on the engine's shared event thread.
             _ = socket.Poll(Timeout.InfiniteTimeSpan, SelectMode.SelectRead);
             int count = socket.Receive(buffer.Span, SocketFlags.None, out SocketError error);
             return error == SocketError.Success ? count : 0;
@@ -154,7 +156,8 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
         _tls?.Dispose();
     }
 
-    // Returns the bytes to send for some data, which are valid until the next call. After the first call, nothing else may send.
+    // Returns the wire bytes for the data (encrypted under TLS), valid until the next call. After the first call, all sends
+    // must go through this method.
     private ReadOnlyMemory<byte> Encode(ReadOnlyMemory<byte> data)
     {
         if (_tls is null)
@@ -170,7 +173,7 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
         }
         catch (Exception fault) when (fault is IOException or InvalidOperationException)
         {
-            // The reader notices the end and does the rest.
+            // The reader detects the closed connection and cleans up.
             Close();
             throw new ObjectDisposedException("the connection has ended", fault);
         }
@@ -188,7 +191,7 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
         }
         catch (Exception fault)
         {
-            // This releases the memory of the handshake at once, also when its time is over.
+            // Releases the handshake's memory immediately, also after a timeout.
             await tls.DisposeAsync().ConfigureAwait(false);
             if (fault is not (IOException or AuthenticationException or SocketException or CryptographicException))
             {

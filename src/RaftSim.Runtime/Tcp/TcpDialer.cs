@@ -3,25 +3,25 @@ using System.Net.Sockets;
 
 namespace RaftSim.Runtime;
 
-/// <summary>Makes connections to one server, which may have several addresses.</summary>
+/// <summary>Opens connections to one server, which may have several addresses.</summary>
 /// <param name="owner">The transport, for its options and its clock.</param>
 /// <param name="name">The server's address, as it appears in envelopes.</param>
 /// <param name="routes">The IP addresses of that name.</param>
 internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoutes routes)
 {
-    // An address gets at least a quarter of the time. If some addresses were not tried, the next attempt begins with
+    // An address gets at least a quarter of the connect timeout. If some addresses were not tried, the next attempt begins with
     // them.
     private const int AddressesAtOnce = 4;
 
     private bool _isWithoutTls;
 
     /// <summary>
-    /// Tries the addresses of the server's name until one answers as a server. Each gets its share of the remaining
-    /// time, so that one without an answer leaves some for the next. Throws <see cref="IOException"/> with the reasons
-    /// when no address answers. Its inner exception is a refusal if no process listens at any of them.
+    /// Tries each resolved address until one completes the handshake. The remaining timeout is divided among them, so that
+    /// an unresponsive address leaves time for the next. Throws <see cref="IOException"/> with the reasons if all fail. Its
+    /// inner exception is a connection-refused error if no process listens at any of them.
     /// </summary>
     /// <param name="purpose">The purpose of the connection, as defined by <see cref="TcpHandshake"/>.</param>
-    /// <param name="closing">Ends the attempt.</param>
+    /// <param name="closing">Cancels the attempt.</param>
     public async Task<TransportChannel> ConnectAsync(string purpose, CancellationToken closing)
     {
         using CancellationTokenSource timeout = new(owner.Options.ConnectTimeout, owner.Time);
@@ -64,7 +64,7 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
             }
             catch (Exception fault)
             {
-                string reason = fault is OperationCanceledException ? $"no answer within {Rounded(share)}" : fault.Message;
+                string reason = fault is OperationCanceledException ? $"no response within {Rounded(share)}" : fault.Message;
                 if (fault is SocketException { SocketErrorCode: SocketError.ConnectionRefused } refused)
                 {
                     refusal = refused;
@@ -75,7 +75,7 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
             }
         }
 
-        // Without a reason, resolving the name took all the time.
+        // No failure was recorded, so name resolution used up the timeout.
         throw reasons.Count == 0
             ? new OperationCanceledException(cancellation)
             : new IOException(
@@ -138,8 +138,7 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
         }
     }
 
-    // The upgrade mode must stay on while a server uses no TLS, so the operator must know of each. This is logged only when
-    // it is news.
+    // Upgrade mode must stay on while any server lacks TLS, so the operator needs to know which ones do. Logged only on change.
     private void NoteTls(IPEndPoint candidate, bool isMissing)
     {
         if (Interlocked.Exchange(ref _isWithoutTls, isMissing) != isMissing)

@@ -6,7 +6,7 @@ using RaftSim.Wire;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Outgoing frames, one after another, so that all waiting ones leave in one call. A frame begins with the length of
+/// Buffers outgoing frames contiguously, so that all queued frames are sent in one call. A frame begins with the length of
 /// the body and its CRC-32C, four bytes each, little endian. The body follows, as <see cref="WireCodec"/> writes it.
 /// </summary>
 internal sealed class TcpFrameBuffer : IBufferWriter<byte>
@@ -52,7 +52,7 @@ internal sealed class TcpFrameBuffer : IBufferWriter<byte>
     }
 
     /// <summary>
-    /// Writes the checksums. <see cref="Append"/> does not do this, because it runs on the server's own thread.
+    /// Writes the checksums. <see cref="Append"/> does not do this, because it runs on the server's loop thread.
     /// </summary>
     public void Seal()
     {

@@ -1,9 +1,9 @@
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Limits the memory of incomplete frames, for all incoming connections together. When it is used up, the connection
-/// with the oldest such frame loses its share and is closed. Connections that have not delivered a frame yet go first,
-/// so that strangers cannot keep a server's frames out. Thread-safe.
+/// A memory budget for incomplete frames, shared by all inbound connections. When it is exhausted, the connection with the
+/// oldest incomplete frame is evicted and closed. Connections that have not delivered a frame yet are evicted first, so that
+/// unknown clients cannot starve real servers. Thread-safe.
 /// </summary>
 /// <param name="bytesMax">The limit; at least the largest frame, so that any single frame fits.</param>
 internal sealed class TcpFrameMemory(long bytesMax)
@@ -13,14 +13,14 @@ internal sealed class TcpFrameMemory(long bytesMax)
 
     private readonly Lock _gate = new();
 
-    // The shares that hold memory, the one with the oldest frame first.
+    // The accounts that hold memory, oldest frame first.
     private readonly LinkedList<Share> _holders = [];
 
-    // Blocks are reused, because garbage of this size would stay for a long time before the runtime collects it.
+    // Blocks are pooled, because garbage of this size would stay for a long time before the runtime collects it.
     private readonly Stack<byte[]> _free = [];
     private long _held;
 
-    /// <summary>The number of bytes held.</summary>
+    /// <summary>The number of bytes reserved.</summary>
     public long Held
     {
         get
@@ -32,8 +32,8 @@ internal sealed class TcpFrameMemory(long bytesMax)
         }
     }
 
-    /// <summary>Creates the share of one connection.</summary>
-    /// <param name="lost">Called when the share is taken away; closes the connection.</param>
+    /// <summary>Creates the account for one connection.</summary>
+    /// <param name="lost">Called when the account is evicted; closes the connection.</param>
     public Share NewShare(Action lost) => new(this, lost);
 
     /// <summary>Releases half of the unused blocks to the garbage collector. Called periodically.</summary>
@@ -117,10 +117,10 @@ internal sealed class TcpFrameMemory(long bytesMax)
         }
     }
 
-    // Returns the share to take away next, which may be the one that asks for more memory.
+    // Returns the next account to evict, which may be the one that is requesting memory.
     private Share? Weakest() => _holders.FirstOrDefault(share => !share.IsProven) ?? _holders.First?.Value;
 
-    /// <summary>The memory of one connection. The connection's reader calls its methods.</summary>
+    /// <summary>The memory reserved by one connection. The connection's reader calls its methods.</summary>
     internal sealed class Share
     {
         private readonly TcpFrameMemory _memory;
@@ -133,17 +133,17 @@ internal sealed class TcpFrameMemory(long bytesMax)
         }
 
         /// <summary>
-        /// Whether the connection has delivered a frame. It then loses its share only after all that have not.
+        /// Whether the connection has delivered a frame. If so, it is evicted only after all connections that have not.
         /// </summary>
         public bool IsProven { get; set; }
 
         /// <summary>
-        /// The blocks of this share. The reader keeps them until it releases them, even when the share is lost, because
-        /// the system may be writing to them.
+        /// The blocks of this account. The reader keeps them until it releases them, even after eviction, because a pending
+        /// receive may still write to them.
         /// </summary>
         public List<byte[]> Blocks { get; } = [];
 
-        // The memory uses these while it holds its gate.
+        // Used by TcpFrameMemory under its lock.
         internal Action Lost { get; }
 
         internal LinkedListNode<Share> Node { get; }
@@ -152,10 +152,10 @@ internal sealed class TcpFrameMemory(long bytesMax)
 
         internal long Bytes { get; set; }
 
-        /// <summary>Counts an array that belongs to the reader; false when the share was taken away.</summary>
+        /// <summary>Reserves budget for an array that the reader allocates; false when the account was evicted.</summary>
         public bool TryHold(int bytes) => _memory.TryHold(this, bytes, needsBlock: false);
 
-        /// <summary>Adds a block; false when the share was taken away.</summary>
+        /// <summary>Adds a block; false when the account was evicted.</summary>
         public bool TryAddBlock() => _memory.TryHold(this, BlockBytes, needsBlock: true);
 
         /// <summary>Releases everything.</summary>

@@ -8,8 +8,9 @@ namespace RaftSim.Runtime;
 /// <see cref="Space"/>. Each body has its own array, because log entries remain slices of it permanently.
 /// </summary>
 /// <remarks>
-/// A header is only a claim, so it reserves at most as much memory as one frame of this connection has already filled. A
-/// longer body is collected in blocks and copied once it is complete. All others are read directly into their array.
+/// The length in a header is untrusted, so the reader preallocates at most the size of the largest frame that this connection
+/// has delivered. A longer body is collected in blocks and copied once it is complete. All others are read directly into their
+/// array.
 /// </remarks>
 /// <param name="memory">Limits the memory of an incomplete frame.</param>
 internal sealed class TcpFrameReader(TcpFrameMemory.Share memory)
@@ -35,10 +36,10 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Share memory)
     /// <summary>The error in the stream. After an error nothing can be read from it.</summary>
     public string? Fault { get; private set; }
 
-    /// <summary>Whether a frame has begun and not ended.</summary>
+    /// <summary>Whether a frame is partially received.</summary>
     public bool IsInFrame => _length > 0 || _end > _start;
 
-    /// <summary>The space for the next bytes; never empty after <see cref="TryTake"/> has returned false.</summary>
+    /// <summary>The buffer for the next receive; never empty after <see cref="TryTake"/> has returned false.</summary>
     public Memory<byte> Space => _length == 0 ? _buffer.AsMemory(_end) : _body?.AsMemory(_filled) ?? BlockSpace();
 
     /// <summary>Reports the number of bytes that were written to <see cref="Space"/>.</summary>
@@ -54,7 +55,9 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Share memory)
         }
     }
 
-    /// <summary>Takes the next body; false when more bytes are needed, or there is a <see cref="Fault"/>.</summary>
+    /// <summary>
+    /// Returns the next complete body; false when more bytes are needed, or there is a <see cref="Fault"/>.
+    /// </summary>
     public bool TryTake([NotNullWhen(true)] out byte[]? body)
     {
         body = null;

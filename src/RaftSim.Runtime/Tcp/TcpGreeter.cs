@@ -4,14 +4,14 @@ using System.Net.Sockets;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Accepts connections and waits for their first bytes, on one thread. The runtime's own way to wait registers a socket for
-/// events until it is closed, so each later message would also wake threads that have nothing to do with it.
+/// Accepts connections and waits for their first bytes with Socket.Select on a dedicated thread. .NET's async I/O would keep a
+/// socket registered with its event engine until it is closed, so each later message would also wake unrelated threads.
 /// </summary>
 internal sealed class TcpGreeter : IDisposable
 {
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(1);
 
-    // Sends datagrams to itself. Each ends the current wait, so that a new one begins immediately.
+    // A loopback socket connected to itself. A datagram interrupts Select, so that it restarts immediately with the new sockets.
     private readonly Socket _bell = NewBell();
     private readonly Socket _listener;
     private readonly Action<Socket> _accepted;
@@ -24,8 +24,8 @@ internal sealed class TcpGreeter : IDisposable
     /// <summary>Prepares the thread, which <see cref="Start"/> starts.</summary>
     /// <param name="name">The name of the thread.</param>
     /// <param name="listener">The listening socket, which the caller owns.</param>
-    /// <param name="accepted">Takes each new connection, on the greeter's thread.</param>
-    /// <param name="failed">Called when accepting fails. Returns the pause before the next attempt.</param>
+    /// <param name="accepted">Called for each new connection, on the acceptor's thread.</param>
+    /// <param name="failed">Called when accepting fails. Returns the backoff before the next attempt.</param>
     public TcpGreeter(string name, Socket listener, Action<Socket> accepted, Func<SocketException, TimeSpan> failed)
     {
         _listener = listener;
@@ -38,8 +38,8 @@ internal sealed class TcpGreeter : IDisposable
     public void Start() => _thread.Start();
 
     /// <summary>
-    /// Completes when there is something to read, or the connection has ended. What follows may run on the greeter's thread, so
-    /// it must not take long.
+    /// Completes when there is something to read, or the connection has ended. The continuation may run on the acceptor's
+    /// thread, so it must be short.
     /// </summary>
     public async Task WhenReadableAsync(Socket socket, CancellationToken cancellation)
     {
@@ -68,7 +68,7 @@ internal sealed class TcpGreeter : IDisposable
         }
     }
 
-    /// <summary>Ends the thread and waits for its end. Waits that are left never complete.</summary>
+    /// <summary>Stops and joins the thread. Pending waits never complete.</summary>
     public void Dispose()
     {
         _closing.Set();
@@ -144,7 +144,7 @@ internal sealed class TcpGreeter : IDisposable
             {
                 if (IsClosed(socket))
                 {
-                    // Its owner finds out by reading, and then no longer waits.
+                    // The owner detects the closed socket on its next read, and stops waiting.
                     ThreadPool.UnsafeQueueUserWorkItem(static one => one.TrySetResult(), readable, preferLocal: false);
                 }
             }
@@ -178,7 +178,7 @@ internal sealed class TcpGreeter : IDisposable
         }
         catch (Exception)
         {
-            // The greeter is closing, or a logger has failed. Neither may end the process.
+            // The acceptor is closing, or a logger has thrown. Neither may crash the process.
             socket?.Dispose();
         }
     }

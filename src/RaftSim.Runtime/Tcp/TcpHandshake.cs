@@ -5,16 +5,16 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// The one line that each side of a new connection sends, so that neither treats a stranger as a server:
-/// <c>RaftSim 1 control</c>, answered by <c>RaftSim 1 ok</c>. The number is the version of the framing. A server that does
-/// not know it answers with its own version and closes the connection.
+/// The one-line handshake that each side of a new connection sends, so that neither mistakes an unrelated program for a server:
+/// request <c>RaftSim 1 control</c>, response <c>RaftSim 1 ok</c>. The number is the framing version. A server that does not
+/// support it responds with its own version and closes the connection.
 /// </summary>
 internal static class TcpHandshake
 {
     private const string Magic = "RaftSim";
     private const string Version = "1";
 
-    // In place of a version, to a server that uses no TLS.
+    // Sent instead of a version to a peer that connects without TLS.
     private const string NeedsTls = "TLS";
     private const int LineBytesMax = 64;
 
@@ -27,8 +27,7 @@ internal static class TcpHandshake
     public static string NameOf(Lane lane) => LaneNames[(int)lane];
 
     /// <summary>
-    /// Introduces this server on a connection that it made. Throws <see cref="TcpHandshakeException"/> when it is
-    /// refused.
+    /// Performs the handshake on an outbound connection. Throws <see cref="TcpHandshakeException"/> if the peer rejects it.
     /// </summary>
     public static async Task IntroduceAsync(TransportChannel channel, string purpose, CancellationToken cancellation)
     {
@@ -47,10 +46,10 @@ internal static class TcpHandshake
         {
             if (words is null)
             {
-                // With TLS 1.3 the other side checks our certificate when TLS has already begun for us.
+                // With TLS 1.3, the peer validates our certificate only after our side of the TLS handshake has completed.
                 throw new TcpHandshakeException(channel.IsSecure
                     ? "it does not accept the certificate of this server; its log says why"
-                    : "it closed the connection without an answer");
+                    : "it closed the connection without a response");
             }
 
             throw new TcpHandshakeException("the program at that address is not a RaftSim server");
@@ -70,13 +69,13 @@ internal static class TcpHandshake
     }
 
     /// <summary>
-    /// Reads the introduction on an incoming connection and answers it. Throws <see cref="TcpHandshakeException"/> to
-    /// refuse it.
+    /// Reads the handshake on an inbound connection and responds. Throws <see cref="TcpHandshakeException"/> to reject the
+    /// connection.
     /// </summary>
     /// <param name="channel">The connection.</param>
     /// <param name="takesStreams">Whether this server accepts streams.</param>
     /// <param name="needsTls">Whether this server accepts only connections with TLS.</param>
-    /// <param name="cancellation">Ends the wait.</param>
+    /// <param name="cancellation">Cancels the handshake.</param>
     /// <returns>The lane of the connection; <see langword="null"/> for a stream.</returns>
     public static async Task<Lane?> ReceiveAsync(
         TransportChannel channel, bool takesStreams, bool needsTls, CancellationToken cancellation)
@@ -89,7 +88,7 @@ internal static class TcpHandshake
 
         if (needsTls && !channel.IsSecure)
         {
-            // A server of an older release logs this as a version that it does not speak.
+            // A server of an older release logs this as a version that it does not support.
             await SendLineAsync(channel, "refused", cancellation, NeedsTls).ConfigureAwait(false);
             throw new TcpHandshakeException("the other side does not use TLS, which this server requires")
             {
@@ -121,8 +120,8 @@ internal static class TcpHandshake
         TransportChannel channel, string word, CancellationToken cancellation, string version = Version) =>
         channel.SendAsync(Encoding.ASCII.GetBytes($"{Magic} {version} {word}\n"), cancellation);
 
-    // Each side sends only one line before the other has answered. Returns null when the other side closed the
-    // connection without sending anything.
+    // Neither side sends more than one line before its peer has responded. Returns null if the peer closed the connection
+    // without sending anything.
     private static async Task<string[]?> ReadLineAsync(TransportChannel channel, CancellationToken cancellation)
     {
         byte[] line = new byte[LineBytesMax];
@@ -142,14 +141,14 @@ internal static class TcpHandshake
             }
         }
 
-        // The words may appear in the log, and no server sends other characters.
+        // Accepts only printable ASCII: the tokens may be logged, and no server sends other characters.
         return line.AsSpan(0, length - 1).ContainsAnyExceptInRange((byte)' ', (byte)'~')
             ? []
             : Encoding.ASCII.GetString(line, 0, length - 1).Split(' ');
     }
 }
 
-/// <summary>A connection was refused before anything was sent over it.</summary>
+/// <summary>A connection was rejected during its handshake.</summary>
 internal sealed class TcpHandshakeException : Exception
 {
     public TcpHandshakeException(string message) : base(message) { }
@@ -163,7 +162,7 @@ internal sealed class TcpHandshakeException : Exception
     /// </summary>
     public bool IsEarly { get; init; }
 
-    /// <summary>Whether TLS was offered, and the other side ended the connection without a word.</summary>
+    /// <summary>Whether TLS was offered, and the peer closed the connection without sending anything.</summary>
     public bool IsWithoutTls { get; init; }
 
     /// <summary>The cause under which the log counts it.</summary>

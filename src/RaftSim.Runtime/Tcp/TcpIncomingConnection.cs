@@ -5,9 +5,9 @@ using RaftSim.Wire;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// A connection from another server: first the handshake, then messages until it ends. After the first message, control
-/// and bulk connections get a thread that blocks in the read. That halves the time to the callback and does not depend
-/// on the thread pool. The pool reads all other connections.
+/// A connection from another server: first the handshake, then messages until it ends. After the first message, control and
+/// bulk connections get a dedicated thread for blocking reads. That halves the latency to the callback and does not depend on
+/// the thread pool. The pool reads all other connections.
 /// </summary>
 internal sealed class TcpIncomingConnection
 {
@@ -33,7 +33,7 @@ internal sealed class TcpIncomingConnection
         Remote = remote;
     }
 
-    /// <summary>The other end's address, human-readable.</summary>
+    /// <summary>The remote address, human-readable.</summary>
     public string Remote { get; }
 
     /// <summary>The number of the connection, in the order in which the transport accepted them.</summary>
@@ -45,12 +45,12 @@ internal sealed class TcpIncomingConnection
     public bool IsProven => _isStream || _progress.Frames > 0;
 
     /// <summary>
-    /// The time when a frame was last noticed, as a timestamp of the transport's clock. The traffic of streams is not
-    /// visible here, so they always count as active.
+    /// The time when a frame was last observed, as a timestamp of the transport's clock. The traffic of streams is not visible
+    /// here, so they always count as active.
     /// </summary>
     public long LastActive => _isStream ? long.MaxValue : _progress.LastActive;
 
-    /// <summary>Whether the transport has ended the connection.</summary>
+    /// <summary>Whether the transport has rejected and closed the connection.</summary>
     public bool IsDismissed => Volatile.Read(ref _isDismissed) == 1;
 
     /// <summary>Serves the connection until it ends; never throws.</summary>
@@ -86,7 +86,7 @@ internal sealed class TcpIncomingConnection
         }
         catch (Exception fault) when (fault is SocketException or ObjectDisposedException)
         {
-            // The other side has gone. It will connect again when it has something to send.
+            // The peer has disconnected. It will reconnect when it has something to send.
             TcpTransport.Log.Gone(_owner.Logger, Remote, fault.Message);
         }
         catch (Exception fault)
@@ -100,10 +100,10 @@ internal sealed class TcpIncomingConnection
         }
     }
 
-    /// <summary>Ends the connection.</summary>
+    /// <summary>Closes the connection.</summary>
     public void Close() => _channel.Close();
 
-    /// <summary>Ends the connection and logs the reason, unless it was ended before.</summary>
+    /// <summary>Closes the connection and logs the reason, unless it was already rejected.</summary>
     public void Dismiss(TcpRefusal cause, string reason)
     {
         if (Interlocked.Exchange(ref _isDismissed, 1) == 0)
@@ -118,7 +118,7 @@ internal sealed class TcpIncomingConnection
     }
 
     /// <summary>
-    /// Ends the connection when its first frame or the rest of one is overdue. Called by one thread at a time.
+    /// Closes the connection if its first frame, or the remainder of a frame, has timed out. Must not be called concurrently.
     /// </summary>
     public void Check()
     {
@@ -131,7 +131,7 @@ internal sealed class TcpIncomingConnection
         }
     }
 
-    // The connection keeps its place among the others until the new owner disposes the stream.
+    // The connection counts toward the connection limit until the new owner disposes the stream.
     private async Task HandOverAsync()
     {
         _isStream = true;
@@ -142,8 +142,8 @@ internal sealed class TcpIncomingConnection
         }
     }
 
-    // Reads the handshake and the first message. There are few threads, and strangers must not get them. Returns null when
-    // the connection has ended.
+    // Reads the handshake and the first message. Reader threads are scarce, so unknown clients must not get one. Returns null
+    // when the connection has ended.
     private async Task<Lane?> GreetAsync()
     {
         if (_channel is TcpChannel tcp)
@@ -158,7 +158,7 @@ internal sealed class TcpIncomingConnection
             _progress.Waiting(_reader.IsInFrame);
             int count = await _channel.ReceiveAsync(_reader.Space, _owner.Closing).ConfigureAwait(false);
 
-            // The receiver of a message may take its time.
+            // Leaves the acceptor's thread, because the message callback may be slow.
             await Task.Yield();
             if (count == 0 || !TryTake(count))
             {

@@ -10,7 +10,7 @@ internal sealed class TcpPeer
     private readonly TcpTransport _owner;
     private readonly TcpRoutes _routes;
 
-    // Why the address could not be reached since the last connection, each reason once.
+    // The distinct reasons for connect failures since the last successful connection.
     private readonly SortedSet<string> _reasons = new(StringComparer.Ordinal);
     private ServerAddress _lastMisrouted;
     private int _isResolving;
@@ -35,7 +35,7 @@ internal sealed class TcpPeer
         (int)envelope.Lane < _lanes.Length && _lanes[(int)envelope.Lane].TrySend(envelope);
 
     /// <summary>
-    /// Ends the connections and continues with the next address of the name. If it has only one, returns false and looks it up
+    /// Drops the connections and fails over to the host name's next address. If it has only one, returns false and resolves it
     /// again.
     /// </summary>
     public bool Reroute()
@@ -52,8 +52,8 @@ internal sealed class TcpPeer
     }
 
     /// <summary>
-    /// Notes that this peer's messages for another address arrive here. The report that tells it so must not follow the same
-    /// stale DNS records.
+    /// Records that this peer's messages for another address arrive here. The announcement that notifies the peer must not
+    /// follow the same stale DNS records.
     /// </summary>
     public void NoteMisrouted(ServerAddress intended)
     {
@@ -77,14 +77,14 @@ internal sealed class TcpPeer
     /// <summary>The time when something was last sent, as a timestamp of the transport's clock.</summary>
     public long UsedAt => _lanes.Max(lane => lane.UsedAt);
 
-    /// <summary>Returns the number of messages that wait in each lane.</summary>
+    /// <summary>Returns the number of messages queued in each lane.</summary>
     public IEnumerable<(ServerAddress Peer, Lane Lane, int Messages)> Queues() =>
         _lanes.Select(lane => (Name, lane.Lane, lane.Depth));
 
     /// <summary>Closes all connections permanently. Completes when all their work has ended.</summary>
     public Task CloseAsync() => Task.WhenAll(_lanes.Select(lane => lane.CloseAsync()));
 
-    /// <summary>Reports that a connection was made. This is logged only when it is news.</summary>
+    /// <summary>Reports that a connection was made. Logged only after a failure.</summary>
     public void Reached()
     {
         bool isNews;
@@ -100,7 +100,7 @@ internal sealed class TcpPeer
         }
     }
 
-    /// <summary>Reports that a connection could not be made. This is logged only when it is news, as another reason is.</summary>
+    /// <summary>Reports that a connection could not be made. Each distinct reason is logged once per outage.</summary>
     public void Unreached(string reason)
     {
         bool isNews;
@@ -117,7 +117,7 @@ internal sealed class TcpPeer
         _owner.TellUnreachable(Name);
     }
 
-    // Only on evidence of a wrong route: a connection that works must outlast a wrong answer from DNS.
+    // Called only on evidence of misrouting: a working connection must survive a wrong DNS response.
     private void DropStaleConnections()
     {
         if (_routes.IsName && Interlocked.Exchange(ref _isResolving, 1) == 0)

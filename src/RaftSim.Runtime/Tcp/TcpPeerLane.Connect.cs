@@ -2,7 +2,7 @@ using System.Net.Sockets;
 
 namespace RaftSim.Runtime;
 
-/// <summary>Creates connections, and notices their end.</summary>
+/// <summary>Opens connections and detects when they close.</summary>
 internal sealed partial class TcpPeerLane
 {
     private async Task ConnectAsync()
@@ -66,8 +66,8 @@ internal sealed partial class TcpPeerLane
         _peer.Unreached(reason);
     }
 
-    // The other side sends nothing after the handshake, so any result of this read means the end of the connection.
-    // Noticing it immediately saves the next message.
+    // The peer sends nothing after the handshake, so any result of this read means that the connection has ended. Detecting
+    // that immediately avoids losing the next message.
     private async Task WatchAsync(TransportChannel channel)
     {
         string reason = "the other side closed it";
@@ -90,8 +90,8 @@ internal sealed partial class TcpPeerLane
         }
     }
 
-    // A connection that ends may mean that the other process has. If it led, this must be known soon, so connect again
-    // without waiting for something to send.
+    // A closed connection may mean that the peer's process has died. If it was the leader, that must be detected quickly, so
+    // reconnect without waiting for a message to send.
     private async Task FindOutAsync()
     {
         TimeSpan pause;

@@ -5,9 +5,8 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// The queue and the connection of one lane to one address. A connection is made only when there is something to send,
-/// and after a failure only when the pause is over. So a server to which nothing is sent gets no connection.
-/// Thread-safe.
+/// The send queue and the connection of one lane to one address. It connects lazily, only when there is something to send, and
+/// after a failure only once the backoff has elapsed. So a server to which nothing is sent gets no connection. Thread-safe.
 /// </summary>
 internal sealed partial class TcpPeerLane
 {
@@ -18,7 +17,7 @@ internal sealed partial class TcpPeerLane
     private readonly Prng _prng;
     private readonly CancellationTokenSource _closing;
 
-    // The gate protects these.
+    // Guarded by _gate.
     private TcpFrameBuffer _pending = new();
     private TransportChannel? _channel;
     private bool _isConnecting;
@@ -34,7 +33,7 @@ internal sealed partial class TcpPeerLane
     private Task _connecting = Task.CompletedTask;
     private Task _watching = Task.CompletedTask;
 
-    // While this is set, _sending belongs to the sender's thread, or to a send that the system completes.
+    // While this is set, _sending belongs to the sender's thread, or to a pending asynchronous send.
     private bool _isScheduled;
     private Task _finishing = Task.CompletedTask;
     private TcpFrameBuffer _sending = new();
@@ -55,19 +54,19 @@ internal sealed partial class TcpPeerLane
     /// <summary>The time when something was last queued, as a timestamp of the transport's clock.</summary>
     public long UsedAt => Volatile.Read(ref _usedAt);
 
-    /// <summary>The number of waiting messages. It is read without the gate, so it may be slightly outdated.</summary>
+    /// <summary>The number of queued messages. It is read without the lock, so it may be slightly stale.</summary>
     public int Depth => Volatile.Read(ref _pending).Frames;
 
-    /// <summary>The number of waiting bytes. It is read without the gate, so it may be slightly outdated.</summary>
+    /// <summary>The number of queued bytes. It is read without the lock, so it may be slightly stale.</summary>
     public int Bytes => Volatile.Read(ref _pending).Length;
 
-    /// <summary>Whether the lane has a connection. It is read without the gate, so it may be slightly outdated.</summary>
+    /// <summary>Whether the lane has a connection. It is read without the lock, so it may be slightly stale.</summary>
     public bool IsConnected => Volatile.Read(ref _channel) is not null;
 
     /// <summary>The address of the connection; <see langword="null"/> without one.</summary>
     public System.Net.IPAddress? ConnectedTo => Volatile.Read(ref _channel)?.DialedAddress;
 
-    /// <summary>Ends the connection, if there is one. The next message makes a new one.</summary>
+    /// <summary>Closes the connection, if any. The next message reconnects.</summary>
     public void Disconnect(string reason)
     {
         if (Volatile.Read(ref _channel) is { } channel)
@@ -76,7 +75,7 @@ internal sealed partial class TcpPeerLane
         }
     }
 
-    /// <summary>Queues a message; false when it will not be sent. Never waits, never throws.</summary>
+    /// <summary>Queues a message; false when it will not be sent. Never blocks, never throws.</summary>
     public bool TrySend(in Envelope envelope)
     {
         lock (_gate)
@@ -119,7 +118,7 @@ internal sealed partial class TcpPeerLane
         }
     }
 
-    /// <summary>Sends the waiting messages. Called on the sender's thread after the lane was scheduled.</summary>
+    /// <summary>Sends the queued messages. Called on the sender's thread after the lane was scheduled.</summary>
     public void Flush()
     {
         TransportChannel? channel = TakePending();
@@ -196,8 +195,8 @@ internal sealed partial class TcpPeerLane
         }
     }
 
-    // Moves the waiting messages to the buffer that is sent. Returns null when there is nothing to send, and the lane
-    // is then no longer scheduled.
+    // Moves the queued messages to the buffer that is sent. Returns null when there is nothing to send, and the lane is then no
+    // longer scheduled.
     private TransportChannel? TakePending()
     {
         lock (_gate)
@@ -244,11 +243,11 @@ internal sealed partial class TcpPeerLane
             }
         }
 
-        // The lane goes to the end of the queue, so that the lanes of all servers take turns.
+        // The lane goes to the end of the queue, so that the lanes of all servers are served round-robin.
         _owner.SenderOf(_lane).Schedule(this);
     }
 
-    // Stops using a connection. Waiting messages are dropped, because after a break Raft starts from what it knows.
+    // Closes a connection and discards its queued messages, because Raft resends from its own state after a disconnect.
     private void Break(TransportChannel channel, string reason)
     {
         lock (_gate)

@@ -1,13 +1,13 @@
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Detects connections with an overdue first frame, or with an overdue rest of one. The reader only counts. A timer of
-/// the transport compares the counts, so that reading does not need the clock.
+/// Detects read timeouts on a connection's first frame, or on the remainder of a partial frame. The reader only updates
+/// counters, and a transport timer compares them, so the read path does not need the clock.
 /// </summary>
-/// <param name="beginning">The time of the beginning, as a timestamp of the transport's clock.</param>
+/// <param name="beginning">The start time, as a timestamp of the transport's clock.</param>
 internal sealed class TcpProgress(long beginning)
 {
-    // The minimum that must arrive of a large frame within the time limit. Senders abandon a connection that is slower.
+    // The minimum progress that a large frame must make per timeout period. Senders drop a connection that is slower.
     private const long LeastBytes = 64 << 10;
 
     private bool _isOwing;
@@ -23,15 +23,15 @@ internal sealed class TcpProgress(long beginning)
     /// <summary>The number of complete frames that have arrived.</summary>
     public long Frames => Volatile.Read(ref _frames);
 
-    /// <summary>The time when a frame was last noticed, as a timestamp of the transport's clock.</summary>
+    /// <summary>The time when a frame was last observed, as a timestamp of the transport's clock.</summary>
     public long LastActive { get; private set; } = beginning;
 
     /// <summary>Reports that the reader begins to wait for bytes.</summary>
-    /// <param name="isInFrame">Whether a frame has begun and not ended.</param>
+    /// <param name="isInFrame">Whether a frame is partially received.</param>
     public void Waiting(bool isInFrame) => Volatile.Write(ref _isOwing, isInFrame || _frames == 0);
 
     /// <summary>
-    /// Reports that the reader has received bytes. Until it waits again, the other side is not the slow one.
+    /// Reports that the reader has received bytes. Until it waits again, any delay is not attributed to the peer.
     /// </summary>
     public void Arrived(int bytes)
     {
@@ -42,9 +42,7 @@ internal sealed class TcpProgress(long beginning)
     /// <summary>Reports that the reader has received a complete frame.</summary>
     public void FrameArrived() => Volatile.Write(ref _frames, _frames + 1);
 
-    /// <summary>
-    /// Whether overdue data has not come within the limit. Called periodically, by one thread at a time.
-    /// </summary>
+    /// <summary>Whether expected data has not arrived within the timeout. Called periodically, never concurrently.</summary>
     public bool IsLate(TimeProvider time, TimeSpan limit)
     {
         long now = time.GetTimestamp();

@@ -8,16 +8,16 @@ internal enum TcpRefusal
     /// <summary>It sent nothing, or not everything in time.</summary>
     Late,
 
-    /// <summary>The other side is not a server of this kind.</summary>
+    /// <summary>The peer is not a RaftSim server.</summary>
     Stranger,
 
-    /// <summary>The other side uses another version.</summary>
+    /// <summary>The peer uses another version.</summary>
     Version,
 
-    /// <summary>The other side uses no TLS, or its certificate is not accepted.</summary>
+    /// <summary>The peer uses no TLS, or its certificate is not accepted.</summary>
     Certificate,
 
-    /// <summary>A frame is damaged.</summary>
+    /// <summary>A frame is corrupt.</summary>
     Frame,
 
     /// <summary>There are too many connections.</summary>
@@ -29,13 +29,13 @@ internal enum TcpRefusal
     /// <summary>A message is intact but of an unknown kind; the connection continues.</summary>
     Message,
 
-    /// <summary>The system cannot provide a connection.</summary>
+    /// <summary>The OS failed to accept a connection.</summary>
     System,
 }
 
 /// <summary>
-/// Logs refusals without filling the log. The first one of each cause is logged immediately, and those of the next
-/// minute follow as one line with their number. Thread-safe.
+/// Rate-limited logging of rejections. The first one of each cause is logged immediately, and those of the next minute are
+/// summarized in one line with their count. Thread-safe.
 /// </summary>
 internal sealed class TcpRefusals(ILogger logger, TimeProvider time)
 {
@@ -44,10 +44,9 @@ internal sealed class TcpRefusals(ILogger logger, TimeProvider time)
     private readonly Lock _gate = new();
     private readonly Pending?[] _pending = new Pending?[Enum.GetValues<TcpRefusal>().Length];
 
-    /// <summary>Logs a refusal, now or together with others.</summary>
-    /// <param name="cause">Refusals of one cause are counted together.</param>
-    /// <param name="subject">The address of the other end; this server's own for
-    /// <see cref="TcpRefusal.System"/>.</param>
+    /// <summary>Logs a rejection, immediately or in a later summary.</summary>
+    /// <param name="cause">Rejections with the same cause are counted together.</param>
+    /// <param name="subject">The remote address; the local address for <see cref="TcpRefusal.System"/>.</param>
     /// <param name="reason">The details.</param>
     public void Add(TcpRefusal cause, string subject, string reason)
     {
@@ -77,7 +76,7 @@ internal sealed class TcpRefusals(ILogger logger, TimeProvider time)
         }
     }
 
-    /// <summary>Logs the refusals of periods that have ended. Called periodically.</summary>
+    /// <summary>Logs the summaries of periods that have ended. Called periodically.</summary>
     /// <param name="isLast">Whether all periods end now.</param>
     public void Flush(bool isLast = false)
     {
@@ -92,7 +91,7 @@ internal sealed class TcpRefusals(ILogger logger, TimeProvider time)
                     continue;
                 }
 
-                // A line is written now, so the next one has to wait again.
+                // A line is written now, so a new suppression period starts.
                 _pending[cause] = over.Count > 0 && !isLast ? new(time.GetTimestamp()) : null;
             }
 

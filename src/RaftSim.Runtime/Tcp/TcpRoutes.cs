@@ -4,7 +4,7 @@ using System.Net.Sockets;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// The addresses of a server's name, in the order in which they are tried. The last one that worked comes first.
+/// The resolved addresses of a server's host name, in the order in which they are tried. The last one that worked comes first.
 /// Thread-safe.
 /// </summary>
 internal sealed class TcpRoutes(TcpAddress address, Func<string, Task<IPAddress[]>> resolve)
@@ -18,11 +18,11 @@ internal sealed class TcpRoutes(TcpAddress address, Func<string, Task<IPAddress[
     public bool IsName => !IPAddress.TryParse(address.Host, out _);
 
     /// <summary>
-    /// Looks up the name. If DNS fails or is slow, it returns the previous result, if there is one. A lookup that takes longer
+    /// Resolves the name. If DNS fails or is slow, it returns the cached result, if there is one. A lookup that takes longer
     /// than the caller waits continues, and the next caller gets its result.
     /// </summary>
-    /// <param name="slow">Cancelled when the previous result is better than waiting.</param>
-    /// <param name="cancellation">Ends the wait.</param>
+    /// <param name="slow">Cancelled when the cached result should be used instead of waiting.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
     public async Task<(IPEndPoint[] Addresses, bool IsCached)> FindAsync(CancellationToken slow, CancellationToken cancellation)
     {
         if (IPAddress.TryParse(address.Host, out IPAddress? ip))
@@ -46,7 +46,7 @@ internal sealed class TcpRoutes(TcpAddress address, Func<string, Task<IPAddress[
         return ([.. found[first..].Concat(found[..first]).Select(one => new IPEndPoint(one, address.Port))], isCached);
     }
 
-    /// <summary>Looks up the name, and returns at least one address.</summary>
+    /// <summary>Resolves the name, and returns at least one address.</summary>
     public async Task<IPAddress[]> ResolveAsync(CancellationToken cancellation)
     {
         Task<IPAddress[]> lookup;

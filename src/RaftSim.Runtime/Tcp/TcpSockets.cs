@@ -17,10 +17,9 @@ internal static class TcpSockets
     private const int KeepAliveIdleSecondsMax = 5;
 
     /// <summary>
-    /// Prepares a connection. Data is sent without waiting for more (TCP_NODELAY). A peer that has vanished silently is
-    /// detected, by keepalives while nothing is sent, and by <paramref name="writeTimeout"/> while something is.
-    /// Without that time-out TCP waits a quarter of an hour, and after a partition of a minute its next attempt may be
-    /// a minute away.
+    /// Configures a connection: disables Nagle's algorithm (TCP_NODELAY), and detects a dead peer by keepalives while idle and
+    /// by <paramref name="writeTimeout"/> while sending. Without that timeout TCP retransmits for 15 minutes, and after a
+    /// one-minute partition its next retransmission may be a minute away.
     /// </summary>
     /// <remarks>
     /// Linux ends an idle connection when it has been silent for TCP_USER_TIMEOUT and one keepalive is unanswered,
@@ -43,8 +42,8 @@ internal static class TcpSockets
     }
 
     /// <summary>
-    /// Makes a socket report at once that its connection is refused, which shows that a leader has died. Windows would try again
-    /// for 2 s. It then does not repeat a lost attempt either, but every caller does.
+    /// Makes a refused connect fail immediately, which reveals a dead leader; Windows would otherwise retry for 2 s. A lost SYN
+    /// is then not retransmitted either, but every caller retries.
     /// </summary>
     public static void ReportRefusalAtOnce(Socket socket)
     {
@@ -65,7 +64,7 @@ internal static class TcpSockets
         {
             if (endpoint.Address.Equals(IPAddress.IPv6Any))
             {
-                // "All addresses" includes those of IP version 4.
+                // "All addresses" includes those of IPv4.
                 socket.DualMode = true;
             }
 
@@ -87,7 +86,7 @@ internal static class TcpSockets
         }
     }
 
-    /// <summary>Returns the address of the other end, for a log.</summary>
+    /// <summary>Returns the remote address, for logging.</summary>
     public static string RemoteOf(Socket socket)
     {
         try
@@ -115,7 +114,7 @@ internal static class TcpSockets
         socket.Dispose();
     }
 
-    // These settings only make a failure known sooner. Some systems lack them, such as Windows Server 2016.
+    // These settings only speed up failure detection. Some systems lack them, such as Windows Server 2016.
     private static void Tune(Action set)
     {
         try
@@ -124,7 +123,7 @@ internal static class TcpSockets
         }
         catch (SocketException)
         {
-            // The system's own timing applies.
+            // The OS defaults apply.
         }
     }
 }

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 
 namespace RaftSim.Runtime;
 
-/// <summary>The connections that other servers make.</summary>
+/// <summary>Inbound connections.</summary>
 public sealed partial class TcpTransport
 {
     private static readonly TimeSpan AcceptPause = TimeSpan.FromMilliseconds(100);
@@ -18,7 +18,7 @@ public sealed partial class TcpTransport
 
     internal TcpRefusals Refusals { get; }
 
-    /// <summary>Takes one of the few reader threads. <see cref="ReturnReaderThread"/> gives it back.</summary>
+    /// <summary>Reserves one of the limited reader threads. <see cref="ReturnReaderThread"/> releases it.</summary>
     internal bool TryTakeReaderThread()
     {
         if (Interlocked.Increment(ref _readerThreads) <= Options.ReaderThreadsMax)
@@ -43,12 +43,12 @@ public sealed partial class TcpTransport
         _received(envelope);
     }
 
-    // Returns the pause before the next attempt to accept a connection.
+    // Returns the backoff before the next attempt to accept a connection.
     private TimeSpan NoteAcceptFailure(SocketException fault)
     {
         Refusals.Add(TcpRefusal.System, Address.Value, fault.Message);
 
-        // Trying again immediately would only waste processor time.
+        // Unless a socket was freed, an immediate retry would only spin.
         return fault.SocketErrorCode == SocketError.TooManyOpenSockets && TryMakeRoom(onlyStrangers: true)
             ? TimeSpan.Zero
             : AcceptPause;
@@ -72,9 +72,9 @@ public sealed partial class TcpTransport
         return ForgetAsync(connection, serving);
     }
 
-    // Closes the least important connection. A quarter of the places is for connections that have delivered nothing
-    // yet, because every server's connection begins as one of them. If there are more, the oldest of them is closed.
-    // Otherwise it is the one that has been silent longest among those that have delivered a message.
+    // Evicts one connection. A quarter of the slots is reserved for pending connections (no frame delivered yet), because every
+    // server's connection starts as one. If more are pending, the oldest of them is evicted; otherwise the established
+    // connection that has been idle longest.
     private bool TryMakeRoom(bool onlyStrangers)
     {
         int strangers = 0;
@@ -105,7 +105,7 @@ public sealed partial class TcpTransport
         return least is not null;
     }
 
-    // Ends connections with overdue frames, and logs the refusals since the last check.
+    // Closes connections whose frames have timed out, and logs the rejections since the last check.
     private void CheckIncoming()
     {
         // The timer can call this again before the last call has ended.

@@ -41,12 +41,12 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
     /// </summary>
     /// <param name="options">The settings.</param>
     /// <param name="received">
-    /// Receives the messages. Several threads call it at the same time, but the messages of each connection come in
-    /// order. Until it returns, nothing more is read from that connection.
+    /// Receives the messages. It is called concurrently, but the messages of each connection come in order. Until it returns,
+    /// nothing more is read from that connection.
     /// </param>
     /// <param name="unreachable">Called by any thread when a connection to an address could not be made.</param>
-    /// <param name="logger">Logs failed connections and refused strangers. Default: no logging.</param>
-    /// <param name="time">The clock for pauses and time-outs. Default: the system's.</param>
+    /// <param name="logger">Logs failed connections and rejected clients. Default: no logging.</param>
+    /// <param name="time">The clock for backoffs and timeouts. Default: the system's.</param>
     public TcpTransport(
         TcpTransportOptions options,
         Action<Envelope> received,
@@ -133,8 +133,8 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
     public bool Reroute(ServerAddress address) => _peers.TryGetValue(address, out TcpPeer? peer) && peer.Reroute();
 
     /// <summary>
-    /// Closes everything. When this returns, no thread and no connection is left, and no message arrives any longer.
-    /// Messages that were not sent are lost. A second call does nothing. Must not be called from a callback.
+    /// Shuts the transport down. When this completes, all threads and connections have ended, and no more messages are
+    /// delivered. Messages that were not sent are lost. A second call does nothing. Must not be called from a callback.
     /// </summary>
     public async ValueTask DisposeAsync()
     {
@@ -167,17 +167,17 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
         _closing.Dispose();
     }
 
-    /// <summary>Returns the number of waiting messages for each connection that was ever made or tried.</summary>
+    /// <summary>Returns the number of queued messages for each connection that was ever made or tried.</summary>
     internal IEnumerable<(ServerAddress Peer, Lane Lane, int Messages)> Queues() =>
         _peers.Values.SelectMany(peer => peer.Queues());
 
     /// <summary>
-    /// Holds messages back until <see cref="Flush"/>, which then sends them on the caller's thread. Saves the wake-up of
-    /// another thread for each message. From then on, only one thread may send.
+    /// Buffers messages until <see cref="Flush"/>, which sends them on the calling thread. This saves a thread wake-up per
+    /// message. From then on, only one thread may send.
     /// </summary>
     internal void HoldUntilFlush() => _held = [];
 
-    /// <summary>Sends what was held back. Never waits.</summary>
+    /// <summary>Sends the buffered messages. Never blocks.</summary>
     internal void Flush()
     {
         if (_held is not { Count: > 0 } lanes)
@@ -187,7 +187,7 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
 
         foreach (TcpPeerLane lane in lanes)
         {
-            // The caller has more important work than to write much, or to many connections.
+            // Large writes, and writes to many connections, are offloaded to a sender thread to keep the calling thread free.
             if (lanes.Count > DirectSendsMax || lane.Bytes > DirectBytesMax)
             {
                 SenderOf(lane.Lane).Schedule(lane);
@@ -201,7 +201,9 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
         lanes.Clear();
     }
 
-    /// <summary>Has a lane sent: at the next <see cref="Flush"/>, or else immediately by another thread.</summary>
+    /// <summary>
+    /// Schedules a lane for sending: at the next <see cref="Flush"/>, or else immediately by another thread.
+    /// </summary>
     internal void Schedule(TcpPeerLane lane)
     {
         if (_held is not null)
@@ -219,7 +221,7 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
     /// <summary>Certificates that are disposed with the transport.</summary>
     internal IDisposable? OwnCertificates { get; init; }
 
-    /// <summary>Called by any thread when a server's system answers that no process listens at its address.</summary>
+    /// <summary>Called by any thread when a connection is refused, that is, no process listens at the address.</summary>
     internal Action<ServerAddress>? Refused { get; set; }
 
     /// <summary>Called after the messages that have arrived together were delivered, on the same thread.</summary>
@@ -247,7 +249,7 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
         }
     }
 
-    // The system shows 15 characters of a thread's name.
+    // The OS truncates thread names to 15 characters.
     private void StartSendersAndTimers(string threadName)
     {
         _urgent = new($"{threadName} urg");
@@ -280,7 +282,7 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
         return _closing.IsCancellationRequested ? null : made;
     }
 
-    // Any sender can name an address for the answer. Wrong ones must neither cost much nor keep a server out.
+    // Any sender can supply a reply address. Bogus ones must neither use many resources nor crowd out real servers.
     private void ForgetOldestPeer()
     {
         long now = Time.GetTimestamp();

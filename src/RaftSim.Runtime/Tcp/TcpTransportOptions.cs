@@ -9,38 +9,37 @@ public sealed record TcpTransportOptions
     /// <summary>The endpoint at which to listen; with port 0 the system chooses one.</summary>
     public required IPEndPoint Listen { get; init; }
 
-    /// <summary>The maximum number of messages of one lane that wait for one server. Positive; default 4096.</summary>
+    /// <summary>The maximum number of messages queued per lane and peer. Positive; default 4096.</summary>
     public int QueueMessagesMax { get; init; } = 4_096;
 
     /// <summary>
-    /// The maximum number of bytes of one lane that wait for one server, except that a single message is always
-    /// accepted. Positive; default 16 MiB.
+    /// The maximum number of bytes queued per lane and peer, except that a single message is always accepted. Positive; default
+    /// 16 MiB.
     /// </summary>
     public int QueueBytesMax { get; init; } = 16 << 20;
 
     /// <summary>
-    /// The maximum number of messages of one lane that wait for a new connection. All are dropped if it fails, because
-    /// earlier Raft messages are of no use afterwards. Positive; default 64.
+    /// The maximum number of messages queued per lane while connecting. All are dropped if it fails, because earlier Raft
+    /// messages are of no use afterwards. Positive; default 64.
     /// </summary>
     public int ConnectingMessagesMax { get; init; } = 64;
 
-    /// <summary>The maximum time to make a connection, including the handshake. Positive; default 2 s.</summary>
+    /// <summary>The connect timeout, including the handshake. Positive; default 2 s.</summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// How long the other end may leave sent bytes unacknowledged, or accept no data at all, before the connection
-    /// counts as broken. The system detects missing acknowledgements after 4 s at the earliest. At least 1 ms; default
-    /// 5 s.
+    /// How long the peer may leave sent bytes unacknowledged, or accept no data at all, before the connection counts as broken.
+    /// The OS detects missing acknowledgements after 4 s at the earliest. At least 1 ms; default 5 s.
     /// </summary>
     public TimeSpan WriteTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// The pause after a first failure. It doubles with each further one, and is shortened at random by up to a half.
+    /// The backoff after the first failure. It doubles with each further failure, and jitter shortens it by up to half.
     /// Positive; default 50 ms.
     /// </summary>
     public TimeSpan BackoffMin { get; init; } = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The maximum pause between attempts. At least <see cref="BackoffMin"/>; default 2 s.</summary>
+    /// <summary>The maximum backoff between attempts. At least <see cref="BackoffMin"/>; default 2 s.</summary>
     public TimeSpan BackoffMax { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
@@ -49,9 +48,9 @@ public sealed record TcpTransportOptions
     public TimeSpan IdleTimeout { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>
-    /// The maximum number of incoming connections. A further one replaces the oldest that has delivered nothing yet, or
-    /// else the one that has been silent longest, so that strangers never lock out a server. The limit is lower if the
-    /// process may open only a few files. Positive; default 1024.
+    /// The maximum number of incoming connections. A further one evicts the oldest that has delivered nothing yet, or else the
+    /// one that has been idle longest, so that unknown clients cannot lock out a server. The limit is lower if the process may
+    /// open only a few files. Positive; default 1024.
     /// </summary>
     public int IncomingMax { get; init; } = 1_024;
 
@@ -76,7 +75,7 @@ public sealed record TcpTransportOptions
     public int ReaderThreadsMax { get; init; } = 16;
 
     /// <summary>
-    /// The certificates with which servers authenticate each other, if <see cref="TlsOptions.Rpc"/> is on;
+    /// The certificates with which servers authenticate each other (mTLS), if <see cref="TlsOptions.Rpc"/> is on;
     /// <see langword="null"/> for connections without TLS. The caller disposes them.
     /// </summary>
     public TlsCertificates? Certificates { get; init; }
@@ -88,16 +87,16 @@ public sealed record TcpTransportOptions
     internal int PeersMax { get; init; } = 2 * Limits.ConfigurationServersMax;
 
     /// <summary>
-    /// The machine's clock: it advances without help, and never faster than real time. Tests use one that stands still while
-    /// their process does.
+    /// The system clock: it advances by itself, and never faster than real time. Tests use one that stops while their process
+    /// is stalled.
     /// </summary>
     internal TimeProvider SystemTime { get; init; } = TimeProvider.System;
 
-    /// <summary>Looks up the addresses of a host name.</summary>
+    /// <summary>Resolves a host name.</summary>
     internal Func<string, Task<IPAddress[]>> Resolve { get; init; } = Dns.GetHostAddressesAsync;
 
     /// <summary>
-    /// Makes the HTTP handshake on a new connection to an address; <see langword="null"/> for a transport without WebSockets.
+    /// Performs the HTTP upgrade on a new connection to an address; <see langword="null"/> for a transport without WebSockets.
     /// </summary>
     internal Func<Stream, ServerAddress, CancellationToken, Task<WebSocket>>? UpgradeToWebSocket { get; init; }
 
@@ -106,7 +105,7 @@ public sealed record TcpTransportOptions
     /// </summary>
     public void Validate() => Check().Throw();
 
-    /// <summary>Returns the problems of the settings, one line each with the value and the rule.</summary>
+    /// <summary>Returns the validation errors, one line each with the value and the rule.</summary>
     public IReadOnlyList<string> Problems() => Check().Lines;
 
     private SettingProblems Check()

@@ -1,8 +1,8 @@
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// A thread that writes to connections to all servers. It never waits for one of them: the system sends the data that a
-/// socket does not accept immediately, while the thread serves the others.
+/// A thread that writes to the connections to all servers. It never blocks on one of them: data that a socket does not accept
+/// immediately is sent asynchronously while the thread serves the others.
 /// </summary>
 internal sealed class TcpTransportSender
 {
@@ -19,7 +19,7 @@ internal sealed class TcpTransportSender
     /// <summary>Makes the thread call <see cref="TcpPeerLane.Flush"/>.</summary>
     public void Schedule(TcpPeerLane lane) => _ready.TryAdd(lane);
 
-    /// <summary>Ends the thread and waits for its end.</summary>
+    /// <summary>Stops and joins the thread.</summary>
     public void Close()
     {
         _isClosed = true;

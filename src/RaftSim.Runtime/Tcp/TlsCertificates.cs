@@ -7,13 +7,13 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// The certificates of a server. Their files are read again within 10 s after a change, which affects new connections only.
-/// While they are not valid, the previous certificates stay in use. The log warns before a certificate expires. All servers of a
+/// The certificates of a server. The files are reloaded within 10 s after a change, which affects new connections only. While
+/// they are not valid, the previous certificates stay in use. The log warns before a certificate expires. All servers of a
 /// process can share one instance. Thread-safe.
 /// </summary>
 public sealed partial class TlsCertificates : IDisposable
 {
-    /// <summary>The versions of TLS that servers speak.</summary>
+    /// <summary>The versions of TLS that servers support.</summary>
     internal const SslProtocols Versions = SslProtocols.Tls12 | SslProtocols.Tls13;
 
     private static readonly TimeSpan _checkInterval = TimeSpan.FromSeconds(5);
@@ -49,9 +49,7 @@ public sealed partial class TlsCertificates : IDisposable
     /// <summary>The region of the server.</summary>
     public string Region { get; }
 
-    /// <summary>
-    /// When the certificate expires, or one that it depends on, such as that of its authority.
-    /// </summary>
+    /// <summary>The earliest expiry in the certificate's chain, including its CA.</summary>
     public DateTimeOffset ExpiresAt => _inUse.Chain.Shortest.To;
 
     /// <summary>The time until <see cref="ExpiresAt"/>; negative after it.</summary>
@@ -80,10 +78,10 @@ public sealed partial class TlsCertificates : IDisposable
         return new(options, region, files, logger, time ?? TimeProvider.System);
     }
 
-    /// <summary>Ends the watch. Open connections continue.</summary>
+    /// <summary>Stops watching the files. Open connections continue.</summary>
     public void Dispose() => _timer.Dispose();
 
-    /// <summary>Reads the files at once. Returns whether they are in use now; otherwise the log says why not.</summary>
+    /// <summary>Reloads the files immediately. Returns whether they are now in use; if not, the reason is logged.</summary>
     internal bool Reload()
     {
         lock (_checking)
@@ -92,17 +90,17 @@ public sealed partial class TlsCertificates : IDisposable
         }
     }
 
-    /// <summary>Returns the settings of a connection that another server has made.</summary>
+    /// <summary>Returns the TLS options for an inbound connection from another server.</summary>
     /// <param name="refused">Called with the reason when the certificate of the other server is not accepted.</param>
     internal SslServerAuthenticationOptions OfListener(Action<string> refused) =>
         OfServer(_inUse, isMutual: true, RequiredName, refused);
 
-    /// <summary>Returns the settings of a connection to the HTTP API.</summary>
+    /// <summary>Returns the TLS options for a connection to the HTTP API.</summary>
     /// <param name="refused">Called with the reason when the certificate of the client is not accepted.</param>
     internal SslServerAuthenticationOptions OfHttps(Action<string> refused) =>
         OfServer(_inUse, Options.VerifyHttpsClient, name: null, refused);
 
-    /// <summary>Returns the settings of a connection to another server.</summary>
+    /// <summary>Returns the TLS options for a connection to another server.</summary>
     /// <param name="refused">Called with the reason when the certificate of the other server is not accepted.</param>
     internal SslClientAuthenticationOptions OfDialer(Action<string> refused)
     {
@@ -173,7 +171,7 @@ public sealed partial class TlsCertificates : IDisposable
     {
         string content = TlsFiles.ContentOf(Options);
 
-        // The files are replaced one after the other, so they count when they have stayed the same between two checks.
+        // The files are replaced one after the other, so they are loaded only once they are unchanged between two checks.
         bool isSettled = string.Equals(content, _latest, StringComparison.Ordinal);
         _latest = content;
         DateTimeOffset now = _time.GetUtcNow();
@@ -211,8 +209,8 @@ public sealed partial class TlsCertificates : IDisposable
         return true;
     }
 
-    // Warns once a day, and on the last day and afterwards once an hour. The first warning comes 30 days before, or in the
-    // last quarter of a shorter life.
+    // Warns once a day, and on the last day and afterwards once an hour. The first warning comes 30 days before expiry, or in
+    // the last quarter of the lifetime if that is shorter.
     private void Warn()
     {
         TlsLink validity = _inUse.Chain.Shortest;

@@ -8,12 +8,12 @@ namespace RaftSim.Runtime;
 namespace RaftSim.Client.Tls;
 #endif
 
-/// <summary>A certificate of a chain, with what the checks need of it.</summary>
+/// <summary>A certificate of a chain, reduced to the fields that validation needs.</summary>
 /// <param name="Subject">Its subject.</param>
-/// <param name="From">When it begins to be valid.</param>
-/// <param name="To">When it ends to be valid.</param>
+/// <param name="From">The start of its validity period (NotBefore).</param>
+/// <param name="To">The end of its validity period (NotAfter).</param>
 /// <param name="Uses">Its extended key usages; empty if it allows all.</param>
-/// <param name="Faults">What the platform objects to, apart from the time.</param>
+/// <param name="Faults">The chain errors that the platform reports, except for the validity period.</param>
 internal sealed record TlsLink(
     string Subject, DateTimeOffset From, DateTimeOffset To, IReadOnlyList<string> Uses, X509ChainStatusFlags Faults)
 {
@@ -30,9 +30,10 @@ internal sealed record TlsLink(
 }
 
 /// <summary>
-/// The certificates from one that is checked to a trusted authority. Each check returns its objection, or <see langword="null"/>.
+/// A certificate chain from a leaf to a trusted CA. Each check returns an error message, or <see langword="null"/> if it
+/// passes.
 /// </summary>
-/// <param name="links">The certificates, beginning with the one that is checked.</param>
+/// <param name="links">The certificates, leaf first.</param>
 internal sealed class TlsChain(IReadOnlyList<TlsLink> links)
 {
     /// <summary>The extended key usage of a certificate for servers.</summary>
@@ -50,24 +51,24 @@ internal sealed class TlsChain(IReadOnlyList<TlsLink> links)
     /// <summary>From when all certificates are valid.</summary>
     public DateTimeOffset ValidFrom => links.Max(static link => link.From);
 
-    /// <summary>Whether a signature is wrong: then the authority only has the name of the one that signed.</summary>
+    /// <summary>Whether a signature is invalid, meaning that the CA merely has the same name as the real issuer.</summary>
     public bool IsForged => links.Any(static link => link.Faults.HasFlag(X509ChainStatusFlags.NotSignatureValid));
 
-    /// <summary>Returns a time as messages about certificates show it.</summary>
+    /// <summary>Formats a time for messages about certificates.</summary>
     public static string Text(DateTimeOffset time) =>
         time.ToUniversalTime().ToString("yyyy-MM-dd HH:mm 'UTC'", CultureInfo.InvariantCulture);
 
-    /// <summary>Checks the signatures, and the limits that authorities set.</summary>
+    /// <summary>Checks the signatures, and the CAs' basic and name constraints.</summary>
     public string? WhyBroken() => First(static link => link.Faults switch
     {
         X509ChainStatusFlags.NoError => null,
         _ when link.Faults.HasFlag(X509ChainStatusFlags.InvalidBasicConstraints) =>
             "may not sign the certificates below it (basic constraints, key usage)",
-        _ when (link.Faults & NameFaults) != X509ChainStatusFlags.NoError => "has a name that its authority does not permit",
+        _ when (link.Faults & NameFaults) != X509ChainStatusFlags.NoError => "has a name that its CA does not permit",
         _ => $"is not valid: {link.Faults}",
     });
 
-    /// <summary>Checks that all certificates allow a use: an authority limits those below it.</summary>
+    /// <summary>Checks that all certificates allow an extended key usage: a CA constrains the certificates below it.</summary>
     /// <param name="use"><see cref="ServerAuthentication"/> or <see cref="ClientAuthentication"/>.</param>
     public string? WhyNotFor(string use) => First(link =>
         link.Uses.Count == 0 || link.Uses.Contains(use, StringComparer.Ordinal)
@@ -81,7 +82,7 @@ internal sealed class TlsChain(IReadOnlyList<TlsLink> links)
 
     private string? First(Func<TlsLink, string?> objection) => links
         .Select((link, position) => objection(link) is { } text
-            ? $"{(position == 0 ? "its certificate" : $"its authority {link.Subject}")} {text}"
+            ? $"{(position == 0 ? "its certificate" : $"its CA {link.Subject}")} {text}"
             : null)
         .FirstOrDefault(static text => text is not null);
 }

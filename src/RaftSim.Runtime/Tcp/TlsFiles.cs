@@ -4,23 +4,23 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace RaftSim.Runtime;
 
-/// <summary>The content of the files that <see cref="TlsOptions"/> names, after they were checked.</summary>
+/// <summary>The loaded and validated content of the files that <see cref="TlsOptions"/> names.</summary>
 internal sealed class TlsFiles
 {
     private readonly SettingProblems _problems;
 
     private TlsFiles(TlsOptions options) => _problems = options.Check();
 
-    /// <summary>The problems of the files, one line each. If there are any, the content is not complete.</summary>
+    /// <summary>The validation errors, one line each. If there are any, the content is not complete.</summary>
     public IReadOnlyList<string> Problems => _problems.Lines;
 
     /// <summary>The certificate with its key and the intermediate certificates, as connections use them.</summary>
     public SslStreamCertificateContext? Context { get; private set; }
 
-    /// <summary>The authorities.</summary>
+    /// <summary>The trusted CAs.</summary>
     public TlsTrust Trust { get; private set; } = new([], "");
 
-    /// <summary>The certificate and all that it depends on.</summary>
+    /// <summary>The certificate's chain.</summary>
     public TlsChain Chain { get; private set; } = new([]);
 
     /// <summary>Reads and checks the files.</summary>
@@ -40,7 +40,7 @@ internal sealed class TlsFiles
     /// <summary>The name that the certificates of servers have in a region. Source: Nomad's helper/tlsutil.</summary>
     public static string ServerName(string region) => $"server.{region}.nomad";
 
-    /// <summary>Returns the content of all files as one text, in which a file that cannot be read is missing.</summary>
+    /// <summary>Returns the content of all files as one string, for change detection; unreadable files are omitted.</summary>
     public static string ContentOf(TlsOptions options)
     {
         TlsFiles files = new(options);
@@ -77,7 +77,7 @@ internal sealed class TlsFiles
         });
     }
 
-    // Turns an error into a problem of a setting.
+    // Records an exception as a validation error of the setting.
     private T? Use<T>(string name, string path, Func<string, T> use)
         where T : class
     {
@@ -97,8 +97,8 @@ internal sealed class TlsFiles
         return null;
     }
 
-    // The checks that other servers make of what this one sends, except for the time: the log warns of certificates that
-    // expire, and a server must be able to start with them, to answer at least.
+    // Applies the checks that peers will apply to this server's chain, except for the validity period: the log warns about
+    // expiry, and a server must be able to start with an expired certificate, so that it can at least respond.
     private void CheckChain(TlsOptions options, string region, SslStreamCertificateContext own)
     {
         X509Certificate2 certificate = own.TargetCertificate;
@@ -114,7 +114,7 @@ internal sealed class TlsFiles
 
         string name = ServerName(region);
         Require(
-            $"must be signed by an authority in {options.CaFile}, and contain all intermediate certificates", signed is not null);
+            $"must be signed by a CA in {options.CaFile}, and contain all intermediate certificates", signed is not null);
         Refuse("must be accepted by other servers", Chain.WhyBroken());
         Require($"must be a certificate for {name}",
             !options.VerifyServerHostname || TlsTrust.WhyOther(certificate, name) is null);

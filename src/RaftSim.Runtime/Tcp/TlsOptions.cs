@@ -8,8 +8,8 @@ namespace RaftSim.Runtime;
 public sealed class TlsOptions
 {
     /// <summary>
-    /// A PEM file with the authorities that sign the certificates of servers and clients. Needed for <see cref="Rpc"/> and
-    /// <see cref="VerifyHttpsClient"/>.
+    /// A PEM file with the CA certificates that sign the certificates of servers and clients. Needed for <see cref="Rpc"/>
+    /// and <see cref="VerifyHttpsClient"/>.
     /// </summary>
     [Description("PEM file with the certificate authorities that sign server and client certificates")]
     public string CaFile { get; set; } = "";
@@ -22,20 +22,20 @@ public sealed class TlsOptions
     [Description("PEM file with the certificate's unencrypted private key")]
     public string KeyFile { get; set; } = "";
 
-    /// <summary>Whether the connections between servers use TLS, with certificates on both sides. Default: yes.</summary>
-    [Description("Whether servers use TLS among themselves, with certificates on both sides")]
+    /// <summary>Whether the connections between servers use mutual TLS (mTLS). Default: yes.</summary>
+    [Description("Whether servers use mutual TLS (mTLS) among themselves")]
     public bool Rpc { get; set; } = true;
 
     /// <summary>
-    /// Whether connections without TLS are accepted, too, and made to servers that have no TLS yet. Only for the time in which
-    /// the servers of a running cluster get their certificates, one after the other.
+    /// Whether connections without TLS are accepted, too, and made to servers that have no TLS yet. Intended only for a rolling
+    /// migration of a running cluster to TLS.
     /// </summary>
     [Description("Whether servers without TLS are also accepted, for switching a running cluster to TLS")]
     public bool RpcUpgradeMode { get; set; }
 
     /// <summary>
-    /// Whether the certificate of another server must have the name <c>server.REGION.nomad</c>. Otherwise every certificate of
-    /// the authorities can act as a server. Default: yes.
+    /// Whether the certificate of another server must have the name <c>server.REGION.nomad</c>. Otherwise any certificate
+    /// signed by the CAs can act as a server. Default: yes.
     /// </summary>
     [Description("Whether server certificates must have the name server.REGION.nomad")]
     public bool VerifyServerHostname { get; set; } = true;
@@ -44,21 +44,20 @@ public sealed class TlsOptions
     [Description("Whether the HTTP API uses HTTPS")]
     public bool Http { get; set; } = true;
 
-    /// <summary>Whether clients of the HTTP API need a certificate of the authorities.</summary>
-    [Description("Whether callers of the HTTP API need a certificate, too")]
+    /// <summary>Whether clients of the HTTP API must present a certificate signed by one of the CAs (mTLS).</summary>
+    [Description("Whether the HTTP API requires client certificates (mTLS)")]
     public bool VerifyHttpsClient { get; set; }
 
     /// <summary>Whether there is a certificate.</summary>
     internal bool IsOn => CertFile.Length > 0;
 
     /// <summary>
-    /// Reads the files. Returns the problems of the settings, one line each with the value and the rule; empty when all are
-    /// valid.
+    /// Reads the files. Returns the validation errors, one line each with the value and the rule; empty when all are valid.
     /// </summary>
     /// <param name="region">The region of the server.</param>
     public IReadOnlyList<string> Problems(string region = "global") => TlsFiles.Read(this, region).Problems;
 
-    /// <summary>Returns the problems that do not depend on the content of the files.</summary>
+    /// <summary>Returns the validation errors that do not depend on the content of the files.</summary>
     internal SettingProblems Check()
     {
         SettingProblems problems = new();

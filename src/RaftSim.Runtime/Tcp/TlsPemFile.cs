@@ -9,8 +9,9 @@ namespace RaftSim.Client.Tls;
 #endif
 
 /// <summary>
-/// A file with certificates or keys in PEM form. As in Go, text around the blocks and blocks that cannot be read are skipped.
-/// A file without what is asked for causes a <see cref="CryptographicException"/>, whose message is the broken rule.
+/// A file with certificates or keys in PEM form. As in Go, text around the blocks and blocks that cannot be read are
+/// skipped. A file that lacks the requested item causes a <see cref="CryptographicException"/>, whose message states the
+/// violated requirement.
 /// </summary>
 internal sealed class TlsPemFile
 {
@@ -50,7 +51,7 @@ internal sealed class TlsPemFile
             }
             catch (CryptographicException)
             {
-                damage = "; the one in it is damaged or truncated";
+                damage = "; the one in it is corrupt or truncated";
             }
         }
 
@@ -59,7 +60,7 @@ internal sealed class TlsPemFile
             : throw new CryptographicException($"must contain a certificate in PEM form{damage ?? Instead()}");
     }
 
-    /// <summary>Returns the first of some certificates together with its key, which is in this file.</summary>
+    /// <summary>Returns the first certificate combined with its private key, which is in this file.</summary>
     /// <param name="certificates">The certificates.</param>
     /// <param name="source">The name of their file.</param>
     public X509Certificate2 KeyFor(X509Certificate2Collection certificates, string source)
@@ -98,7 +99,7 @@ internal sealed class TlsPemFile
         if (keys.Length == 0)
         {
             return $"must be an RSA or ECDSA key in PKCS #1, PKCS #8 or SEC 1; its {blocks[0].Label} is "
-                + "damaged or of another kind";
+                + "corrupt or of another kind";
         }
 
         int owner = certificates.ToList().FindIndex(certificate => keys.Any(key => IsKeyOf(certificate, key)));
@@ -124,7 +125,7 @@ internal sealed class TlsPemFile
                     ? certificate.CopyWithPrivateKey(rsa)
                     : certificate.CopyWithPrivateKey((ECDsa)key);
 
-                // Windows uses only keys that it has stored.
+                // TLS on Windows cannot use ephemeral keys.
                 return OperatingSystem.IsWindows()
                     ? X509CertificateLoader.LoadPkcs12(joined.Export(X509ContentType.Pkcs12), null)
                     : joined;
@@ -185,6 +186,6 @@ internal sealed class TlsPemFile
         return _isBinary ? "; it is binary, such as DER or PKCS #12" : "";
     }
 
-    // The content of a damaged block is empty.
+    // The content of a corrupt block is empty.
     private sealed record Block(string Label, byte[] Content, bool IsEncrypted);
 }

@@ -5,8 +5,8 @@ using System.Security.Authentication;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Tries a certificate in a handshake in memory. Only that shows whether the platform's TLS accepts it: it has rules of its own
-/// for curves, key sizes and hash functions.
+/// Tests a certificate with an in-memory handshake. That is the only way to learn whether the platform's TLS stack accepts it,
+/// because the stack has its own rules for curves, key sizes and hash functions.
 /// </summary>
 internal static class TlsTrial
 {
@@ -49,7 +49,7 @@ internal static class TlsTrial
         }
         finally
         {
-            // This also closes the connection, which ends the wait of the other side.
+            // This also closes the connection, which unblocks the other side.
             await tls.DisposeAsync().ConfigureAwait(false);
         }
     }

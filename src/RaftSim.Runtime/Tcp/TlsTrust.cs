@@ -7,24 +7,24 @@ namespace RaftSim.Client.Tls;
 #endif
 
 /// <summary>
-/// The authorities that a server or a client trusts. As in Go, each of them ends a chain, also an intermediate authority or the
-/// checked certificate itself. The platform alone would insist on a root.
+/// The trust anchors (CAs) of a server or a client. As in Go, any of them can terminate a chain, even an intermediate CA or the
+/// leaf itself. The platform alone would require a root.
 /// </summary>
 /// <param name="authorities">The certificates.</param>
-/// <param name="source">The name of their file or folder.</param>
+/// <param name="source">The name of their file or directory.</param>
 internal sealed class TlsTrust(X509Certificate2Collection authorities, string source)
 {
-    /// <summary>Returns a policy with which the platform trusts no authority, and asks no other machine.</summary>
+    /// <summary>Returns a chain policy with no trusted roots and no network access.</summary>
     public static X509ChainPolicy NewPolicy() => new()
     {
         TrustMode = X509ChainTrustMode.CustomRootTrust,
         RevocationMode = X509RevocationMode.NoCheck,
 
-        // A stranger's certificate can name any address for its issuer.
+        // An untrusted certificate can name any URL for downloading its issuer.
         DisableCertificateDownloads = true,
     };
 
-    /// <summary>Returns why a certificate is not for a host; <see langword="null"/> if it is.</summary>
+    /// <summary>Returns why a certificate does not match a host; <see langword="null"/> if it does.</summary>
     /// <param name="certificate">The certificate.</param>
     /// <param name="host">A name or an IP address.</param>
     /// <param name="allowCommonName">Whether the subject counts in a certificate without alternative names.</param>
@@ -42,10 +42,10 @@ internal sealed class TlsTrust(X509Certificate2Collection authorities, string so
             : $"its certificate, {certificate.Subject}, has no subject alternative name {host}";
     }
 
-    /// <summary>Returns why the other side of a connection is not accepted; <see langword="null"/> if it is.</summary>
-    /// <param name="certificate">Its certificate.</param>
+    /// <summary>Returns why the peer's certificate is not accepted; <see langword="null"/> if it is.</summary>
+    /// <param name="certificate">The peer's certificate.</param>
     /// <param name="others">The other certificates that it has sent.</param>
-    /// <param name="use">The use that they must allow.</param>
+    /// <param name="use">The extended key usage that they must allow.</param>
     /// <param name="now">The time.</param>
     public string? WhyNot(X509Certificate2 certificate, X509Certificate2Collection others, string use, DateTimeOffset now)
     {
@@ -53,10 +53,10 @@ internal sealed class TlsTrust(X509Certificate2Collection authorities, string so
             [.. ChainsOf(certificate, others).Select(chain => chain.WhyBroken() ?? chain.WhyNotAt(now) ?? chain.WhyNotFor(use))];
         return reasons.Contains(null)
             ? null
-            : reasons.FirstOrDefault() ?? $"its certificate is not signed by an authority in {source}";
+            : reasons.FirstOrDefault() ?? $"its certificate is not signed by a CA in {source}";
     }
 
-    /// <summary>Returns a chain to each authority that has signed a certificate, directly or through others.</summary>
+    /// <summary>Returns a chain to each CA that has signed a certificate, directly or through intermediates.</summary>
     public IEnumerable<TlsChain> ChainsOf(X509Certificate2 certificate, X509Certificate2Collection others) => authorities
         .Where(authority => AreSame(authority, certificate) || others.Append(certificate)
             .Any(one => AreSame(one.Issuer, authority.Subject)))
@@ -75,7 +75,7 @@ internal sealed class TlsTrust(X509Certificate2Collection authorities, string so
         chain.ChainPolicy.CustomTrustStore.Add(authority);
         chain.ChainPolicy.ExtraStore.Add(authority);
 
-        // Another edition of the authority, or a certificate above it, must not take its place or add objections.
+        // A reissued certificate of the CA, or a certificate above it, must not replace it in the chain or add errors.
         chain.ChainPolicy.ExtraStore.AddRange(others.Where(one => !one.GetPublicKey().SequenceEqual(authority.GetPublicKey())
             && (!AreSame(one.Subject, authority.Issuer) || AreSame(one.Subject, authority.Subject))).ToArray());
         _ = chain.Build(certificate);
@@ -86,7 +86,8 @@ internal sealed class TlsTrust(X509Certificate2Collection authorities, string so
         return end < 0 ? null : new(links);
     }
 
-    // The chain is known to reach an authority. The platform does not check the time of one that is no root, so TlsChain does.
+    // The chain is known to reach a trust anchor. The platform does not check the validity period of a non-root anchor, so
+    // TlsChain does.
     private static X509ChainStatusFlags FaultsOf(X509ChainElement element) =>
         element.ChainElementStatus.Aggregate(X509ChainStatusFlags.NoError, static (all, one) => all | one.Status)
         & ~(X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.NotTimeValid);

@@ -4,8 +4,8 @@ using System.Net.Sockets;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// The encrypted side of a TLS connection. Encrypted bytes go to the socket, or to a buffer from which the caller sends
-/// them itself, together and without waiting.
+/// The stream under an SslStream. Ciphertext goes to the socket, or to a buffer that the caller then sends as one non-blocking
+/// batch.
 /// </summary>
 internal sealed class TlsWire(Socket socket) : Stream
 {
@@ -16,13 +16,15 @@ internal sealed class TlsWire(Socket socket) : Stream
     private ArrayBufferWriter<byte>? _collected;
     private bool _isReadable;
 
-    /// <summary>Waits for data in place of the runtime; <see langword="null"/> once the connection is established.</summary>
+    /// <summary>
+    /// Waits for readability instead of .NET's async socket engine; <see langword="null"/> once the connection is established.
+    /// </summary>
     public TcpGreeter? Greeter { get; set; }
 
     /// <summary>Called when the connection is no longer used.</summary>
     public Action? Disposed { get; set; }
 
-    /// <summary>Whether the other side has sent anything.</summary>
+    /// <summary>Whether the peer has sent anything.</summary>
     public bool HasReceived { get; private set; }
 
     /// <summary>The bytes since the last <see cref="Collect"/>.</summary>
@@ -56,7 +58,7 @@ internal sealed class TlsWire(Socket socket) : Stream
         set => throw NoPosition();
     }
 
-    /// <summary>Empties the buffer, and makes it collect everything that is written from now on.</summary>
+    /// <summary>Empties the buffer, and redirects all further writes to it.</summary>
     public void Collect()
     {
         lock (_gate)
@@ -75,12 +77,12 @@ internal sealed class TlsWire(Socket socket) : Stream
     {
         if (Greeter is not null && !_isReadable)
         {
-            // What follows is cryptography, for which the greeter has no time.
+            // Yields, because the cryptography that follows must not run on the acceptor's thread.
             await Greeter.WhenReadableAsync(socket, cancellationToken)
                 .ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         }
 
-        // An empty buffer only asks for the wait.
+        // A zero-byte read only waits for readability.
         _isReadable = buffer.IsEmpty && Greeter is not null;
         if (_isReadable)
         {

@@ -9,7 +9,7 @@ namespace RaftSim.Runtime;
 /// </summary>
 internal abstract class TransportChannel
 {
-    /// <summary>The write timeout applies to chunks of this size, so that a link of 7 kB/s is still used.</summary>
+    /// <summary>The write timeout applies to chunks of this size, so that a link of 7 kB/s is still usable.</summary>
     protected const int ChunkBytes = 32 << 10;
 
     /// <summary>The address to which this side has connected; <see langword="null"/> for an incoming connection.</summary>
@@ -25,7 +25,7 @@ internal abstract class TransportChannel
     public abstract ValueTask SendAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation);
 
     /// <summary>
-    /// Sends frames without blocking, and completes synchronously if the system accepts them at once. Throws
+    /// Sends frames without blocking, and completes synchronously if the OS accepts them immediately. Throws
     /// <see cref="OperationCanceledException"/> if a chunk takes longer than the timeout.
     /// </summary>
     public abstract ValueTask WriteFramesAsync(ReadOnlyMemory<byte> frames, TimeSpan timeout, TimeProvider time);
@@ -36,10 +36,10 @@ internal abstract class TransportChannel
     /// </param>
     public abstract Stream ToStream(Action? disposed = null);
 
-    /// <summary>Ends the connection immediately, and wakes a thread that reads from it.</summary>
+    /// <summary>Closes the connection immediately, and wakes a thread that reads from it.</summary>
     public abstract void Close();
 
-    /// <summary>Returns the error of a stream as that of a socket.</summary>
+    /// <summary>Converts a stream exception to a socket exception.</summary>
     protected static SocketException Broken(IOException fault) => fault.InnerException as SocketException
         ?? new SocketException((int)SocketError.ConnectionReset, fault.GetBaseException().Message);
 }

@@ -13,12 +13,12 @@ public readonly struct ServerObservation
     /// <summary>Creates an observation from the server's previous and current status.</summary>
     /// <param name="server">The server's number in the world.</param>
     /// <param name="incarnation">The server's incarnation.</param>
-    /// <param name="disk">The identity of the server's data folder.</param>
+    /// <param name="disk">The identity of the server's data directory.</param>
     /// <param name="before">The status at the last observation.</param>
     /// <param name="now">The current status.</param>
     /// <param name="changes">The parts of the status that changed.</param>
     /// <param name="log">The server's current log.</param>
-    /// <param name="changedFrom">The first index at which an entry is new, different or gone.</param>
+    /// <param name="changedFrom">The first index at which an entry is new, changed or removed.</param>
     public ServerObservation(
         int server, int incarnation, DiskId disk, in RaftStatus before, in RaftStatus now, RaftChanges changes, ReplicaLog log,
         LogIndex changedFrom)
@@ -46,7 +46,7 @@ public readonly struct ServerObservation
     /// <summary>The server's incarnation.</summary>
     public int Incarnation { get; }
 
-    /// <summary>The identity of the server's data folder.</summary>
+    /// <summary>The identity of the server's data directory.</summary>
     public DiskId Disk { get; }
 
     /// <summary>
@@ -67,17 +67,17 @@ public readonly struct ServerObservation
     public ReplicaLog Log { get; }
 
     /// <summary>
-    /// The first index at which an entry is new, different or gone; the index after the last entry if no entry changed.
+    /// The first index at which an entry is new, changed or removed; the index after the last entry if no entry changed.
     /// </summary>
     public LogIndex ChangedFrom { get; }
 
-    /// <summary>Whether the server leads now, but did not lead before in this term and incarnation.</summary>
+    /// <summary>Whether the server is leader now, but was not before in this term and incarnation.</summary>
     public bool BecameLeader => Now.Role == RaftRole.Leader && (Before.Role != RaftRole.Leader || Before.Term != Now.Term);
 
-    /// <summary><see cref="Before"/>, for a checker to keep.</summary>
+    /// <summary><see cref="Before"/>, in a form that a checker can retain without copying.</summary>
     internal KeptStatus KeptBefore => _before ?? KeptStatus.Default;
 
-    /// <summary><see cref="Now"/>, for a checker to keep.</summary>
+    /// <summary><see cref="Now"/>, in a form that a checker can retain without copying.</summary>
     internal KeptStatus Kept => _now ?? KeptStatus.Default;
 }
 
@@ -89,7 +89,7 @@ public readonly struct ServerObservation
 public readonly record struct AppliedObservation(
     int Server, int Incarnation, AppliedEntry Entry, ReadOnlyMemory<byte> Result);
 
-/// <summary>A query that a server's state machine has answered.</summary>
+/// <summary>A query that a server's state machine has executed.</summary>
 /// <param name="Server">The server's number in the world.</param>
 /// <param name="Query">The query.</param>
 /// <param name="Applied">The last command that the state machine had applied; 0 for none.</param>
@@ -97,28 +97,28 @@ public readonly record struct AppliedObservation(
 public readonly record struct QueryObservation(
     int Server, ReadOnlyMemory<byte> Query, LogIndex Applied, ReadOnlyMemory<byte> Result);
 
-/// <summary>A reply that a caller received.</summary>
+/// <summary>A reply that a client received.</summary>
 /// <param name="Server">The number of the server that replied.</param>
-/// <param name="Request">The caller's request.</param>
+/// <param name="Request">The client's request.</param>
 /// <param name="Reply">The reply.</param>
 public readonly record struct ReplyObservation(int Server, ServerRequest Request, ServerReply Reply)
 {
-    /// <summary>When the request was made, since the start of the world.</summary>
+    /// <summary>When the request was sent, since the start of the world.</summary>
     public Duration AskedAt { get; init; }
 }
 
 /// <summary>
-/// Watches a world for violations of one rule. A checker sees everything, changes nothing and draws no random numbers,
+/// Watches a world for violations of one invariant. A checker sees everything, changes nothing and draws no random numbers,
 /// so a run is the same with and without it. It reports a violation by throwing a <see cref="ViolationException"/>.
 /// </summary>
 public interface IChecker
 {
-    /// <summary>The name of the rule, as one word.</summary>
+    /// <summary>The name of the invariant, as one word.</summary>
     string Name { get; }
 
     /// <summary>
-    /// Whether the checker has compared anything that could have been wrong. Campaigns count the worlds in which this
-    /// is true. Default: <see langword="null"/>, the checker does not report it.
+    /// Coverage: whether the checker has checked anything that could have failed, as opposed to passing vacuously. Campaigns
+    /// count the worlds in which this is true. Default: <see langword="null"/>, not reported.
     /// </summary>
     bool? HasJudged => null;
 
@@ -142,13 +142,13 @@ public interface IChecker
     /// </summary>
     void Restored(int server, int incarnation, LogIndex through) { }
 
-    /// <summary>Called after a server's state machine has answered a query.</summary>
+    /// <summary>Called after a server's state machine has executed a query.</summary>
     void Queried(in QueryObservation observation) { }
 
-    /// <summary>Called when a caller sends a request to a server.</summary>
+    /// <summary>Called when a client sends a request to a server.</summary>
     void Requested(int server, ServerRequest request) { }
 
-    /// <summary>Called when a caller receives a reply.</summary>
+    /// <summary>Called when a client receives a reply.</summary>
     void Replied(in ReplyObservation observation) { }
 
     /// <summary>Called when a server raises an event for operators.</summary>
@@ -158,7 +158,7 @@ public interface IChecker
     void Ended(int server, in RaftStatus status, ReplicaLog log) { }
 }
 
-/// <summary>Reports that a rule was violated.</summary>
+/// <summary>Reports that an invariant was violated.</summary>
 public sealed class ViolationException : Exception
 {
     /// <summary>Creates a violation with the checker that found it and an explanation.</summary>

@@ -2,7 +2,9 @@ using RaftSim.Raft;
 
 namespace RaftSim.Simulation.Checkers;
 
-/// <summary>A status that checkers can keep without a copy of their own. It is large, and nearly every step changes it.</summary>
+/// <summary>
+/// An immutable boxed status that checkers can retain without copying. The struct is large, and nearly every step changes it.
+/// </summary>
 internal sealed class KeptStatus(in RaftStatus status)
 {
     private readonly RaftStatus _status = status;

@@ -4,9 +4,9 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Groups the checkers by the frequent events that they handle. Most checkers need only a few of these events, and
-/// calling every checker each time cost more than the checks themselves. The handlers are delegates, because a call
-/// through an interface looks its method up again whenever the type differs from the last one.
+/// Groups the checkers by the frequent events that they handle. Most checkers need only a few of these events, and calling
+/// every checker each time cost more than the checks themselves. The handlers are delegates, because interface dispatch repeats
+/// its method lookup whenever the receiver's type changes.
 /// </summary>
 internal sealed class Listeners
 {

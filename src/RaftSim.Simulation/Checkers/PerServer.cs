@@ -1,8 +1,6 @@
 namespace RaftSim.Simulation.Checkers;
 
-/// <summary>
-/// The data that a checker keeps for each server, by the server's number. It is created when it is first needed.
-/// </summary>
+/// <summary>The data that a checker keeps for each server, by the server's number. Entries are created lazily.</summary>
 /// <typeparam name="T">The data for one server.</typeparam>
 /// <param name="make">Creates the data for a server, given its number.</param>
 internal sealed class PerServer<T>(Func<int, T> make)

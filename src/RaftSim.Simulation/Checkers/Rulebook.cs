@@ -6,9 +6,9 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// The documented rules that several checkers use, implemented a second time: a checker that used the code it checks
-/// would share its mistakes. The rules of health are in <see cref="HealthArithmetic"/>. Source: docs/AUTOPILOT.md, "The
-/// whole policy"; dissertation §3.4.
+/// An independent reimplementation of the documented rules that several checkers use: a checker that called the code under
+/// test would share its bugs. The health rules are in <see cref="HealthArithmetic"/>. Source: docs/AUTOPILOT.md, "The whole
+/// policy"; dissertation §3.4.
 /// </summary>
 internal static class Rulebook
 {
@@ -17,7 +17,7 @@ internal static class Rulebook
     private const string Replica = "nonvoter";
     private const int CustomNumbersMax = 3;
 
-    /// <summary>Whether a log that ends there is at least as new as that of a server (§3.6.1).</summary>
+    /// <summary>Whether a log that ends at the given position is at least as up-to-date as a server's log (§3.6.1).</summary>
     public static bool IsUpToDate(in LogPosition last, in RaftStatus now) => last.Term > now.LastTerm
         || (last.Term == now.LastTerm && last.Index >= now.LastIndex);
 
@@ -40,19 +40,19 @@ internal static class Rulebook
     public static int Majority(int voters) => (voters / 2) + 1;
 
     /// <summary>
-    /// Returns how many voters are enough to lose as many servers as <paramref name="voters"/> can: one vote of an even
-    /// number adds nothing.
+    /// Returns how many voters give the same failure tolerance as <paramref name="voters"/>: an even count tolerates no more
+    /// failures than the odd count below it.
     /// </summary>
     public static int VotersNeeded(int voters) => voters > 3 && voters % 2 == 0 ? voters - 1 : voters;
 
-    /// <summary>
-    /// Returns whether a repeated request could take effect twice, so that a server must not retry it automatically.
-    /// </summary>
+    /// <summary>Returns whether a request is not idempotent, so that a server must not retry it automatically.</summary>
     public static bool IsForOnce(ServerRequest request) => request is ProposeRequest { Session: null } or OpenSessionRequest
         or SetAutopilotConfigRequest or RemoveServerRequest or TransferLeadershipRequest or RestoreSnapshotRequest
         or WriteRecordsRequest;
 
-    /// <summary>Returns whether an operator means a server: by its id if one is given, otherwise by its address.</summary>
+    /// <summary>
+    /// Returns whether an operator's request identifies a server: by its id if one is given, otherwise by its address.
+    /// </summary>
     public static bool IsNamed(in ConfiguredServer server, string? id, string? address) =>
         id is null ? server.Address.IsSameAs(new ServerAddress(address ?? "")) : server.Id == new ServerId(id);
 
@@ -138,7 +138,7 @@ internal static class Rulebook
         return difference != 0 ? difference : Math.Sign(left.Length - right.Length);
     }
 
-    // Compares numbers by value, and puts them before words.
+    // Compares numbers by value, and sorts them before alphanumeric labels.
     private static int CompareLabels(string left, string right) => (Number(left), Number(right)) switch
     {
         ({ } one, { } other) => one.CompareTo(other),

@@ -7,8 +7,8 @@ namespace RaftSim.Simulation.Checkers;
 internal static class Senders
 {
     /// <summary>
-    /// Returns whether a message comes from the member that a configuration names. Messages from a copy of that member,
-    /// or from its former self, may be ignored.
+    /// Returns whether a message comes from the member that a configuration names. Messages from a copy of that member, or from
+    /// the same server with an earlier disk or address, may be ignored.
     /// </summary>
     public static bool Has(Configuration configuration, in Envelope envelope) =>
         configuration.TryFind(envelope.From, out ConfiguredServer member)

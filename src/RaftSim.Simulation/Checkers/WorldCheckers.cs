@@ -6,7 +6,7 @@ using RaftSim.Simulation.Timing;
 
 namespace RaftSim.Simulation;
 
-/// <summary>The checkers of a world. A new one needs only a place in one of the lists here.</summary>
+/// <summary>The checkers of a world. A new checker only needs to be added to one of the lists here.</summary>
 internal sealed class WorldCheckers(SimWorld world)
 {
     private readonly LastObservedIndex _shown = new();
@@ -27,10 +27,10 @@ internal sealed class WorldCheckers(SimWorld world)
 
     public Contacts Contacts { get; private set; } = null!;
 
-    /// <summary>Knows the times and indexes that state machines see.</summary>
+    /// <summary>Tracks the times and indexes that state machines see.</summary>
     public CommandOrder Order { get; private set; } = null!;
 
-    // The world passes more to the following ones than IChecker has. They are null if the profile lacks them.
+    // The world also calls the following checkers outside the IChecker interface. They are null if the profile lacks them.
     public Watches? Watches { get; private set; }
 
     public Checksums? Checksums { get; private set; }
@@ -45,11 +45,11 @@ internal sealed class WorldCheckers(SimWorld world)
 
     public Reconnections? Reconnections { get; private set; }
 
-    /// <summary>Knows which commands the servers have skipped.</summary>
+    /// <summary>Tracks which commands the servers have skipped.</summary>
     public SameSkips Skips { get; } = new();
 
     /// <summary>
-    /// Compares the answers of state machines; <see langword="null"/> if the expected answers can be calculated.
+    /// Compares the results of state machines; <see langword="null"/> if the expected results can be calculated.
     /// </summary>
     public SameAnswers? Answers { get; private set; }
 
@@ -156,8 +156,8 @@ internal sealed class WorldCheckers(SimWorld world)
         return [checker];
     }
 
-    // Returns whether a checker observes copies, too. Checkers that find servers by id or disk do not. So nothing that
-    // a copy says can form a majority for them, and a leader that counts a copy is detected.
+    // Returns whether a checker observes copies, too. Checkers that find servers by id or disk do not. So a copy's messages
+    // never count toward a majority for them, and a leader that counts a copy is detected.
     private static bool SeesCopies(IChecker checker) =>
         checker is not (ServerRegistry or CommittedOnQuorum or ElectedByMajority or ElectionsBegin or StateWatch or TimeKeeper
             or VotesOwed or CommitsOwed or RepliesOwed or Checkers.Reconnections);
@@ -170,14 +170,14 @@ internal sealed class WorldCheckers(SimWorld world)
 
     private Duration TimeoutOf(int server) => world.At(server).Options.ElectionTimeout;
 
-    // Returns whether the disk has nothing to do, the server knows that, and no link refuses its messages. A server tries a
-    // disk that was full again only after a while.
+    // Returns whether the disk is idle, the server has handled its completions, and no link refuses its messages. A server
+    // retries a disk that was full only after a delay.
     private bool CouldAnswer(int server) =>
         world.Servers[server] is { HiddenImpairments: 0, InboxCount: 0, Disk: { InFlight: 0, IsFull: false } } asked
         && asked.DisturbedAt + (asked.Options.ElectionTimeout * 5).Nanos < world.Timeline.Now;
 
-    // Returns whether a caller has waited too long. Requests that wait for the state machine may take longer, and the last two
-    // steps of a restore wait for that of the leader. A server that is paused or slow has not handled them yet.
+    // Returns whether a client request is overdue. Requests that wait for the state machine may take longer, and the last two
+    // steps of a restore wait for the leader's state machine. A paused or slow server has not handled its requests yet.
     private bool IsCallerForgotten(int server)
     {
         SimServer asked = world.Servers[server];

@@ -1,9 +1,9 @@
 namespace RaftSim.Simulation.Ending;
 
-/// <summary>Sets an alarm in an idle cluster, which must ring on time.</summary>
+/// <summary>Schedules a state machine wake-up (an alarm) in an idle cluster, and requires that it fires on time.</summary>
 internal sealed class AlarmCheck(SimWorld world) : ServiceCheck(world)
 {
-    // For the messages, syncs and batches of the slowest world.
+    // Allows for the messages, syncs and batches of the slowest world.
     private static readonly Duration _slack = Duration.Seconds(2);
 
     /// <inheritdoc/>
@@ -23,7 +23,7 @@ internal sealed class AlarmCheck(SimWorld world) : ServiceCheck(world)
         bool isWoken = Await(() => !Leads() || ServicesOf(leader).Alarm != alarm, bound);
         if (Leads())
         {
-            Require(isWoken, $"the state machine of server {leader} is not woken within {bound.Rounded()} of a wish for {span}");
+            Require(isWoken, $"the state machine of server {leader} is not woken within {bound.Rounded()} by a timer of {span}");
         }
 
         bool Leads() => World.Leader == leader && World.Status(leader).Term == term;

@@ -5,9 +5,9 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation.Ending;
 
 /// <summary>
-/// Asks a cluster that has recovered what operators ask. Under faults, almost any request may run out of time. Here each one has
-/// a single right reply, which must come before the hold time is up. At the end the leader is stopped, or servers are taken out
-/// and join again.
+/// Sends operator requests to a cluster that has recovered. Under faults, almost any request may time out. Here each one has a
+/// single correct reply, which must arrive before the RPC hold timeout. Finally the leader is stopped, or servers are removed and
+/// rejoin.
 /// </summary>
 internal sealed class CalmAnswers(SimWorld world) : IChecker
 {
@@ -25,7 +25,7 @@ internal sealed class CalmAnswers(SimWorld world) : IChecker
     /// <summary>Runs the world, and throws <see cref="SimulationFailedException"/> at a wrong reply.</summary>
     public void Check()
     {
-        // A disk with hidden damage is lost when its server stops.
+        // A disk with a latent fault is lost when its server stops.
         int[] here = [.. Enumerable.Range(0, world.ServerCount).Where(world.IsHere)];
         if (here.Length < 2 || here.Any(server => world.At(server).Doom != PendingDiskLoss.None)
             || !world.RunUntil(() => IsCalm(here), _askEvery * 4))
@@ -139,7 +139,7 @@ internal sealed class CalmAnswers(SimWorld world) : IChecker
         world.RunUntil(() => !world.IsUp(server), _bound);
     }
 
-    // Another server must notice that one is down, and that it is back.
+    // Another server must detect that this one is down, and then that it is back.
     private void Miss(int server, int asked)
     {
         ShutDown(server);
@@ -154,7 +154,7 @@ internal sealed class CalmAnswers(SimWorld world) : IChecker
         RequireMembers(asked);
     }
 
-    // A server that autopilot has removed can still be removed for good, by its id.
+    // A server that autopilot has removed can still be removed permanently, by its id.
     private bool TryGiveUp(int server, int asked)
     {
         ServerId id = IdOf(server);
@@ -165,7 +165,7 @@ internal sealed class CalmAnswers(SimWorld world) : IChecker
         }
 
         Repeat(asked, () => new RemoveServerRequest(id.Value, null), static reply => reply is DoneReply,
-            $"give up the absent server {server}", tries: 3);
+            $"remove the absent server {server}", tries: 3);
         return true;
     }
 
@@ -178,8 +178,8 @@ internal sealed class CalmAnswers(SimWorld world) : IChecker
         Readmit(server, member);
     }
 
-    // Of three voters, a live one can be removed only after the dead one. Its last answers must arrive before the requests,
-    // or the leader rightly takes it for alive.
+    // Of three voters, a live one can be removed only after the dead one. The dead one's last responses must arrive before the
+    // requests, or the leader correctly considers it alive.
     private void ForceOut(int leader, int[] voters, bool isAnotherRemoved)
     {
         (int dead, int live) = (voters[0], voters[1]);
@@ -207,7 +207,7 @@ internal sealed class CalmAnswers(SimWorld world) : IChecker
         Readmit(dead, leader);
     }
 
-    // A removed server asks only after it has missed its leader for the failure timeout, so the first request may fail.
+    // A removed server tries to join only after the failure timeout without leader contact, so the first request may fail.
     private void Readmit(int server, int member)
     {
         (int asked, int other) = _draw.PerMille(CalmKey.Invites, 500) ? (member, server) : (server, member);
@@ -228,7 +228,7 @@ internal sealed class CalmAnswers(SimWorld world) : IChecker
         world.RunUntil(() => request.IsOver, world.At(request.Server).Options.RpcHoldTimeout * 3 / 4);
         if (request.Reply is null or JoinReply { Joined: 0 } || (request.Reply as ErrorReply)?.Kind != refusal)
         {
-            world.Fail(Name, $"in a calm cluster, server {request.Server} must answer {request.Request} with "
+            world.Fail(Name, $"without faults, server {request.Server} must reply to {request.Request} with "
                 + $"{refusal?.ToString() ?? "its result"}, but its reply is: {request.Reply?.ToString() ?? "none"}");
         }
     }
@@ -245,7 +245,7 @@ internal sealed class CalmAnswers(SimWorld world) : IChecker
             }
         }
 
-        world.Fail(Name, $"in a calm cluster, server {server} does not {what}: {Liveness.Describe(world)}");
+        world.Fail(Name, $"without faults, server {server} does not {what}: {Liveness.Describe(world)}");
     }
 
     private static class CalmKey

@@ -4,14 +4,14 @@ using RaftSim.Storage;
 namespace RaftSim.Simulation.Ending;
 
 /// <summary>
-/// Checks that no damage to a stopped server's folder goes unnoticed: the server refuses the folder, or it starts with
-/// everything that it had. The tool that inspects folders must agree. The damage is done to copies, so it needs no budget.
+/// Checks that corruption of a stopped server's data directory is always detected: the server rejects the directory, or it starts
+/// with all its data. The inspection tool must agree. Only copies are corrupted, so this needs no fault budget.
 /// </summary>
 internal sealed class DamageCheck(SimWorld world) : IChecker
 {
     private const int Tries = 4;
 
-    // The heads of files decide most, so half of the flipped bits are among the first bytes.
+    // File headers matter most, so half of the flipped bits are among the first bytes.
     private const int HeadBytes = 128;
 
     /// <inheritdoc/>
@@ -20,7 +20,7 @@ internal sealed class DamageCheck(SimWorld world) : IChecker
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; } = false;
 
-    /// <summary>Damages copies of one folder of a world that is at rest.</summary>
+    /// <summary>Corrupts copies of one data directory of a quiescent world.</summary>
     public void Run()
     {
         Prng random = Draw.Of(world.Seed, Concern.Damage).Stream();
@@ -37,12 +37,12 @@ internal sealed class DamageCheck(SimWorld world) : IChecker
             FolderContent damaged = whole.Copy();
             if (Spoil(damaged.Files, foreign.Files, random) is { } damage && Judge(whole, damaged) is { } flaw)
             {
-                world.Fail(Name, $"in a copy of the folder of server {server.Number}, {damage}: {flaw}");
+                world.Fail(Name, $"in a copy of the data folder of server {server.Number}, {damage}: {flaw}");
             }
         }
     }
 
-    /// <summary>Returns what is wrong with the way a damaged folder is treated; <see langword="null"/> for nothing.</summary>
+    /// <summary>Returns what is wrong with the handling of a corrupt directory; <see langword="null"/> if nothing is.</summary>
     internal string? Judge(FolderContent whole, FolderContent damaged)
     {
         HasJudged = true;
@@ -50,7 +50,7 @@ internal sealed class DamageCheck(SimWorld world) : IChecker
         {
             if (whole.Open(out string refusal) is not var (had, snapshot))
             {
-                return $"even without that the folder is refused: {refusal}";
+                return $"even the intact data folder is rejected: {refusal}";
             }
 
             LogReading reading = damaged.Inspect();
@@ -58,11 +58,11 @@ internal sealed class DamageCheck(SimWorld world) : IChecker
             {
                 if (refusal.Length == 0)
                 {
-                    return "the server neither starts nor says why";
+                    return "the server neither starts nor reports a reason";
                 }
 
                 return reading.Damage is null && reading.Id == whole.Inspect().Id
-                    ? $"the tool finds no damage, but {refusal}"
+                    ? $"the tool finds no corruption, but {refusal}"
                     : null;
             }
 
@@ -84,7 +84,7 @@ internal sealed class DamageCheck(SimWorld world) : IChecker
         }
     }
 
-    // A log may lose its beginning, because the snapshot covers that.
+    // A log may lose its prefix, because the snapshot covers that.
     private static bool Keeps(RecoveredState has, RecoveredState had) =>
         (has.Cluster, has.HardState) == (had.Cluster, had.HardState)
         && has.LogStart.Index + (ulong)has.Entries.Count == had.LogStart.Index + (ulong)had.Entries.Count
@@ -92,7 +92,8 @@ internal sealed class DamageCheck(SimWorld world) : IChecker
             (pair.First.Term, pair.First.Kind) == (pair.Second.Term, pair.Second.Kind)
             && pair.First.Payload.Span.SequenceEqual(pair.Second.Payload.Span));
 
-    // A folder has two snapshots until the previous one is deleted. That one will do if the log leads from it to the newer one.
+    // A directory has two snapshots until the previous one is deleted. That one suffices if the log reaches from it to the newer
+    // one.
     private static bool FallsBack(FolderContent whole, FolderContent damaged, LogReading reading) =>
         reading.Snapshot is { } previous && whole.Inspect().Snapshot is { } newer
         && whole.Files.TryGetValue(previous.File, out byte[]? bytes) && bytes.SequenceEqual(damaged.Files[previous.File])
@@ -115,8 +116,8 @@ internal sealed class DamageCheck(SimWorld world) : IChecker
         return proven;
     }
 
-    // Returns what was done; null for nothing. The end of the last segment is left alone, because damage there may look like
-    // a torn write. A folder that loses its only file looks like a new one.
+    // Returns a description of the corruption; null for none. The tail of the last segment is left intact, because corruption
+    // there may look like a torn write. A directory that loses its only file looks like a new one.
     private static string? Spoil(SortedDictionary<FileId, byte[]> files, SortedDictionary<FileId, byte[]> foreign, Prng random)
     {
         FileId[] names = [.. files.Keys.Where(IsFinished)];
@@ -133,14 +134,14 @@ internal sealed class DamageCheck(SimWorld world) : IChecker
                 return $"{name} is deleted";
             case 1:
                 files[name] = bytes[..at];
-                return $"{name} is cut off after {at} bytes";
+                return $"{name} is truncated after {at} bytes";
             case 2 when Pick(names, random) is var source && source != name:
                 files[name] = files[source];
                 return $"{name} is overwritten by {source}";
             case 3 when foreign.Keys.Where(IsFinished).ToArray() is [_, ..] others:
                 FileId stranger = others.Contains(name) ? name : Pick(others, random);
                 files[stranger] = foreign[stranger];
-                return $"{stranger} comes from another folder";
+                return $"{stranger} comes from another data folder";
             default:
                 files[name] = [.. bytes];
                 files[name][at] ^= (byte)(1 << (int)random.Below(8));

@@ -5,15 +5,15 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation.Ending;
 
 /// <summary>
-/// Makes the states of one or two servers differ, in a busy or an idle cluster. Within a minute, exactly the servers without a
-/// majority of the voters on their side must be reported, by the leader and by each of them. The reports must end when the states
-/// are equal again.
+/// Injects state divergence into one or two servers, in a busy or an idle cluster. Within a minute, exactly the servers whose
+/// state does not match a majority of the voters must be reported, by the leader and by each of them. The reports must end when
+/// the states converge again.
 /// </summary>
 internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceCheck(world), IChecker
 {
     private static readonly Duration _bound = Duration.Seconds(60);
 
-    // The servers that have last reported that their state differs.
+    // The servers whose latest report is that their state has diverged.
     private readonly SortedSet<int> _warning = [];
 
     /// <inheritdoc/>
@@ -43,9 +43,9 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
 
         bool isBusy = random.Chance(1, 2);
         Write(leader);
-        RequireReports(isBusy, "some states began to differ");
+        RequireReports(isBusy, "some states diverged");
 
-        // Answers that have differed stay in the checksum until the state is replaced.
+        // Diverged results stay in the checksum until the state is replaced.
         if (ServicesOf(leader).Has(TallyFeatures.Checksum))
         {
             Array.ForEach(Members, server => ServicesOf(server).Flaw = 0);
@@ -72,7 +72,7 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
     {
         if (World.Leader is not int leader || World.Node(leader).AutopilotState?.Find(World.Status(server).Self) is not { } seen)
         {
-            return $"no leader has judged server {server}";
+            return $"no leader has evaluated server {server}";
         }
 
         ulong[] votes =
@@ -86,7 +86,7 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
         return (found.At > LogIndex.Zero, found.IsTie, _warning.Contains(server)) == (differs, isTie, differs)
             && !(differs && seen.Health.Healthy)
                 ? null
-                : $"server {server} {(differs ? "differs" : "is right")} and {(isTie ? "no" : "a")} state has a majority, but "
+                : $"server {server} {(differs ? "diverges" : "is correct")} and {(isTie ? "no" : "a")} state has a majority, but "
                     + $"its leader finds {found}, and it {(_warning.Contains(server) ? "warns" : "does not warn")}";
 
         bool HasMajority(ulong flaw) => votes.Count(vote => vote == flaw) >= Rulebook.Majority(votes.Length);

@@ -5,8 +5,8 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Ending;
 
 /// <summary>
-/// Checks that a change of leadership in a calm and healthy cluster raises no alarm: the first state of the new
-/// leader's autopilot must be healthy, too.
+/// Checks that a change of leadership in a fault-free and healthy cluster raises no alarm: the first state of the new leader's
+/// autopilot must be healthy, too.
 /// </summary>
 /// <param name="world">The world; its faults must have ended.</param>
 internal sealed class FalseAlarms(SimWorld world)
@@ -35,7 +35,7 @@ internal sealed class FalseAlarms(SimWorld world)
         int old = world.Leader!.Value;
         Term term = world.Status(old).Term;
 
-        // The first entry reaches one server a little later than autopilot's first question.
+        // The first entry reaches one server a little later than autopilot's first stats request.
         Verdict late = Verdict.Delay(world.Servers[old].Options.AutopilotStateInterval / 20);
         Func<int, int, Envelope, Verdict>? rule = world.Network.Rule;
         world.Network.Rule ??= (_, to, envelope) =>

@@ -4,7 +4,7 @@ using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation.Ending;
 
-/// <summary>Requires equal checksums after the faults, or that a state which was made to differ is reported in time.</summary>
+/// <summary>Requires equal checksums after the faults, or that injected divergence is reported in time.</summary>
 internal sealed class FinalChecksums(SimWorld world) : IChecker
 {
     private static readonly Duration _bound = Duration.Seconds(60);
@@ -15,7 +15,7 @@ internal sealed class FinalChecksums(SimWorld world) : IChecker
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; }
 
-    /// <summary>Judges the states, when the servers have applied everything.</summary>
+    /// <summary>Checks the states once the servers have applied everything.</summary>
     public void Run()
     {
         if (!world.Checkers.Checksums!.IsPlanted)
@@ -62,12 +62,12 @@ internal sealed class FinalChecksums(SimWorld world) : IChecker
         }
     }
 
-    // Compares the leader's findings with the states themselves, which must be small, and the same bytes if they are equal.
+    // Compares the leader's divergence reports with the actual states, which must be small, and byte-identical if equal.
     private string? Misjudged()
     {
         if (world.Leader is not int leader || world.Node(leader).AutopilotState is not { } state)
         {
-            return "no leader has judged the servers";
+            return "no leader has evaluated the servers";
         }
 
         (AutopilotServerState Seen, string State)[] members =
@@ -82,7 +82,7 @@ internal sealed class FinalChecksums(SimWorld world) : IChecker
                 < majority;
             if (isWrong != seen.Stats.Divergence.At > LogIndex.Zero || (isWrong && seen.Health.Healthy))
             {
-                return isWrong ? $"{seen.Server.Name} differs, and is not reported" : $"{seen.Server.Name} is still reported";
+                return isWrong ? $"{seen.Server.Name} diverged, but is not reported" : $"{seen.Server.Name} is still reported";
             }
         }
 

@@ -3,8 +3,8 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Ending;
 
 /// <summary>
-/// Publishes exactly as much as a server keeps, and then more. A reader must get the former in parts, and must have lost events
-/// after the latter. <see cref="Checkers.Watches"/> judges the events, and a loss that comes too early.
+/// Fills a server's event buffer exactly, and then overflows it. A watcher must receive the full buffer in pages, and must be
+/// notified of lost events after the overflow. <see cref="Checkers.Watches"/> checks the events, and detects a premature loss.
 /// </summary>
 /// <param name="world">The world.</param>
 /// <param name="isByBytes">Whether the limit of 16 MiB is reached, and not that of 65,536 events.</param>
@@ -15,12 +15,12 @@ internal sealed class FloodCheck(SimWorld world, bool isByBytes) : ServiceCheck(
 
     protected override void Run(int leader)
     {
-        // Each of these commands fills one part.
+        // Each of these commands fills one page.
         ReadOnlyMemory<byte> command = isByBytes ? TallyServices.LargeEventCommand : TallyServices.ManyEventsCommand;
         LogIndex[] indexes = [.. Enumerable.Range(0, isByBytes ? 16 : 64).Select(_ => Publish())];
         WatchReply kept = Watch(indexes[0].Previous);
         Require(kept.IsLost || kept.Through == indexes[0],
-            $"server {leader} gives a reader the events up to index {kept.Through} at once, but {indexes[0]} fills a part");
+            $"server {leader} returns the events up to index {kept.Through} in one reply, but {indexes[0]} fills a page");
 
         Publish();
         Require(Watch(indexes[0].Previous).IsLost, $"server {leader} keeps too much: the events of index {indexes[0]}");

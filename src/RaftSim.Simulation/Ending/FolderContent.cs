@@ -2,9 +2,9 @@ using RaftSim.Storage;
 
 namespace RaftSim.Simulation.Ending;
 
-/// <summary>The files of a data folder, which can be changed freely and then opened as a server or a tool would.</summary>
+/// <summary>The files of a data directory, which can be changed freely and then opened as a server or a tool would.</summary>
 /// <param name="files">The content of each file.</param>
-/// <param name="id">The server that is expected in the folder.</param>
+/// <param name="id">The server that is expected in the directory.</param>
 internal sealed class FolderContent(SortedDictionary<FileId, byte[]> files, ServerId id)
 {
     public SortedDictionary<FileId, byte[]> Files => files;
@@ -15,7 +15,9 @@ internal sealed class FolderContent(SortedDictionary<FileId, byte[]> files, Serv
     /// <summary>Returns a copy. The two share the arrays, so these must be replaced and not changed.</summary>
     public FolderContent Copy() => new(new(files), id);
 
-    /// <summary>Returns what a server would start from, or <see langword="null"/> and its reason to refuse the folder.</summary>
+    /// <summary>
+    /// Returns what a server would start from, or <see langword="null"/> and why it would reject the directory.
+    /// </summary>
     public (RecoveredState Log, List<byte> Snapshot)? Open(out string refusal)
     {
         MemoryDisk disk = Load();

@@ -7,10 +7,10 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation.Ending;
 
 /// <summary>
-/// Checks that a world recovers after its faults. Within bounds of virtual time there must be a leader, every server
-/// must accept a command and get it committed, every request must be answered, and every server must have the whole log.
-/// Every server must be a voter in the configurations of all servers, and alive in the leader's view. With zones, read
-/// replicas or several versions, the voters must be those that the autopilot's policy wants.
+/// Checks that a world recovers after its faults. Within bounds of virtual time there must be a leader, every server must accept
+/// a command and get it committed, every request must get a reply, and every server must have the whole log. Every server must be
+/// a voter in the configurations of all servers, and alive in the leader's view. With zones, read replicas or several versions,
+/// the voters must be those that the autopilot's policy wants.
 /// </summary>
 /// <param name="world">The world; its faults must have ended.</param>
 internal sealed class Liveness(SimWorld world)
@@ -35,7 +35,7 @@ internal sealed class Liveness(SimWorld world)
 
     private const int RestTries = 3;
 
-    // The index of the first request that may still be open.
+    // The index of the first request that may still be pending.
     private int _over;
 
     private static readonly Duration _askEvery = Duration.Milliseconds(1);
@@ -60,7 +60,7 @@ internal sealed class Liveness(SimWorld world)
             Probe(server);
         }
 
-        // An open request may be a removal, which would change the votes that are checked next.
+        // A pending request may be a removal, which would change the voter set that is checked next.
         RequireAnswers();
         if (!world.Has(Profile.Checked))
         {
@@ -113,7 +113,7 @@ internal sealed class Liveness(SimWorld world)
         HasJudgedUpgrade = world.Versions.IsUpgraded || world.Options.Newcomers > 0;
     }
 
-    // Requires that correct votes do not change again: the policy must not oscillate. Only a delayed request for a
+    // Requires that a correct voter set does not change again: the policy must not oscillate. Only a delayed request for a
     // removal may interfere, so there are several tries.
     private void RequireRest()
     {
@@ -135,9 +135,8 @@ internal sealed class Liveness(SimWorld world)
         }
     }
 
-    // Requires that leadership moves to the requested server in one election while the leader is overloaded. Repeated
-    // requests for a transfer must do no harm. A delayed removal may interfere; the removed server must then join again
-    // and get its vote back.
+    // Requires that leadership moves to the requested server in one election while the leader is overloaded. Retried transfer
+    // requests must do no harm. A delayed removal may interfere; the removed server must then join again and be promoted again.
     private void Transfer()
     {
         if (world.ServerCount == 1 || (world.Leader is int only && world.Status(only).Configuration.VoterCount == 1))
@@ -164,7 +163,7 @@ internal sealed class Liveness(SimWorld world)
         bool isThrough = Await(
             () =>
             {
-                // The server may still fail because of an earlier fault, and restart. Then it is asked again.
+                // The server may still fail because of an earlier fault, and restart. Then the probe is retried.
                 if (world.IsUp(server) && probe is not { IsOver: false } && probe?.Reply is not CommandReply)
                 {
                     probe = world.Call(server, new ProposeRequest(Encoding.UTF8.GetBytes($"probe {world.Requests.Count}")));
@@ -264,7 +263,7 @@ internal sealed class Liveness(SimWorld world)
     }
 
     /// <summary>
-    /// Returns whether a configuration contains exactly these servers, with the same addresses, disks and votes.
+    /// Returns whether a configuration contains exactly these servers, with the same addresses, disks and suffrage.
     /// </summary>
     internal static bool Lists(Configuration configuration, ReadOnlySpan<ConfiguredServer> servers)
     {
@@ -304,7 +303,7 @@ internal sealed class Liveness(SimWorld world)
     {
         bool isRestoring = world.Requests.Skip(_over).Any(static request => request is
             { IsOver: false, Request: RestoreSnapshotRequest { Step.Verb: RestoreVerb.Verify or RestoreVerb.Commit } });
-        Require(AllAnswered, isRestoring ? _answerBound * 2 : _answerBound, "a request has no answer");
+        Require(AllAnswered, isRestoring ? _answerBound * 2 : _answerBound, "a request has no reply");
     }
 
     private bool AllAnswered()

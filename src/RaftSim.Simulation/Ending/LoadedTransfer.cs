@@ -4,9 +4,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Ending;
 
-/// <summary>
-/// Moves leadership from the current leader to the next server while callers overload the leader.
-/// </summary>
+/// <summary>Moves leadership from the current leader to the next server while clients overload the leader.</summary>
 internal sealed class LoadedTransfer(SimWorld world)
 {
     private const int CallersMax = 64;
@@ -46,7 +44,7 @@ internal sealed class LoadedTransfer(SimWorld world)
         return false;
     }
 
-    // Returns the next server after the leader. In a world with zones or newcomers it is the next voter.
+    // Returns the next server after the leader. In a world with zones or joining servers it is the next voter.
     private int Next(int leader)
     {
         int next = (leader + 1) % world.ServerCount;
@@ -62,7 +60,7 @@ internal sealed class LoadedTransfer(SimWorld world)
         return next;
     }
 
-    // Sends one more command if a caller is free, so that the leader almost always has open requests.
+    // Sends one more command if a client is idle, so that the leader almost always has pending requests.
     private void Load()
     {
         int free = Array.FindIndex(_load, request => request is not { IsOver: false });

@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Ending;
 
 /// <summary>
 /// Requires that an operator can write and read records, and save and restore the state, once the cluster has recovered. During
-/// faults a leader has reasons to refuse these that no checker can see, such as a server whose version it has not heard yet.
+/// faults a leader has reasons to reject these that no checker can see, such as a server whose version it does not know yet.
 /// </summary>
 internal sealed class OperatorsServed(SimWorld world)
 {
@@ -19,7 +19,7 @@ internal sealed class OperatorsServed(SimWorld world)
 
     private SimRequest? _last;
 
-    /// <summary>Tries it through one server after the other, in a world whose operators have used any of this.</summary>
+    /// <summary>Tries the operations through one server after another, if the world's operators have used any of them.</summary>
     public void Require()
     {
         if (!world.Requests.Any(static asked => asked.Request is WriteRecordsRequest or SaveSnapshotRequest))
@@ -46,8 +46,8 @@ internal sealed class OperatorsServed(SimWorld world)
         }
     }
 
-    // Faults seldom spare a leader long enough for RestoreAnswers to see when it drops a restore. That checker looks only when
-    // something has changed, which the writes provide.
+    // Under faults, a leader seldom lasts long enough for the checker of restores to see a restore expire. That checker runs only
+    // when something has changed, which the writes ensure.
     private void Dawdle(int server)
     {
         if (Begin(server) is { } restore)
@@ -109,7 +109,7 @@ internal sealed class OperatorsServed(SimWorld world)
         return asked.Reply;
     }
 
-    // The keys of the last operator of a world.
+    // Draw keys for the final operator check.
     private static class ServedKey
     {
         public const ushort Server = 1;

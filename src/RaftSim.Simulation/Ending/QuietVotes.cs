@@ -6,8 +6,8 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation.Ending;
 
 /// <summary>
-/// Checks whether the votes in a quiet world follow the policy, by the actual properties of the servers. Servers that
-/// were taken away are first removed from the configuration, as operators would do.
+/// Checks whether the voter set of a fault-free world follows the autopilot policy, based on the actual properties of the
+/// servers. Retired servers are first removed from the configuration, as operators would do.
 /// </summary>
 /// <param name="world">The world; its faults must have ended.</param>
 internal sealed class QuietVotes(SimWorld world)
@@ -15,7 +15,7 @@ internal sealed class QuietVotes(SimWorld world)
     private SimRequest? _removal;
     private (Configuration Configuration, AutopilotConfig Config, (string Name, string Why) Found) _last;
 
-    /// <summary>Whether there were zones or read replicas to judge.</summary>
+    /// <summary>Whether there were zones or read replicas to check.</summary>
     public bool HasJudgedZones { get; private set; }
 
     /// <summary>
@@ -39,7 +39,7 @@ internal sealed class QuietVotes(SimWorld world)
     }
 
     /// <summary>
-    /// Returns whether every server knows all servers that are present, and no others, with the right votes.
+    /// Returns whether every server's configuration has exactly the servers that are present, with the correct suffrage.
     /// </summary>
     public bool IsSo()
     {
@@ -62,7 +62,7 @@ internal sealed class QuietVotes(SimWorld world)
     }
 
     /// <summary>
-    /// Returns the checker that objects to the leader's configuration, and why; empty texts if none does.
+    /// Returns the checker that the leader's configuration violates, and the reason; empty strings if there is none.
     /// </summary>
     public (string Name, string Why) WhyNot()
     {
@@ -93,10 +93,10 @@ internal sealed class QuietVotes(SimWorld world)
         int there = Servers.Count();
         if (configuration.Servers.Length != there)
         {
-            return (Liveness.Name, $"there are {there} servers, and {configuration.Servers.Length} are listed");
+            return (Liveness.Name, $"there are {there} servers, and {configuration.Servers.Length} are configured");
         }
 
-        // After a long calm, every server is healthy and stable.
+        // After a long fault-free period, every server is healthy and stable.
         Electorate view = new(
             [
                 .. Servers.Select(server => Elector.Of(new($"s{server}"), world.Membership.WhatIs(server), config) with

@@ -5,8 +5,8 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation.Ending;
 
 /// <summary>
-/// Tries out a service of a <see cref="TallyMachine"/> at the end of a run, where no fault excuses a wrong or late outcome.
-/// The servers still have the logs, snapshots and memberships that the faults have left.
+/// Exercises a service of a <see cref="TallyMachine"/> at the end of a run, where no fault excuses a wrong or late outcome. The
+/// servers still have the logs, snapshots and memberships that the faults have left.
 /// </summary>
 internal abstract class ServiceCheck(SimWorld world) : IChecker
 {
@@ -32,7 +32,7 @@ internal abstract class ServiceCheck(SimWorld world) : IChecker
     /// <summary>Runs the world, and throws <see cref="SimulationFailedException"/> at a wrong outcome.</summary>
     public void Run()
     {
-        // A disk with hidden damage is lost when its server stops.
+        // A disk with a latent fault is lost when its server stops.
         Members = [.. Enumerable.Range(0, world.ServerCount).Where(world.IsHere)];
         if (Members.Length <= ServersMax && Array.TrueForAll(Members, server => world.At(server).Doom == PendingDiskLoss.None)
             && Await(IsCalm, Step * 50))
@@ -53,14 +53,14 @@ internal abstract class ServiceCheck(SimWorld world) : IChecker
 
     protected TallyServices ServicesOf(int server) => TallyServices.Of(world.StateMachine(server))!;
 
-    /// <summary>Returns a command that no caller has sent before.</summary>
+    /// <summary>Returns a command that no client has sent before.</summary>
     protected ProposeRequest NewCommand() => new(Encoding.UTF8.GetBytes($"check {world.Requests.Count}"));
 
     /// <summary>Sends a command through a server until it succeeds.</summary>
     protected CommandReply Write(int server, ReadOnlyMemory<byte>? command = null) => (CommandReply)Repeat(
         server, () => command is { } given ? new ProposeRequest(given) : NewCommand(), static reply => reply is CommandReply);
 
-    /// <summary>Asks a server until it gives the awaited reply, and returns that.</summary>
+    /// <summary>Retries a request until the server returns the expected reply, and returns that reply.</summary>
     protected ServerReply Repeat(int server, Func<ServerRequest> make, Func<ServerReply?, bool> isAwaited)
     {
         SimRequest? asked = null;
@@ -77,12 +77,12 @@ internal abstract class ServiceCheck(SimWorld world) : IChecker
             }
         }
 
-        world.Fail(Name, $"for {_bound} without faults, server {server} gives no right reply to {asked?.Request}; the last one "
+        world.Fail(Name, $"for {_bound} without faults, server {server} gives no correct reply to {asked?.Request}; the last one "
             + $"was {asked?.Reply?.ToString() ?? "none"}: {Liveness.Describe(world)}");
         return null!;
     }
 
-    /// <summary>Looks at the world after every <see cref="Step"/>, and returns whether the condition has come true.</summary>
+    /// <summary>Polls a condition after every <see cref="Step"/>, and returns whether it became true in time.</summary>
     protected bool Await(Func<bool> condition, Duration bound)
     {
         for (Duration end = world.Now + bound; !condition(); world.RunFor(Step))

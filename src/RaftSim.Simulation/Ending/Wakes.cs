@@ -1,17 +1,17 @@
 namespace RaftSim.Simulation.Ending;
 
-/// <summary>Checks, after the faults, that a state machine that waits for a time is woken without any caller.</summary>
+/// <summary>Checks, after the faults, that a state machine's scheduled wake-up fires without any client activity.</summary>
 internal static class Wakes
 {
-    /// <summary>The name of the rule.</summary>
+    /// <summary>The name of the checker.</summary>
     public const string Name = "wakes";
 
-    // A wish for a later time is not awaited.
+    // A wake-up that is scheduled later than this is not awaited.
     private const long HorizonTicks = 30 * TimeSpan.TicksPerSecond;
 
     private static readonly Duration _patience = Duration.Seconds(90);
 
-    /// <summary>Lets the world run until the leader's state machine has been woken, if it wants that soon.</summary>
+    /// <summary>Lets the world run until the leader's state machine has been woken, if its wake-up is due soon.</summary>
     public static void Require(SimWorld world)
     {
         if (world.Leader is not int leader || world.At(leader).Apply?.Machine.WakeAt is not { } due

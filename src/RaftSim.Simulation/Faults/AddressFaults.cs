@@ -14,7 +14,7 @@ internal static class AddressFaults
         SimWorld world = strike.World;
         if (world.Committed == LogIndex.Zero)
         {
-            // Before there is a cluster, all servers need the same list of servers, which is the operators' task.
+            // Before there is a cluster, all servers need the same initial peers, which is the operators' task.
             return;
         }
 
@@ -77,7 +77,7 @@ internal static class AddressFaults
         }
     }
 
-    // In half of the cases the other servers keep their lists, unless these have become useless.
+    // In half of the cases the other servers keep their peer lists, unless most of the addresses are stale.
     private static void UpdateOthers(FaultStrike strike, int[] moved)
     {
         bool isUpdated = strike.Draw.PerMille(MoveKey.IsUpdated, 500);
@@ -91,7 +91,7 @@ internal static class AddressFaults
         });
     }
 
-    // The keys of a move. The other servers then restart one by one.
+    // Draw keys for an address change. The other servers then restart one by one.
     private abstract class MoveKey : ProcessFaults.OneByOneKey
     {
         public const ushort Moved = 5;

@@ -5,8 +5,8 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation.Faults;
 
 /// <summary>
-/// Waits until servers have done a certain thing, and strikes about half of them a moment later. If a sequence of steps
-/// can be broken at all, it breaks there, and random faults seldom hit the few milliseconds that matter.
+/// Waits for a trigger event on servers, and injects a fault into about half of them a moment later. A multi-step operation is
+/// most vulnerable at these points, and random faults seldom hit the few milliseconds that matter.
 /// </summary>
 internal sealed class Ambush(FaultStrike strike) : ILookout
 {
@@ -14,11 +14,11 @@ internal sealed class Ambush(FaultStrike strike) : ILookout
     private const int CoupledOccasions = 4;
     private const int Blows = 6;
 
-    // The part of an occasion's draw that belongs to the second blow.
+    // The part of a trigger event's draw that belongs to the second injection.
     private const int SecondPart = 1;
 
-    // The part number of a blow decides what the blow does, so that it does the same without the others. Below the
-    // first of these families, it is one of the six common blows.
+    // An injection's part number determines its action, so that it behaves the same when the others are left out. Below the first
+    // of these families, the action is one of the six common ones.
     private const int Family = 1_000_000;
     private const int Transfer = 1;
     private const int CrashBeforeSync = 2;
@@ -26,7 +26,7 @@ internal sealed class Ambush(FaultStrike strike) : ILookout
     private const int Restart = 4;
     private const int Depart = 5;
 
-    // An ambush that was requested by name must strike, so it waits for appends, which happen in every world.
+    // A fault that was requested by name must be injected, so it waits for appends, which happen in every world.
     private readonly Occasion _occasion = strike.IsOverdue ? Occasion.Appends : Drawn(strike.Draw);
     private readonly int _blow = strike.Draw.Below(AmbushKey.Blow, Blows);
     private readonly int? _second =
@@ -86,7 +86,7 @@ internal sealed class Ambush(FaultStrike strike) : ILookout
 
         if (_occasion == Occasion.LateAnswers)
         {
-            // Strikes the new leader and all servers that may have led before.
+            // Targets the new leader and all servers that may have led before.
             for (int server = 0; server < strike.World.ServerCount; server++)
             {
                 int late = server;
@@ -101,7 +101,7 @@ internal sealed class Ambush(FaultStrike strike) : ILookout
         Draw draw = DrawOf(part);
         if (draw.PerMille(BlowKey.IsStruck, 500))
         {
-            // In one of four cases, a random server is struck instead of the one that the occasion is about.
+            // In one of four cases, the target is a random server instead of the subject of the event.
             int victim = draw.PerMille(BlowKey.IsAnywhere, 250)
                 ? draw.Below(BlowKey.Anywhere, strike.World.ServerCount)
                 : subject;
@@ -114,7 +114,7 @@ internal sealed class Ambush(FaultStrike strike) : ILookout
         }
     }
 
-    /// <summary>Strikes a server once. The part number decides how, whichever server is hit.</summary>
+    /// <summary>Injects one fault into a server. The part number selects the action, whichever server is the target.</summary>
     public void Strike(int victim, int part)
     {
         SimWorld world = strike.World;
@@ -166,7 +166,7 @@ internal sealed class Ambush(FaultStrike strike) : ILookout
         }
     }
 
-    // Carries out a blow that belongs to one occasion only.
+    // Executes an action that is specific to one trigger event.
     private void StrikeOnce(int victim, int family, Draw draw)
     {
         SimWorld world = strike.World;
@@ -196,11 +196,11 @@ internal sealed class Ambush(FaultStrike strike) : ILookout
         }
     }
 
-    // Counts the strike when it first has an effect, and records that this occasion was struck.
+    // Returns a callback that counts the injection at its first effect, and records coverage of the trigger event.
     private Action Counted(Occasion? occasion = null) =>
         strike.NextBite() + (() => strike.World.Checkers.States.Struck(occasion ?? _occasion));
 
-    // Returns the server that an occasion is about; null if this is not the occasion that the ambush waits for.
+    // Returns the server that the trigger event concerns; null if the observation is not the awaited event.
     private int? SubjectOf(in ServerObservation seen) => _occasion switch
     {
         Occasion.Promoted => strike.Arrivals.PromotedIn(seen),
@@ -223,17 +223,17 @@ internal sealed class Ambush(FaultStrike strike) : ILookout
         _ => seen.Now.Role == RaftRole.Leader && seen.Now.LastIndex > seen.Before.LastIndex,
     };
 
-    // Three of ten ambushes couple two faults. The others are drawn as if coupled faults did not exist.
+    // Three of ten event-triggered faults couple two faults. The others are drawn as if coupled faults did not exist.
     private static Occasion Drawn(Draw draw) => draw.PerMille(AmbushKey.IsCoupled, 300)
         ? Occasion.Promoted + draw.Below(AmbushKey.Coupled, CoupledOccasions)
         : (Occasion)draw.Below(AmbushKey.Occasion, PlainOccasions);
 
     private static int PartOf(int family, int number) => 2 * ((family * Family) + number);
 
-    // Each occasion has its own draw, and so has its second blow.
+    // Each occurrence of the event has its own draw, and so has its second injection.
     private Draw DrawOf(int part) => part % 2 == 0 ? strike.Draw.At(part / 2) : strike.Draw.At(part / 2).At(SecondPart);
 
-    // The keys of the whole ambush.
+    // Draw keys for the event-triggered fault as a whole.
     private abstract class AmbushKey : LookoutKey
     {
         public const ushort Occasion = 5;
@@ -246,8 +246,8 @@ internal sealed class Ambush(FaultStrike strike) : ILookout
         public const ushort Coupled = 13;
     }
 
-    // The keys of a common blow. The number 9 is taken: a second blow has the same draw as the first question to a server
-    // that the first blow has cut off.
+    // Draw keys for a common action. Key 9 is reserved: a second injection shares its draw with the first query to a server that
+    // the first injection has isolated.
     private static class BlowKey
     {
         public const ushort IsStruck = 1;
@@ -260,7 +260,7 @@ internal sealed class Ambush(FaultStrike strike) : ILookout
         public const ushort OtherDelay = 8;
     }
 
-    // The keys of a blow that provokes the occasion.
+    // Draw keys for an action that provokes the trigger event.
     private static class ProvokedKey
     {
         public const ushort Victim = 1;
@@ -270,7 +270,7 @@ internal sealed class Ambush(FaultStrike strike) : ILookout
         public const ushort IsWiped = 6;
     }
 
-    // The keys of a blow to a server that has just started.
+    // Draw keys for an injection into a server that has just started.
     private static class RestartedKey
     {
         public const ushort IsStruck = 1;

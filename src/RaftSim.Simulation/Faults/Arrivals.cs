@@ -21,7 +21,7 @@ internal sealed class Arrivals(SimWorld world)
         ? server
         : null;
 
-    /// <summary>Remembers the current members. Must be called after each change.</summary>
+    /// <summary>Records the current members. Must be called after each change.</summary>
     public void Remember(in ServerObservation seen)
     {
         if (!IsChange(seen))

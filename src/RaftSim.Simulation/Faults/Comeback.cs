@@ -5,12 +5,12 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation.Faults;
 
 /// <summary>
-/// Lets a server lead, hand over and lead again. In its second campaign and term, it gets late copies of the replies from the
-/// first, which it must ignore.
+/// Makes a server lead, transfer leadership and lead again. In its second election and term, it receives stale duplicates of the
+/// responses from the first, which it must ignore.
 /// </summary>
 internal sealed class Comeback(FaultStrike strike, int leader, int next) : ILookout
 {
-    // The latest reply of each kind and sender.
+    // The latest response of each kind and sender.
     private readonly List<(int From, Envelope Envelope)> _replies = [];
 
     // How many of the three transfers have ended.

@@ -3,10 +3,10 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Faults;
 
-// Faults that run copied data folders beside their originals, as when a machine is cloned and both are switched on.
+// Faults that run copied data directories beside their originals, as when a machine is cloned and both are switched on.
 internal static class CopyFaults
 {
-    // The part of a copy's draw that belongs to its callers. The disturbances have the parts from 1 on.
+    // The part of a copy's draw that belongs to its clients. The disturbances have the parts from 1 on.
     private const int RequestPart = 0;
 
     private static readonly Duration _lifeMin = Duration.Seconds(2);
@@ -35,8 +35,8 @@ internal static class CopyFaults
         Ask(strike, copy, 1);
     }
 
-    // Tempts other servers to accept the copy: by elections, and by an original that is out of reach. Also restarts the
-    // copy.
+    // Gives other servers opportunities to wrongly accept the copy, by forcing elections and isolating the original. Also
+    // restarts the copy.
     private static void Disturb(FaultStrike strike, int original, int copy, ulong count)
     {
         SimWorld world = strike.World;
@@ -69,7 +69,7 @@ internal static class CopyFaults
         });
     }
 
-    // Lets callers that have the address of the copy write and read through it.
+    // Lets clients that have the address of the copy write and read through it.
     private static void Ask(FaultStrike strike, int copy, ulong count)
     {
         Draw draw = strike.Draw.At(copy).At(RequestPart).At(count);
@@ -88,14 +88,14 @@ internal static class CopyFaults
         });
     }
 
-    // The keys of a copied disk.
+    // Draw keys for a copied disk.
     private abstract class CopyKey : StrikeKey
     {
         public const ushort IsInPlace = 5;
         public const ushort Life = 6;
     }
 
-    // The keys of one disturbance.
+    // Draw keys for one disturbance.
     private static class DisturbKey
     {
         public const ushort Gap = 1;
@@ -103,7 +103,7 @@ internal static class CopyFaults
         public const ushort Act = 3;
     }
 
-    // The keys of one request.
+    // Draw keys for one request.
     private static class RequestKey
     {
         public const ushort Gap = 1;

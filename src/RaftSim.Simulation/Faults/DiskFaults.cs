@@ -1,7 +1,7 @@
 namespace RaftSim.Simulation.Faults;
 
-// Faults of disks. Each fault that may lose confirmed data needs room in the budget: Raft survives a minority of lost
-// disks, if they are known to be lost.
+// Disk faults. Each fault that may lose acknowledged data must fit the fault budget: Raft survives a minority of lost disks, if
+// they are known to be lost.
 internal static class DiskFaults
 {
     private const int PieceBytes = 4_096;
@@ -23,8 +23,7 @@ internal static class DiskFaults
         new(FaultKind.BitRot, 10, Rot),
     ];
 
-    // Runs an action when the budget allows it. Often it allows nothing for the moment, so this tries again for a
-    // while.
+    // Runs an action when the budget allows it. Often it allows nothing for the moment, so this retries for a while.
     private static void WhenAllowed(FaultStrike strike, Action action, int tries = 20)
     {
         if (strike.Budget.MayLose(strike.Server))
@@ -64,8 +63,7 @@ internal static class DiskFaults
         world.FillDisk(server, isFull: true);
         if (strike.IsOverdue && strike.Decision.Number > 1)
         {
-            // A full disk still takes data where space is already allocated, so write more than a segment of the log
-            // can hold.
+            // A full disk still accepts data where space is already allocated, so write more than a segment of the log can hold.
             int pieces = 1 + (int)(world.Servers[server].Options.SegmentBytes / PieceBytes);
             strike.Flood(world.Leader ?? server, pieces, PieceBytes);
         }
@@ -73,8 +71,8 @@ internal static class DiskFaults
         strike.Impairs([server], () => world.FillDisk(server, isFull: false));
     }
 
-    // Makes a disk useless although it seems to work. The server soon crashes because of it, before the configuration
-    // can depend on that disk.
+    // Injects a latent fault: the disk seems to work, but loses data. The server is crashed soon afterwards, before the
+    // configuration can depend on that disk.
     private static void Doom(FaultStrike strike, SimDiskFault fault) => WhenAllowed(strike, () =>
     {
         strike.World.FailNext(strike.Server, fault);
@@ -97,13 +95,13 @@ internal static class DiskFaults
             }
         });
 
-    // The keys of a slow disk.
+    // Draw keys for a slow disk.
     private abstract class SlowKey : StrikeKey
     {
         public const ushort Times = 4;
     }
 
-    // The keys of a disk that is useless although it seems to work.
+    // Draw keys for a latent disk fault.
     private abstract class DoomKey : StrikeKey
     {
         public const ushort Doom = 6;

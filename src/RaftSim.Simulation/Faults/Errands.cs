@@ -2,7 +2,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Faults;
 
-/// <summary>Lets the operator of a strike continue when a server has answered.</summary>
+/// <summary>Lets a fault's simulated operator send a request and continue when the server has replied.</summary>
 internal static class Errands
 {
     private static readonly Duration _lookMin = Duration.Microseconds(250);
@@ -10,8 +10,8 @@ internal static class Errands
     private static readonly Duration _patience = Duration.Seconds(15);
 
     /// <summary>
-    /// Sends a request, and passes on the reply, unless peace comes first. It is <see langword="null"/> if the server is down,
-    /// stops or takes too long, by default 15 s.
+    /// Sends a request and passes the reply to a callback, unless the fault phase ends first. The reply is <see langword="null"/>
+    /// if the server is down, stops or exceeds the timeout, by default 15 s.
     /// </summary>
     public static void Ask(
         this FaultStrike strike, int server, ServerRequest request, Action<ServerReply?> then, Duration? patience = null)
@@ -20,7 +20,7 @@ internal static class Errands
         Duration end = strike.World.Now + (patience ?? _patience);
         Look(_lookMin);
 
-        // The first looks come soon, so that the next request can overtake the news of this one.
+        // The first polls come early, so that the next request can arrive before the effect of this one has propagated.
         void Look(Duration next)
         {
             if (asked is not { IsOver: false } || strike.World.Now >= end)

@@ -4,22 +4,21 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Faults;
 
 /// <summary>
-/// Keeps faults within what the protocol promises to survive. A majority of every configuration that any server knows
-/// must remain, without the disks that are lost for good, the servers that autopilot may be about to remove, and the
-/// removals that operators have requested. The budget is computed again each time, so it shrinks with the
-/// configuration.
+/// Keeps faults within what the protocol guarantees to survive. A majority of every configuration that any server knows must
+/// remain, without the disks that are lost permanently, the servers that autopilot may be about to remove, and the removals that
+/// operators have requested. The budget is computed again each time, so it shrinks with the configuration.
 /// </summary>
-/// <param name="world">The world that the faults strike.</param>
+/// <param name="world">The world into which the faults are injected.</param>
 /// <param name="isReckless">
 /// Whether servers may be lost while others seem dead. This loses nothing that is committed, but autopilot may then
 /// remove one server too many for the others to go on. Such a world need not recover.
 /// </param>
 internal sealed class FaultBudget(SimWorld world, bool isReckless)
 {
-    // How long a server may still be treated as dead after it was silent.
+    // How long a server may still be treated as dead after it was unresponsive.
     private static readonly Duration _suspicion = Duration.Seconds(5);
 
-    // How long a removal with an unknown outcome may still take effect: as long as its request can be under way.
+    // How long a removal with an unknown outcome may still take effect: as long as its request can be in flight.
     private static readonly Duration _removalDoubt = Duration.Seconds(30);
 
     private readonly List<SimRequest> _removals = [];
@@ -63,8 +62,9 @@ internal sealed class FaultBudget(SimWorld world, bool isReckless)
         return true;
     }
 
-    // Servers that list only each other form a new cluster when all of them are empty. They cannot know of the servers that
-    // joined later. A list names the first servers of the world, and a new disk comes with their current addresses.
+    // Servers whose initial peers are only each other bootstrap a new cluster when all of them are empty. They cannot know of the
+    // servers that joined later. A peer list names the first servers of the world, and a new disk comes with their current
+    // addresses.
     private bool HasLastLogOfList(int server)
     {
         ServerOptions options = world.Servers[server].Options;
@@ -77,9 +77,8 @@ internal sealed class FaultBudget(SimWorld world, bool isReckless)
 
     private bool Allows(ReadOnlySpan<int> losing, int removals)
     {
-        // Before anything is committed, the first configuration may be known to a single server. If its disk is
-        // emptied, the others may form another cluster, which is right. But a world watches only one cluster and would
-        // report a fork.
+        // Before anything is committed, the first configuration may be known to a single server. If its disk is wiped, the others
+        // may form another cluster, which is correct. But a world checks only one cluster and would report a fork.
         if (world.Committed == LogIndex.Zero)
         {
             return false;
@@ -105,8 +104,8 @@ internal sealed class FaultBudget(SimWorld world, bool isReckless)
     }
 
     /// <summary>
-    /// Returns whether every configuration that may be in force has a majority that can vote after these servers have
-    /// moved. Without one, the cluster cannot go on, and rightly so.
+    /// Returns whether every configuration that may be in force has a majority that can vote after these servers have moved.
+    /// Without one, the cluster correctly stays unavailable.
     /// </summary>
     public bool IsRecoverable(params int[] moved)
     {
@@ -151,7 +150,7 @@ internal sealed class FaultBudget(SimWorld world, bool isReckless)
             SimServer? owner = OwnerOf(world, member.Disk);
             if (owner is { Presence: Presence.Gone } && member.Suffrage == Suffrage.NonVoter)
             {
-                // This server was taken away after it had lost its vote, so nothing depends on it.
+                // This server was retired after its demotion, so nothing depends on it.
             }
             else if (owner is not { Presence: Presence.Here, Doom: PendingDiskLoss.None } || losing.Contains(owner.Number)
                 || owner.Options.Address != member.Address)
@@ -167,7 +166,7 @@ internal sealed class FaultBudget(SimWorld world, bool isReckless)
         return (lost, doubtful);
     }
 
-    // Returns whether a server is down, silenced or slow, or was so a moment ago.
+    // Returns whether a server is down, unreachable or slow, or was so a moment ago.
     private bool MaySeemDead(SimServer server) => !server.IsUp
         || world.Network.IsSilenced(server.Number)
         || server.DiskSlowness > 1

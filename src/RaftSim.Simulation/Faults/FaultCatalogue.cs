@@ -11,7 +11,7 @@ internal static class FaultCatalogue
             .. TightSpots.All, .. Lasting,
         ]);
 
-    // These kinds have no strikes. They affect messages or clocks until the world is at peace.
+    // These kinds have no discrete injections. They affect messages or clocks until the fault phase ends.
     private static Entry[] Lasting =>
     [
         new(FaultKind.Drop), new(FaultKind.Duplicate), new(FaultKind.Reorder), new(FaultKind.Delay), new(FaultKind.LateCopy),
@@ -24,14 +24,14 @@ internal static class FaultCatalogue
     public static Duration MeanGap(FaultKind kind) => Duration.Seconds(_entries[(int)kind].GapSeconds);
 
     /// <summary>
-    /// Returns whether a kind strikes now and then, instead of affecting messages or clocks all the time.
+    /// Returns whether a kind is injected at discrete times, instead of affecting messages or clocks continuously.
     /// </summary>
     public static bool Strikes(FaultKind kind) => _entries[(int)kind].Strike is not null;
 
     /// <summary>Returns the share of the worlds that have a kind; <see langword="null"/> if the seed decides.</summary>
     public static int? PerMille(FaultKind kind) => _entries[(int)kind].PerMille;
 
-    /// <summary>Strikes a world. Does nothing if this kind cannot strike the world now.</summary>
+    /// <summary>Injects a fault. Does nothing if this kind does not apply to the world now.</summary>
     public static void Strike(FaultKind kind, FaultStrike strike) => _entries[(int)kind].Strike!(strike);
 
     /// <summary>Returns the options of a network with one more kind of fault, of level 0 to 3.</summary>
@@ -62,12 +62,12 @@ internal static class FaultCatalogue
     /// <summary>A kind of fault.</summary>
     /// <param name="Kind">The kind.</param>
     /// <param name="GapSeconds">
-    /// The average number of seconds between two faults. The worlds have a quarter of that to twice as much.
+    /// The average number of seconds between two faults. Each world scales it by a factor from 1/4 to 2.
     /// </param>
-    /// <param name="Strike">The action that carries out the fault.</param>
+    /// <param name="Strike">The action that injects the fault.</param>
     /// <param name="PerMille">
-    /// The share of the worlds that have the kind, if quiet ones should have it as often as storms. That suits the kinds that
-    /// find the most defects, and the procedures of operators, which achieve little in a storm.
+    /// The share of the worlds that have the kind, if it should not depend on a world's fault density. That suits the kinds that
+    /// find the most defects, and operator procedures, which achieve little under heavy faults.
     /// </param>
     internal sealed record Entry(FaultKind Kind, int GapSeconds = 0, Action<FaultStrike>? Strike = null, int? PerMille = null);
 }

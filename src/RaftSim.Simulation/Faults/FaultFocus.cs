@@ -1,8 +1,8 @@
 namespace RaftSim.Simulation.Faults;
 
 /// <summary>
-/// Chooses the faults of the worlds that concentrate on one kind. Some defects need one kind of fault to strike again and again
-/// in a cluster that is otherwise well, which a mix of faults prevents. No choice depends on the number of kinds, so a new kind
+/// Chooses the faults of the worlds that concentrate on one kind. Some defects need one kind of fault to be injected repeatedly
+/// into an otherwise healthy cluster, which a mix of faults prevents. No choice depends on the number of kinds, so a new kind
 /// changes only the worlds that draw it.
 /// </summary>
 internal static class FaultFocus
@@ -10,14 +10,14 @@ internal static class FaultFocus
     /// <summary>One of this many seeds has a focus.</summary>
     private const ulong Every = 3;
 
-    // Kinds whose numbers are this far apart share a turn.
+    // Kinds whose numbers are this far apart share a slot in the rotation.
     private const ulong Turns = 71;
 
     private const int CompanionsMax = 2;
 
     /// <summary>
-    /// Returns the kind that the world of a seed concentrates on; <see langword="null"/> for a mix. The kinds take turns, so that
-    /// any short range of seeds has them all.
+    /// Returns the kind that the world of a seed concentrates on; <see langword="null"/> for a mix. The kinds rotate, so that any
+    /// short range of seeds has them all.
     /// </summary>
     public static FaultKind? Of(ulong seed, FaultPlan plan) => plan.IsSwarm && seed % Every == 0
         ? Shuffled(seed, plan.Kinds.Where(kind => (ulong)kind % Turns == seed / Every % Turns))

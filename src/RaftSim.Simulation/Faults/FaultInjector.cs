@@ -4,15 +4,15 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation.Faults;
 
 /// <summary>
-/// Strikes a world with the faults of a plan. When the n-th fault of a kind strikes, what it hits, how hard and for how
-/// long depends only on the seed, the kind and n. So leaving out one fault does not change the others.
+/// Injects the faults of a plan into a world. The time, target, severity and duration of the n-th fault of a kind depend only on
+/// the seed, the kind and n. So leaving out one fault does not change the others.
 /// </summary>
 internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration duration)
 {
-    // How soon a kind that was requested by name tries again if it found nothing to strike.
+    // How soon a kind that was requested by name is retried if it found no target.
     private static readonly Duration _again = Duration.Milliseconds(500);
 
-    // How many of 1000 worlds that come to rest before peace end all lasting faults at that time.
+    // How many of 1000 worlds with a quiet period before the end of the fault phase heal all active faults at its start.
     private const int CalmPerMille = 700;
 
     private readonly Draw _draw = Draw.Of(world.Seed, Concern.Fault);
@@ -52,13 +52,13 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     /// <summary>Finds the servers that are promoted or added again.</summary>
     public Arrivals Arrivals { get; } = new(world);
 
-    /// <summary>The latest answers; null if the world has no ambushes.</summary>
+    /// <summary>The latest responses, for replay; null if the world has no event-triggered faults.</summary>
     public KeptAnswers? Answers { get; } = plan.KindsOf(world.Seed).Contains(FaultKind.Ambush) ? new KeptAnswers(world) : null;
 
     /// <summary>Whether the kinds of faults were requested by name.</summary>
     public bool IsByName => !plan.IsSwarm;
 
-    /// <summary>Returns whether a kind was requested by name and has not struck yet.</summary>
+    /// <summary>Returns whether a kind was requested by name and has not been injected yet.</summary>
     public bool IsOverdue(FaultKind kind) => !plan.IsSwarm && world.Faults[kind] == 0;
 
     /// <summary>Returns the access control of a server; null if the server is down.</summary>
@@ -68,7 +68,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
         _ => world.IsUp(server) ? new TokenGate(world, server) : null,
     };
 
-    /// <summary>Returns whether the remaining servers can go on.</summary>
+    /// <summary>Returns whether the remaining servers can make progress.</summary>
     public bool IsRecoverable() => _budget.IsRecoverable();
 
     public void Begin()
@@ -87,12 +87,12 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
         }
     }
 
-    /// <summary>Puts off all strikes until a condition is true, but for half of the run at most.</summary>
+    /// <summary>Defers all injections until a condition is true, but for half of the run at most.</summary>
     public void WaitFor(Func<bool> isSo) => _awaited = isSo;
 
     /// <summary>
-    /// Stops new faults and random message loss. In most worlds all lasting faults end, too, and every server is
-    /// started; in the others they take their course.
+    /// Begins the quiet period: stops new faults and random message loss. In most worlds all active faults are healed, too, and
+    /// every server is started; in the others they run to their scheduled end.
     /// </summary>
     public void Rest()
     {
@@ -114,7 +114,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
         }
     }
 
-    /// <summary>Stops new faults and ends the lasting ones.</summary>
+    /// <summary>Ends the fault phase: stops new faults and heals the active ones.</summary>
     public void Stop()
     {
         _isStopped = true;
@@ -122,8 +122,8 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     }
 
     /// <summary>
-    /// Carries out the next fault of a kind. In a run with selected decisions only, <paramref name="slot"/> is the
-    /// position of the decision.
+    /// Injects the next fault of a kind. In a run with selected decisions only, <paramref name="slot"/> is the position of the
+    /// decision.
     /// </summary>
     public void Strike(int slot)
     {
@@ -158,7 +158,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
         ScheduleNext(kind);
     }
 
-    // Returns whether a kind must wait because another kind, which was requested by name, has not struck yet. That kind
+    // Returns whether a kind must wait because another kind, which was requested by name, has not been injected yet. That kind
     // may need a quiet moment, which the others would never leave it.
     private bool GivesWay(FaultKind kind) => !plan.IsSwarm && world.Timeline.Now >= _halfAt && !IsOverdue(kind)
         && plan.Kinds.Any(other => FaultCatalogue.Strikes(other) && IsOverdue(other));
@@ -170,7 +170,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
             world, this, _budget, decision, _draw.At((int)decision.Fault).At(decision.Number));
         if (decision.Kind == DecisionKind.Blow)
         {
-            // Strikes after all other events of this moment, because one of them may be what the ambush waited for.
+            // Injects after all other events of this instant, because one of them may be the trigger event.
             strike.Later(Duration.Zero, () => new Ambush(strike).Strike(decision.To, decision.Part));
         }
         else
@@ -181,17 +181,17 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
         world.Filter.Follows(null);
     }
 
-    /// <summary>Registers a lookout.</summary>
+    /// <summary>Registers a trigger.</summary>
     public void Add(ILookout lookout) => _lookouts.Add(lookout);
 
-    /// <summary>Unregisters a lookout.</summary>
+    /// <summary>Unregisters a trigger.</summary>
     public void Remove(ILookout lookout)
     {
         lookout.End();
         _lookouts.Remove(lookout);
     }
 
-    /// <summary>Notifies the lookouts that a server has changed, so that they may strike.</summary>
+    /// <summary>Notifies the triggers that a server has changed, so that they may inject a fault.</summary>
     public void Noticed(in ServerObservation seen)
     {
         foreach (ILookout lookout in _lookouts)
@@ -202,7 +202,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
         Arrivals.Remember(seen);
     }
 
-    /// <summary>Shows a message to those that may deliver it again.</summary>
+    /// <summary>Passes a sent message to the components that may replay it.</summary>
     public void Sent(int from, in Envelope envelope)
     {
         Answers?.Keep(from, envelope);
@@ -212,7 +212,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
         }
     }
 
-    /// <summary>Notifies the lookouts that a server has started, so that they may strike.</summary>
+    /// <summary>Notifies the triggers that a server has started, so that they may inject a fault.</summary>
     public void Started(int server)
     {
         foreach (ILookout lookout in _lookouts)
@@ -221,7 +221,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
         }
     }
 
-    /// <summary>Carries out a scheduled action that is due.</summary>
+    /// <summary>Executes a scheduled action that is due.</summary>
     public void Due(int slot)
     {
         Ending ending = _endings.Take(slot);
@@ -233,15 +233,15 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
         }
     }
 
-    /// <summary>Schedules an action that is no fault. It is dropped if peace comes first.</summary>
+    /// <summary>Schedules an action that is not a fault. It is dropped if the fault phase ends first.</summary>
     public void Later(Duration span, Action action) =>
         Schedule(span, new Ending(action, IsRestart: false, Cause: null) { IsPlanned = true });
 
-    /// <summary>Schedules an action. It is dropped if the world comes to rest or peace comes first.</summary>
+    /// <summary>Schedules an action. It is dropped if the quiet period begins or the fault phase ends first.</summary>
     public void Later(Duration span, int? cause, Action action) =>
         Schedule(span, new Ending(action, IsRestart: false, cause));
 
-    /// <summary>Schedules an action that ends something. If peace comes first, it takes place then.</summary>
+    /// <summary>Schedules an action that ends a fault. If the fault phase ends first, it runs then.</summary>
     public void EndLater(Duration span, int? cause, Action end)
     {
         Ending ending = new(end, IsRestart: false, cause);
@@ -249,8 +249,8 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     }
 
     /// <summary>
-    /// Schedules the restart of a server, by default in 1 s. In peace it ends only the outage for which it was planned, because
-    /// the last checks of a run stop servers and rely on their staying down.
+    /// Schedules the restart of a server, by default in 1 s. After the fault phase it ends only the outage for which it was
+    /// planned, because the last checks of a run stop servers and rely on their staying down.
     /// </summary>
     public void RestartLater(int server, Duration? span = null, int? cause = null)
     {
@@ -318,7 +318,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
         Duration gap = draw.Around(StrikeKey.Gap, FaultRates.MeanGap(world.Seed, plan, kind));
         if (number == 1 && IsOverdue(kind))
         {
-            // The kind was requested by name, so it should strike in the first half of the run. An old release may be gone
+            // The kind was requested by name, so it should be injected in the first half of the run. An old release may be gone
             // after the first tenth.
             Duration soon = draw.Between(StrikeKey.FirstGap, Duration.Zero, duration / (kind == FaultKind.OldRelease ? 10 : 2));
             gap = gap < soon ? gap : soon;
@@ -333,10 +333,10 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
 
     private sealed record Ending(Action Action, bool IsRestart, int? Cause)
     {
-        /// <summary>Whether the action takes place even while faults rest.</summary>
+        /// <summary>Whether the action runs even during the quiet period.</summary>
         public bool IsPlanned { get; init; }
 
-        /// <summary>Whether the action took place ahead of time.</summary>
+        /// <summary>Whether the action has already run, ahead of its scheduled time.</summary>
         public bool IsOver { get; set; }
     }
 }

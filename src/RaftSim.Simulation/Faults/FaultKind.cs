@@ -24,13 +24,13 @@ public enum FaultKind : byte
     /// <summary>One server does not reach another, but the other reaches it.</summary>
     OneWay,
 
-    /// <summary>One server is cut off from all others.</summary>
+    /// <summary>One server is partitioned from all others.</summary>
     Isolate,
 
     /// <summary>A server stops; what its disk had not synced may be lost. It starts again later.</summary>
     Crash,
 
-    /// <summary>All servers stop at once, as in a power failure.</summary>
+    /// <summary>All servers stop simultaneously, as in a power failure.</summary>
     PowerLoss,
 
     /// <summary>A server stops and starts again with an empty disk, within what the protocol survives.</summary>
@@ -80,13 +80,13 @@ public enum FaultKind : byte
     /// </summary>
     Bandwidth,
 
-    /// <summary>A connection breaks. Everything that is under way on it, in both directions, is lost.</summary>
+    /// <summary>A connection breaks. Everything that is in flight on it, in both directions, is lost.</summary>
     ConnectionReset,
 
-    /// <summary>A server is heard by the others, but hears none of them.</summary>
+    /// <summary>A server's messages reach the others, but it receives none of theirs.</summary>
     Deaf,
 
-    /// <summary>A server hears the others, but is not heard by them.</summary>
+    /// <summary>A server receives the others' messages, but its own are lost.</summary>
     Mute,
 
     /// <summary>The whole network takes many times as long as usual for a while.</summary>
@@ -121,7 +121,7 @@ public enum FaultKind : byte
     /// <summary>All servers are restarted, one after the other.</summary>
     RollingRestart,
 
-    /// <summary>Just enough servers stop at once that the others are no longer a majority.</summary>
+    /// <summary>Just enough servers stop simultaneously that the others are no longer a majority.</summary>
     QuorumLoss,
 
     /// <summary>A server crashes, and all its unsynced data is lost.</summary>
@@ -133,16 +133,16 @@ public enum FaultKind : byte
     /// <summary>A sync fails: the server must stop.</summary>
     FailedSync,
 
-    /// <summary>A read, write or change of names fails: the server must stop.</summary>
+    /// <summary>A read, write or rename fails: the server must stop.</summary>
     FailedIo,
 
     /// <summary>A sync is confirmed, but what it covers is lost at the next crash; the disk is replaced then.</summary>
     LyingSync,
 
-    /// <summary>A durable bit changes. A server that refuses its disk because of that gets an empty one.</summary>
+    /// <summary>A bit flips on disk. A server that rejects its disk because of that gets an empty one.</summary>
     BitRot,
 
-    /// <summary>A write goes to another place of its file; the disk is replaced at the next crash.</summary>
+    /// <summary>A write goes to the wrong offset in its file; the disk is replaced at the next crash.</summary>
     MisdirectedWrite,
 
     /// <summary>One operation of a disk takes seconds.</summary>
@@ -154,13 +154,13 @@ public enum FaultKind : byte
     /// <summary>A server's wall clock jumps ahead or back, while it runs or across a restart.</summary>
     ClockJump,
 
-    /// <summary>Callers send up to 400 commands at once.</summary>
+    /// <summary>Clients send up to 400 commands concurrently.</summary>
     Burst,
 
     /// <summary>All servers are restarted with another version of the program, one after the other, and perhaps back.</summary>
     Upgrade,
 
-    /// <summary>Servers are struck right after a certain event: an election, a vote, and so on.</summary>
+    /// <summary>A fault is injected into servers right after a certain event: an election, a vote, and so on.</summary>
     Ambush,
 
     /// <summary>All servers pause for the same time, as when the machine that they run on is suspended.</summary>
@@ -169,10 +169,10 @@ public enum FaultKind : byte
     /// <summary>Several operators remove several servers at the same time.</summary>
     Churn,
 
-    /// <summary>All servers of a redundancy zone crash at once, and come back later.</summary>
+    /// <summary>All servers of a redundancy zone crash simultaneously, and come back later.</summary>
     ZoneLoss,
 
-    /// <summary>All servers of a redundancy zone are cut off from all others.</summary>
+    /// <summary>All servers of a redundancy zone are partitioned from all others.</summary>
     ZoneCut,
 
     /// <summary>Servers die one after the other, each as soon as autopilot has dealt with the previous one.</summary>
@@ -185,20 +185,20 @@ public enum FaultKind : byte
     SettingsRace,
 
     /// <summary>
-    /// Another server takes over, and the old leader learns of it late, while callers continue to ask it.
+    /// Stale leader: another server takes over, and the old leader learns of it late, while clients still query it.
     /// </summary>
     LateNews,
 
-    /// <summary>Leaders are cut off soon after their election, each until the next one is cut off.</summary>
+    /// <summary>Leader churn: leaders are isolated soon after their election, each until the next one is isolated.</summary>
     Relay,
 
     /// <summary>Servers return at new addresses, with their data.</summary>
     NewAddress,
 
-    /// <summary>A copy of a server's data folder runs beside its original for a while.</summary>
+    /// <summary>A copy of a server's data directory runs beside its original for a while.</summary>
     CopiedDisk,
 
-    /// <summary>A server leaves the cluster for good and stops; later it joins again by request.</summary>
+    /// <summary>A server leaves the cluster permanently and stops; later it joins again by request.</summary>
     Leave,
 
     /// <summary>A server dies, and an operator forces it to leave; later it joins again by request.</summary>
@@ -207,21 +207,23 @@ public enum FaultKind : byte
     /// <summary>An operator saves the replicated state and restores it later.</summary>
     Restore,
 
-    /// <summary>Servers run an older release until they are upgraded, while callers ask for newer features.</summary>
+    /// <summary>Servers run an older release until they are upgraded, while clients request newer features.</summary>
     OldRelease,
 
-    /// <summary>An operator recovers from the loss of a majority, on copies of the data folders.</summary>
+    /// <summary>An operator recovers from the loss of a majority, on copies of the data directories.</summary>
     Recovery,
 
-    /// <summary>Operators write, delete and use tokens and policies, several at once.</summary>
+    /// <summary>Operators write, delete and use tokens and policies, several concurrently.</summary>
     Tokens,
 
-    /// <summary>Operators save the replicated state part by part, several at once.</summary>
+    /// <summary>Operators save the replicated state in chunks, several concurrently.</summary>
     Save,
 
-    /// <summary>A server of another cluster or region asks to join, in a world of its own.</summary>
+    /// <summary>A server of another cluster or region tries to join, in a separate world.</summary>
     Strangers,
 
-    /// <summary>The cluster is held in a state that is usually brief, such as a new leader that cannot commit.</summary>
+    /// <summary>
+    /// Widened race window: the cluster is held in a usually brief state, such as a new leader that cannot commit.
+    /// </summary>
     TightSpot,
 }

@@ -2,7 +2,7 @@ using RaftSim.Simulation.Faults;
 
 namespace RaftSim.Simulation;
 
-/// <summary>The faults that a world can have. The seed decides how often and how hard each of them strikes.</summary>
+/// <summary>The faults that a world can have. The seed decides the frequency and severity of each.</summary>
 public sealed record FaultPlan
 {
     private const int PolicyPerMille = 500;
@@ -13,12 +13,12 @@ public sealed record FaultPlan
     public static FaultPlan None { get; } = new([]);
 
     /// <summary>
-    /// A plan in which every kind may strike. Each seed leaves some kinds out and draws how often the others strike, so
-    /// that campaigns see quiet worlds as well as storms (Groce et al., Swarm Testing, 2012).
+    /// A plan in which every kind may be injected. Each seed leaves some kinds out and draws the rates of the others, so that
+    /// campaigns see worlds with few faults as well as many (Groce et al., Swarm Testing, 2012).
     /// </summary>
     public static FaultPlan All { get; } = new(FaultCounts.Kinds.ToArray()) { IsSwarm = true };
 
-    /// <summary>The kinds that may strike, in the order of their numbers.</summary>
+    /// <summary>The kinds that may be injected, in the order of their numbers.</summary>
     public IReadOnlyList<FaultKind> Kinds { get; }
 
     /// <summary>Whether each seed leaves some kinds out. Default: only for <see cref="All"/>.</summary>
@@ -31,7 +31,7 @@ public sealed record FaultPlan
         return new FaultPlan([.. sorted]);
     }
 
-    /// <summary>Returns whether a kind may strike.</summary>
+    /// <summary>Returns whether a kind may be injected.</summary>
     public bool Includes(FaultKind kind)
     {
         foreach (FaultKind included in Kinds)
@@ -46,7 +46,7 @@ public sealed record FaultPlan
     }
 
     /// <summary>
-    /// Returns the kinds that may strike the world of a seed: all of <see cref="Kinds"/> or, in a swarm, a few to most
+    /// Returns the kinds that may be injected into the world of a seed: all of <see cref="Kinds"/> or, in a swarm, a few to most
     /// of them.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
@@ -65,7 +65,7 @@ public sealed record FaultPlan
         Draw swarm = Draw.Of(seed, Concern.Swarm);
         int perMille = swarm.Below(PlanKey.Density, 4) switch { 0 => 60, 1 => 120, 2 => 250, _ => 500 };
 
-        // Faults aimed at zones and upgrades strike only where these exist, so more worlds have them.
+        // Faults aimed at zones and upgrades apply only where these exist, so more worlds have them.
         return
         [
             .. Kinds.Where(kind => swarm.At((int)kind).PerMille(
@@ -73,7 +73,7 @@ public sealed record FaultPlan
         ];
     }
 
-    /// <summary>Returns whether a kind of a swarm strikes only where there are zones, replicas or newcomers.</summary>
+    /// <summary>Returns whether a kind of a swarm applies only to worlds with zones, read replicas or joining servers.</summary>
     internal static bool IsAboutPolicy(FaultKind kind) => kind is >= FaultKind.ZoneLoss and <= FaultKind.SettingsRace;
 
     /// <summary>
@@ -104,7 +104,7 @@ public sealed record FaultPlan
         return true;
     }
 
-    /// <summary>Returns the text that <see cref="TryParse"/> reads.</summary>
+    /// <summary>Returns the string that <see cref="TryParse"/> reads.</summary>
     public override string ToString()
     {
         if (IsSwarm && Kinds.Count == All.Kinds.Count)

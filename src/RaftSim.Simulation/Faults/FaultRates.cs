@@ -1,11 +1,11 @@
 namespace RaftSim.Simulation.Faults;
 
-/// <summary>Determines how often faults strike the world of a seed, and how many of its messages they affect.</summary>
+/// <summary>Determines the fault rates in the world of a seed, and how many of its messages are affected.</summary>
 internal static class FaultRates
 {
     /// <summary>
-    /// Returns the average time between two strikes of a kind: a quarter, half, once or twice the value in the
-    /// catalogue. The kind that a world concentrates on has one of the first two.
+    /// Returns the average time between two injections of a kind: a quarter, half, once or twice the value in the catalogue. The
+    /// kind that a world concentrates on has one of the first two.
     /// </summary>
     public static Duration MeanGap(ulong seed, FaultPlan plan, FaultKind kind)
     {
@@ -13,7 +13,7 @@ internal static class FaultRates
         return FaultCatalogue.MeanGap(kind) * (1L << scale) / 4;
     }
 
-    /// <summary>Returns how a network treats messages until the world is at peace.</summary>
+    /// <summary>Returns the link options that apply during the fault phase.</summary>
     public static LinkOptions Worsen(ulong seed, IReadOnlyList<FaultKind> kinds, LinkOptions options)
     {
         Draw swarm = Draw.Of(seed, Concern.Swarm);

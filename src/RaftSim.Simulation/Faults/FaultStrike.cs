@@ -3,7 +3,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Faults;
 
-/// <summary>One strike of a fault. What it hits and how hard depends only on its draw.</summary>
+/// <summary>The context of one fault injection. Its target and severity depend only on its draw.</summary>
 internal sealed class FaultStrike(
     SimWorld world, FaultInjector injector, FaultBudget budget, Decision decision, Draw draw)
 {
@@ -12,7 +12,7 @@ internal sealed class FaultStrike(
     private static readonly Duration _lookEvery = Duration.Milliseconds(100);
     private static readonly Duration _questionsMax = Duration.Seconds(3);
 
-    // The decision that caused this strike; all consequences are attributed to it.
+    // The decision that caused this injection; all consequences are attributed to it.
     private readonly int? _cause = world.Filter.Cause;
 
     public SimWorld World { get; } = world;
@@ -63,33 +63,33 @@ internal sealed class FaultStrike(
     /// <inheritdoc cref="FaultInjector.GateOf"/>
     public TokenGate? GateOf(int server) => injector.GateOf(server);
 
-    /// <summary>Sends a server the answers of earlier terms once more; returns false if none can arrive.</summary>
+    /// <summary>Replays the responses of earlier terms to a server; returns false if none can arrive.</summary>
     public bool AnswerLate(int server) => injector.Answers?.Repeat(server) == true;
 
-    /// <summary>Whether the kind of this fault was requested by name and has not struck yet.</summary>
+    /// <summary>Whether the kind of this fault was requested by name and has not been injected yet.</summary>
     public bool IsOverdue => injector.IsOverdue(Decision.Fault);
 
     /// <summary>
-    /// Whether faults of zones, replicas and upgrades may strike. A world that has none of these stays as it was before
-    /// such faults existed, unless the faults were requested by name.
+    /// Whether faults of zones, replicas and upgrades may be injected. A world that has none of these stays as it was before such
+    /// faults existed, unless the faults were requested by name.
     /// </summary>
     public bool IsAboutPolicy => World.Membership.IsShaped || injector.IsByName;
 
-    /// <summary>Counts this strike when it first has an effect, and only once.</summary>
+    /// <summary>Counts this injection when it first has an effect, and only once.</summary>
     public Action OnEffect { get; } = world.Once(decision.Fault);
 
-    /// <summary>Returns another such action, for a strike of several blows that are counted separately.</summary>
+    /// <summary>Returns another such callback, for a fault with several injections that are counted separately.</summary>
     public Action NextBite() => World.Once(Decision.Fault);
 
-    /// <summary>Counts an effect at once. If there are several blows, each one counts.</summary>
+    /// <summary>Counts an effect immediately. If there are several injections, each one counts.</summary>
     public void Fired() => World.Count(Decision.Fault);
 
     /// <summary>Restarts a server later, by default after <see cref="Span"/>.</summary>
     public void RestartLater(int server, Duration? span = null) => injector.RestartLater(server, span ?? Span, _cause);
 
     /// <summary>
-    /// Lets callers that are still connected to a server ask it repeatedly for a while. If the others have a new leader
-    /// meanwhile, the server must not answer. Different draws give different queries, because otherwise the answers
+    /// Lets clients that are still connected to a server query it repeatedly for a while. If the others have a new leader
+    /// meanwhile, the server must not serve the queries. Different draws give different queries, because otherwise the results
     /// could not be distinguished.
     /// </summary>
     public void Interrogate(int server, Duration span, Draw draw)
@@ -111,8 +111,8 @@ internal sealed class FaultStrike(
     }
 
     /// <summary>
-    /// Sends many commands at once to a server that is up. Each has a number of extra bytes. All commands differ from
-    /// each other and from those of the workload.
+    /// Sends a burst of commands to a server that is up. Each has a number of extra bytes. All commands differ from each other
+    /// and from those of the workload.
     /// </summary>
     public void Flood(int server, int count, int bytes)
     {
@@ -126,11 +126,11 @@ internal sealed class FaultStrike(
         }
     }
 
-    /// <summary>Runs an action later, unless the world is at peace by then.</summary>
+    /// <summary>Runs an action later, unless the fault phase has ended by then.</summary>
     public void Later(Duration span, Action action) => injector.Later(span, _cause, action);
 
     /// <summary>
-    /// Runs an action as soon as a condition is true, unless that takes longer than a limit or peace comes first.
+    /// Runs an action as soon as a condition is true, unless that takes longer than a timeout or the fault phase ends first.
     /// </summary>
     public void When(Func<bool> isSo, Duration limit, Action action)
     {
@@ -151,8 +151,8 @@ internal sealed class FaultStrike(
     }
 
     /// <summary>
-    /// Records that servers may seem dead until the fault ends: after <see cref="Span"/> by default, or when peace
-    /// comes. <paramref name="isCut"/> means that the only reason is links that are cut for that time.
+    /// Records that servers may seem dead until the fault ends: after <see cref="Span"/> by default, or when the fault phase
+    /// ends. <paramref name="isCut"/> means that the only reason is links that are cut for that time.
     /// </summary>
     public void Impairs(ReadOnlySpan<int> servers, Action end, Duration? span = null, bool isCut = false)
     {
@@ -165,7 +165,7 @@ internal sealed class FaultStrike(
         });
     }
 
-    /// <summary>Registers a lookout for 15 s on average, or until peace comes.</summary>
+    /// <summary>Registers a trigger for 15 s on average, or until the fault phase ends.</summary>
     public void Set(ILookout lookout)
     {
         injector.Add(lookout);
@@ -173,7 +173,7 @@ internal sealed class FaultStrike(
         injector.EndLater(Draw.Around(LookoutKey.LookoutSpan, Duration.Seconds(15)), _cause, () => injector.Remove(lookout));
     }
 
-    /// <summary>Runs an action later, or when peace comes.</summary>
+    /// <summary>Runs an action later, or when the fault phase ends if that is sooner.</summary>
     public void EndLater(Duration span, Action action) => injector.EndLater(span, _cause, action);
 
     /// <summary>
@@ -206,8 +206,8 @@ internal sealed class FaultStrike(
     }
 
     /// <summary>
-    /// Stops a server that is up, and restarts it later; returns false if it is down. In half of the cases the server
-    /// shuts down in an orderly way, otherwise it is killed.
+    /// Stops a server that is up, and restarts it later; returns false if it is down. In half of the cases the server shuts down
+    /// gracefully, otherwise it is killed.
     /// </summary>
     public bool StopAndRestart(int server, Duration down)
     {
@@ -224,7 +224,7 @@ internal sealed class FaultStrike(
     /// <summary>Sends a request to a server, if the server is up.</summary>
     public SimRequest? Ask(int server, ServerRequest request) => World.IsUp(server) ? World.Call(server, request) : null;
 
-    // The keys of a fault that divides the servers into two sides.
+    // Draw keys for a fault that divides the servers into two sides.
     private abstract class SideKey : StrikeKey
     {
         public const ushort Size = 4;

@@ -4,9 +4,9 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Faults;
 
 /// <summary>
-/// Does the work of operators in an upgrade that adds new servers beside the old ones. It restarts the existing servers
-/// with the longer list of servers and starts the new ones, often some of them late. In half of all worlds it also takes
-/// the old ones away, one by one, when autopilot says that they may go. This is part of the make-up of a world and no fault.
+/// Simulates the operators of an upgrade migration, which adds new servers beside the old ones. It restarts the existing servers
+/// with the longer peer list and starts the new ones, often some of them late. In half of all worlds it also retires the old
+/// ones, one by one, when autopilot reports that they may be removed. This is part of a world's setup, not a fault.
 /// </summary>
 internal sealed class Handover(SimWorld world, FaultInjector injector, Duration duration)
 {
@@ -17,7 +17,7 @@ internal sealed class Handover(SimWorld world, FaultInjector injector, Duration 
     private readonly Draw _draw = Draw.Of(world.Seed, Concern.Handover);
     private ulong _looks;
 
-    /// <summary>Schedules all steps. Does nothing if there are no newcomers.</summary>
+    /// <summary>Schedules all steps. Does nothing if there are no joining servers.</summary>
     public void Begin()
     {
         if (world.Options.Newcomers == 0)
@@ -34,11 +34,11 @@ internal sealed class Handover(SimWorld world, FaultInjector injector, Duration 
             isFirst ? spare : _draw.Below(HandoverKey.Late, 4), 0, Math.Min(LateMax, world.Options.Newcomers - 1));
         if (isFirst)
         {
-            // In a storm, few leaders last for long enough to take an upgrade through all of its steps.
+            // Under heavy faults, few leaders last for long enough to take an upgrade through all of its steps.
             injector.WaitFor(() => world.Leader >= founders);
         }
 
-        // A leader that has just been elected would not wait for the newcomers to become stable.
+        // A leader that has just been elected would not wait for the joining servers to become stable.
         Duration pause = isFirst ? world.Servers[0].Options.InitialAutopilot.ServerStabilizationTime : Duration.Zero;
         for (int i = 0; i < world.ServerCount - late; i++)
         {
@@ -79,8 +79,8 @@ internal sealed class Handover(SimWorld world, FaultInjector injector, Duration 
         }
     }
 
-    // Late servers come when the votes begin to move, so that they are not stable yet when autopilot takes its next steps. If
-    // it cannot begin without them, it is kept waiting for a while.
+    // Late servers join when the promotions and demotions begin, so that they are not stable yet when autopilot takes its next
+    // steps. If it cannot begin without them, it is kept waiting for a while.
     private void AdmitLate(Duration latest)
     {
         bool isMoving = world.Leader is int leader && world.Node(leader).AutopilotState?.Upgrade?.Status
@@ -131,8 +131,8 @@ internal sealed class Handover(SimWorld world, FaultInjector injector, Duration 
         return null;
     }
 
-    // Returns whether a server can be taken away. The state of a deposed leader may be out of date, so the server must
-    // have no vote in any configuration that is, or may be, in force.
+    // Returns whether a server can be retired. The state of a deposed leader may be out of date, so the server must have no vote
+    // in any configuration that is, or may be, in force.
     private bool MayGo(ServerId id)
     {
         LogIndex newest = LogIndex.Zero;
@@ -152,7 +152,7 @@ internal sealed class Handover(SimWorld world, FaultInjector injector, Duration 
         return newest <= world.Committed;
     }
 
-    // The keys of the whole upgrade.
+    // Draw keys for the whole upgrade.
     private static class HandoverKey
     {
         public const ushort Start = 1;

@@ -3,7 +3,7 @@ using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation.Faults;
 
-/// <summary>Waits until servers have done a certain thing, and strikes then.</summary>
+/// <summary>Waits for a certain event on servers, and then injects a fault.</summary>
 internal interface ILookout
 {
     /// <summary>Called after a server has changed.</summary>

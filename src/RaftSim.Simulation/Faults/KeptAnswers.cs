@@ -4,8 +4,8 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Faults;
 
 /// <summary>
-/// Keeps the latest answers that were sent to each server. After a change of leader some of them arrive once more, as
-/// if the network had delayed them.
+/// Records the latest responses that were sent to each server. After a leader change some of them are replayed, as if the network
+/// had delayed them.
 /// </summary>
 internal sealed class KeptAnswers(SimWorld world)
 {
@@ -13,7 +13,7 @@ internal sealed class KeptAnswers(SimWorld world)
 
     private readonly Queue<(int From, Envelope Envelope)>?[] _sent = new Queue<(int, Envelope)>?[world.ServerCount];
 
-    /// <summary>Keeps a message if it is an answer.</summary>
+    /// <summary>Records a message if it is a response.</summary>
     public void Keep(int from, in Envelope envelope)
     {
         if (!IsAnswer(envelope.Message) || world.Network.Find(envelope.ToAddress) is not int to || world.IsCopy(to))
@@ -31,7 +31,7 @@ internal sealed class KeptAnswers(SimWorld world)
     }
 
     /// <summary>
-    /// Sends a server the answers from terms before the newest one again; returns false if none of them can arrive.
+    /// Replays the responses from terms before the newest one to a server; returns false if none of them can arrive.
     /// </summary>
     public bool Repeat(int to)
     {

@@ -4,7 +4,7 @@ using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation.Faults;
 
-// Faults that strike leaders: another server takes over, and the old leader does not learn of it.
+// Faults that target leaders: another server takes over, and the old leader does not learn of it.
 internal static class LeadershipFaults
 {
     private const ulong Tries = 6;
@@ -16,8 +16,8 @@ internal static class LeadershipFaults
     ];
 
     /// <summary>
-    /// Repeatedly cuts the leader off for a little longer than its lease lasts, while callers that still reach it keep
-    /// asking. If the clocks drift apart as far as they may, another leader is elected just when that lease ends.
+    /// Repeatedly isolates the leader for a little longer than its lease lasts, while clients that still reach it keep querying.
+    /// If the clocks drift apart as far as they may, another leader is elected just when that lease ends.
     /// </summary>
     internal static void TryLease(FaultStrike strike, ulong count)
     {
@@ -56,9 +56,8 @@ internal static class LeadershipFaults
         }
     }
 
-    // Moves leadership to another server, and lets the old leader learn of it late, because messages to it take a good
-    // part of an election timeout. Answers that the others sent before they voted arrive when another server already
-    // leads.
+    // Moves leadership to another server, and lets the old leader learn of it late, because messages to it take a good part of an
+    // election timeout. Responses that the others sent before they voted arrive when another server already leads.
     private static void TakeOver(FaultStrike strike, ulong count)
     {
         if (strike.World.Leader is int leader && strike.World.ServerCount > 1)
@@ -69,8 +68,8 @@ internal static class LeadershipFaults
             strike.Fired();
             if (draw.PerMille(NewsTurnKey.IsUnheard, 300))
             {
-                // The server is asked to campaign, but no other server hears its requests. Its term is then ahead of
-                // all others.
+                // The server receives a TimeoutNow, but its vote requests reach no other server. Its term is then ahead of all
+                // others.
                 strike.Set(new Candidacy(next, () => NetworkFaults.CutOff(strike, next, timeout * 2)));
             }
             else
@@ -103,9 +102,8 @@ internal static class LeadershipFaults
         strike.Interrogate(leader, span, draw);
     }
 
-    // Lets one server ask the others for their votes all the time, because it does not hear the leader. The others keep
-    // their promise to the leader, even after a restart. The leader is then cut off, and may still hold a lease that
-    // depends on them.
+    // Makes one server request votes continuously, because it does not hear from the leader. The others keep their lease promise
+    // to the leader, even after a restart. The leader is then isolated, and may still hold a lease that depends on them.
     private static void HurryAnother(FaultStrike strike, Draw draw, int leader)
     {
         SimWorld world = strike.World;
@@ -174,7 +172,7 @@ internal static class LeadershipFaults
 
     private static Duration TimeoutOf(FaultStrike strike) => strike.World.Servers[0].Options.ElectionTimeout;
 
-    // Strikes once, when a server has just begun to campaign and has not asked any other server yet.
+    // Fires once, when a server has just begun to campaign and has not sent any vote request yet.
     private sealed class Candidacy(int candidate, Action strike) : ILookout
     {
         private bool _isOver;
@@ -192,27 +190,27 @@ internal static class LeadershipFaults
         public void End() => _isOver = true;
     }
 
-    // The keys of late news.
+    // Draw keys for a stale leader.
     private abstract class NewsKey : LookoutKey
     {
         public const ushort TriesLease = 12;
     }
 
-    // The keys of one of several turns.
+    // Draw keys for one of several rounds.
     private abstract class TurnKey
     {
         public const ushort Gap = 1;
         public const ushort Other = 4;
     }
 
-    // The keys of a turn that tries a lease.
+    // Draw keys for a round that stresses the lease.
     private abstract class LeaseTurnKey : TurnKey
     {
         public const ushort Act = 2;
         public const ushort Wait = 3;
     }
 
-    // The keys of a turn in which another server takes over.
+    // Draw keys for a round in which another server takes over.
     private abstract class NewsTurnKey : TurnKey
     {
         public const ushort Delay = 2;

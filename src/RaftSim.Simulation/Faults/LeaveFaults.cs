@@ -2,7 +2,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Faults;
 
-// Faults in which servers leave for good, voluntarily or forced, and join again later.
+// Faults in which servers leave permanently, voluntarily or forced, and join again later.
 internal static class LeaveFaults
 {
     public static FaultCatalogue.Entry[] All =>
@@ -14,7 +14,7 @@ internal static class LeaveFaults
     private static void WhenAllowed(FaultStrike strike, Action<FaultStrike> action) =>
         strike.When(() => strike.Budget.MayRemove(), Duration.Seconds(20), () => action(strike));
 
-    // Asks a server to leave. The server stops when it is out; if it cannot leave, it goes on.
+    // Asks a server to leave. The server stops once it is removed; if it cannot leave, it keeps running.
     private static void Leave(FaultStrike strike)
     {
         SimWorld world = strike.World;
@@ -50,7 +50,7 @@ internal static class LeaveFaults
             return;
         }
 
-        // A server that runs must be spared, unless another fault silences it.
+        // A running server must not be removed, unless another fault makes it unreachable.
         if (strike.Draw.PerMille(ForceKey.IsDead, 600))
         {
             world.Kill(server);
@@ -76,7 +76,7 @@ internal static class LeaveFaults
             }
         });
 
-    // The keys of a force-leave.
+    // Draw keys for a force-leave.
     private abstract class ForceKey : StrikeKey
     {
         public const ushort IsDead = 6;

@@ -3,8 +3,8 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Faults;
 
 /// <summary>
-/// Does the work of operators who install <see cref="SimOptions.UpgradedStateMachine"/> on one server after another, in the first
-/// half of a run. In half of all worlds, one server gets the old version again for a while. This is no fault.
+/// Simulates operators who install <see cref="SimOptions.UpgradedStateMachine"/> on one server after another, in the first half
+/// of a run. In half of all worlds, one server is rolled back to the old version for a while. This is not a fault.
 /// </summary>
 internal sealed class MachineUpgrade(SimWorld world, FaultInjector injector, Duration duration)
 {
@@ -24,7 +24,7 @@ internal sealed class MachineUpgrade(SimWorld world, FaultInjector injector, Dur
         bool movesToDisk = world.Versions.Validator is IDiskStateMachine && world.Options.StateMachine() is not IDiskStateMachine;
         bool goesBack = _draw.PerMille(MachineUpgradeKey.GoesBack, 500) && !movesToDisk;
 
-        // Faults that were requested by name must strike, and these cannot while a member has the oldest release.
+        // Faults that were requested by name must be injected, and these cannot be while a member has the oldest release.
         bool mustFinish = world.Options.OldRelease is { Level: 0 }
             && Array.Exists([FaultKind.Tokens, FaultKind.Save, FaultKind.Restore], injector.IsOverdue);
         foreach (int server in Enumerable.Range(0, world.ServerCount))
@@ -56,7 +56,7 @@ internal sealed class MachineUpgrade(SimWorld world, FaultInjector injector, Dur
         }
     }
 
-    // The keys of the whole upgrade.
+    // Draw keys for the whole upgrade.
     private static class MachineUpgradeKey
     {
         public const ushort GoesBack = 1;

@@ -66,8 +66,8 @@ internal static class NetworkFaults
     }
 
     /// <summary>
-    /// Cuts all links of a server for a while; returns an action that mends them sooner. The optional callback is
-    /// called when a message is first lost.
+    /// Cuts all links of a server for a while; returns an action that heals them sooner. The optional callback is called when a
+    /// message is first lost.
     /// </summary>
     internal static Action CutOff(FaultStrike strike, int server, Duration span, Action? onEffect = null)
     {
@@ -84,7 +84,7 @@ internal static class NetworkFaults
         return CutFor(strike, [server], links, span, onEffect);
     }
 
-    /// <summary>Cuts some links of servers for a while; returns an action that mends them sooner.</summary>
+    /// <summary>Cuts some links of servers for a while; returns an action that heals them sooner.</summary>
     internal static Action CutFor(
         FaultStrike strike, ReadOnlySpan<int> servers, List<(int From, int To)> links, Duration span, Action? onEffect = null)
     {
@@ -93,8 +93,8 @@ internal static class NetworkFaults
         return mend;
     }
 
-    // Returns an action that mends the links. It works only once, and not if a script has healed the whole network in
-    // the meantime, because there may be new cuts after that.
+    // Returns an action that heals the links. It works only once, and not if a script has healed the whole network in the
+    // meantime, because there may be new cuts after that.
     private static Action Cut(SimWorld world, List<(int From, int To)> links, Action? onEffect)
     {
         Change(1, "cuts");
@@ -254,7 +254,7 @@ internal static class NetworkFaults
             strike.World.Say($"connection between s{one} and s{other} breaks");
             if (strike.IsOverdue)
             {
-                // Often no message is under way at this moment.
+                // Often no message is in flight at this moment.
                 strike.World.Network.ResetWhenUsed(one, other, strike.OnEffect);
             }
         }
@@ -284,7 +284,7 @@ internal static class NetworkFaults
         });
     }
 
-    // The keys of an isolated server.
+    // Draw keys for an isolated server.
     private abstract class IsolateKey : StrikeKey
     {
         public const ushort IsAsked = 9;

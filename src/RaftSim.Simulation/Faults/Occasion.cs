@@ -1,8 +1,8 @@
 namespace RaftSim.Simulation.Faults;
 
 /// <summary>
-/// The events that an ambush can wait for. The first eleven keep their numbers, so that they are drawn as they always
-/// were.
+/// The events that an event-triggered fault can wait for. The first eleven keep their numbers, so that they are drawn as they
+/// always were.
 /// </summary>
 internal enum Occasion
 {

@@ -3,7 +3,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Faults;
 
-// Actions of operators and callers, and changes that take effect when a server restarts.
+// Actions of operators and clients, and changes that take effect when a server restarts.
 internal static class OperatorFaults
 {
     public static FaultCatalogue.Entry[] All =>
@@ -51,8 +51,7 @@ internal static class OperatorFaults
         }
     }
 
-    // Requests each removal through another server, so that the leader may receive the second while the first is under
-    // way.
+    // Requests each removal through another server, so that the leader may receive the second while the first is in progress.
     private static void Churn(FaultStrike strike)
     {
         int[] servers = strike.Shuffled();
@@ -68,7 +67,7 @@ internal static class OperatorFaults
         }
     }
 
-    /// <summary>Asks a server to remove another one, if the budget allows it; returns whether it was asked.</summary>
+    /// <summary>Asks a server to remove another one, if the budget allows it; returns whether the request was sent.</summary>
     public static bool TryRemove(FaultStrike strike, int asked, int removed)
     {
         ServerId id = strike.World.Status(removed).Self;
@@ -82,7 +81,7 @@ internal static class OperatorFaults
             : new RemoveServerRequest(null, strike.World.AddressOf(removed).Value);
         strike.Budget.Removing(strike.Ask(asked, request)!);
 
-        // An impatient operator asks again, while the removal is not committed yet.
+        // The operator may retry while the removal is not committed yet.
         if (strike.Draw.PerMille(RemoveKey.IsRepeated, 250) && strike.Ask(asked, request with { }) is { } repeated)
         {
             strike.Budget.Removing(repeated);
@@ -160,7 +159,7 @@ internal static class OperatorFaults
         }
     }
 
-    // The keys of new settings.
+    // Draw keys for new settings.
     private abstract class ConfigureKey : StrikeKey
     {
         public const ushort RemovesDead = 4;
@@ -174,7 +173,7 @@ internal static class OperatorFaults
         public const ushort MigratesNothing = 13;
     }
 
-    // The keys of removed servers.
+    // Draw keys for removed servers.
     private abstract class RemoveKey : StrikeKey
     {
         public const ushort Count = 5;
@@ -182,21 +181,21 @@ internal static class OperatorFaults
         public const ushort IsById = 5;
     }
 
-    // The keys of a transfer of leadership.
+    // Draw keys for a transfer of leadership.
     private abstract class TransferKey : StrikeKey
     {
         public const ushort HasNoTarget = 5;
         public const ushort IsById = 6;
     }
 
-    // The keys of a jumping clock.
+    // Draw keys for a jumping clock.
     private abstract class JumpKey : StrikeKey
     {
         public const ushort Jump = 5;
         public const ushort HasRestart = 6;
     }
 
-    // The keys of an upgrade.
+    // Draw keys for an upgrade.
     private abstract class UpgradeKey : StrikeKey
     {
         public const ushort Minor = 5;

@@ -1,6 +1,6 @@
 namespace RaftSim.Simulation.Faults;
 
-/// <summary>The keys of the faults in a swarm's world: of all together, and of each kind.</summary>
+/// <summary>Draw keys for the fault plan of a swarm world: for the plan as a whole, and for each kind.</summary>
 internal static class PlanKey
 {
     public const ushort IsIncluded = 1;

@@ -3,13 +3,13 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Faults;
 
-// Faults that strike the policy of autopilot: zones, upgrades, and the moments in which it acts.
+// Faults that target the autopilot policy: zones, upgrades, and the moments in which it acts.
 internal static class PolicyFaults
 {
     private const int CascadeMin = 2;
 
-    // Autopilot deals with a dead server within this time, or never: it takes the silence, a state that shows it, and
-    // the next round.
+    // Autopilot deals with a dead server within this time, or never: it needs the failure timeout, a state update that shows the
+    // failure, and the next reconciliation round.
     private static readonly Duration _dealtWithin = Duration.Seconds(20);
     private static readonly Duration _longOutage = Duration.Seconds(10);
 
@@ -57,7 +57,7 @@ internal static class PolicyFaults
         }
     }
 
-    // Crashes the next voter that is up. The one after it follows only when this one has lost its vote.
+    // Crashes the next voter that is up. The one after it follows only when this one is no longer a voter.
     private static void Fall(FaultStrike strike, ReadOnlySpan<int> order, int count)
     {
         SimWorld world = strike.World;
@@ -83,7 +83,8 @@ internal static class PolicyFaults
         && !status.Configuration.IsVoter(id)
         && status.ConfigurationIndex <= status.Commit;
 
-    // In half of the cases strikes only while votes or leadership are moving, otherwise also while new servers wait.
+    // In half of the cases injects only during promotions, demotions or the leadership transfer; otherwise also while the upgrade
+    // awaits new voters.
     private static void TransferInUpgrade(FaultStrike strike)
     {
         if (!strike.IsAboutPolicy)
@@ -119,8 +120,7 @@ internal static class PolicyFaults
             _ => false,
         };
 
-    // Kills a server, and changes the settings when the server counts as failed and is about to be removed or to lose
-    // its vote.
+    // Kills a server, and changes the settings when the server counts as failed and is about to be removed or demoted.
     private static void Race(FaultStrike strike)
     {
         SimWorld world = strike.World;
@@ -157,13 +157,13 @@ internal static class PolicyFaults
         }
     }
 
-    // Returns how long servers are out. In half of all cases autopilot has to do without them.
+    // Returns how long servers are unavailable. In half of all cases that is long enough for autopilot to react.
     private static Duration SpanOf(FaultStrike strike) => strike.Draw.PerMille(ZoneKey.IsLong, 500)
         ? _longOutage + strike.Draw.Around(ZoneKey.LongSpan, _longOutage)
         : strike.Span;
 
-    // Returns the servers in the zone of the leader or, in the other half of the cases, of any server. A server without
-    // a zone is a zone of its own, unless the fault was requested by name and still waits for a real one.
+    // Returns the servers in the zone of the leader or, in the other half of the cases, of any server. A server without a zone
+    // counts as a separate zone, unless the fault was requested by name and still waits for a real one.
     private static int[] ZoneToStrike(FaultStrike strike)
     {
         SimWorld world = strike.World;
@@ -175,21 +175,21 @@ internal static class PolicyFaults
                 && string.Equals(world.Membership.ZoneTagOf(server), zone, StringComparison.Ordinal))];
     }
 
-    // The keys of a lost zone.
+    // Draw keys for a lost zone.
     private abstract class ZoneKey : StrikeKey
     {
         public const ushort IsLong = 6;
         public const ushort LongSpan = 7;
     }
 
-    // The keys of a transfer of leadership during an upgrade.
+    // Draw keys for a transfer of leadership during an upgrade.
     private abstract class MidUpgradeKey : StrikeKey
     {
         public const ushort IsPatient = 5;
         public const ushort Target = 6;
     }
 
-    // The keys of settings that change while a server fails.
+    // Draw keys for settings that change while a server fails.
     private abstract class RaceKey : StrikeKey
     {
         public const ushort Late = 6;

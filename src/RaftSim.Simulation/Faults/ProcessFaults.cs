@@ -58,7 +58,7 @@ internal static class ProcessFaults
         }
     }
 
-    // Crashes a server. This counts as a strike only if the server was up.
+    // Crashes a server. This counts as an injection only if the server was up.
     private static void Crash(FaultStrike strike, int server, Duration down)
     {
         if (strike.CrashAndRestart(server, down))
@@ -152,7 +152,7 @@ internal static class ProcessFaults
         });
     }
 
-    /// <summary>The keys of a fault that restarts one server after the other.</summary>
+    /// <summary>Draw keys for a fault that restarts one server after the other.</summary>
     internal abstract class OneByOneKey : StrikeKey
     {
         public const ushort Step = 6;

@@ -5,14 +5,15 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Faults;
 
 /// <summary>
-/// Reboots voters at the two moments of a <see cref="Handover"/> that faults seldom hit: between its promotions and its
-/// demotions, and after it, when the older servers must step in again. Each reboot is long enough for a removal.
+/// Reboots voters at the two moments of a <see cref="Handover"/> that faults seldom hit: between its
+/// promotions and its demotions, and after it, when the older servers must step in again. Each reboot is long enough for a
+/// removal.
 /// </summary>
 internal sealed class Reboots(SimWorld world, FaultInjector injector, Draw draw)
 {
     private static readonly Duration _lookEvery = Duration.Milliseconds(100);
 
-    /// <summary>Waits for the drawn moment, if the world has one, but no longer than until the given time.</summary>
+    /// <summary>Waits for the drawn moment, if the world has one, until the given deadline at most.</summary>
     public void Begin(Duration latest)
     {
         switch (draw.Below(Draw.OnlyValue, 8))

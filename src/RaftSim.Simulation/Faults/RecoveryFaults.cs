@@ -4,7 +4,8 @@ using RaftSim.Simulation.Recovery;
 
 namespace RaftSim.Simulation.Faults;
 
-// An operator recovers from the loss of a majority, on copies of the data folders: at once, or at a moment that is hard for it.
+// An operator recovers from the loss of a majority, on copies of the data directories: immediately, or at a moment when recovery
+// is hard.
 internal static class RecoveryFaults
 {
     // Each recovery reads the whole history of the log, so very long runs have them only at their beginning.
@@ -70,7 +71,7 @@ internal static class RecoveryFaults
         }
     }
 
-    // The keys of a recovery.
+    // Draw keys for a recovery.
     private abstract class RecoveryKey : LookoutKey
     {
         public const ushort IsAtOnce = 6;

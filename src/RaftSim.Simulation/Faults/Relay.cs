@@ -3,9 +3,9 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation.Faults;
 
 /// <summary>
-/// Lets leaders come and go. Each is cut off soon after its election, often with entries that only it has, and comes
-/// back when the next one is cut off. So logs end with entries of many terms, and entries of an earlier term are on a
-/// majority before one of the current term is (dissertation, figures 3.7 and 3.8).
+/// Causes leader churn. Each leader is isolated soon after its election, often with entries that only it has, and is reconnected
+/// when the next one is isolated. So logs end with entries of many terms, and entries of an earlier term are on a majority before
+/// one of the current term is (dissertation, figures 3.7 and 3.8).
 /// </summary>
 internal sealed class Relay(FaultStrike strike) : ILookout
 {
@@ -50,7 +50,7 @@ internal sealed class Relay(FaultStrike strike) : ILookout
     private static Duration TripOf(SimWorld world) =>
         ((world.Options.Network.DelayMin + world.Options.Network.DelayMean) * 2) + world.Options.Disk.SyncMax;
 
-    // The keys of one cut.
+    // Draw keys for one isolation.
     private static class RelayKey
     {
         public const ushort Delay = 1;

@@ -3,7 +3,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Faults;
 
-// Callers ask upgraded servers for features that the old release lacks. MachineUpgrade installs the newest one.
+// Clients request features that the old release lacks from upgraded servers. StateMachineUpgrade installs the newest one.
 internal static class ReleaseFaults
 {
     private static readonly Duration _patience = Duration.Seconds(15);
@@ -68,7 +68,7 @@ internal static class ReleaseFaults
         }
     }
 
-    // The keys of a request in a cluster with an old release.
+    // Draw keys for a request in a cluster with an old release.
     private abstract class ReleaseKey : StrikeKey
     {
         public const ushort IsAway = 6;

@@ -16,7 +16,7 @@ internal static class RestoreFaults
 
     public static FaultCatalogue.Entry[] All => [new(FaultKind.Restore, 10, Save, PerMille: 300)];
 
-    // What a careless operator does. The restore must take effect whole, or not at all.
+    // The errors that a simulated operator makes. The restore must be atomic regardless.
     private enum Slip
     {
         Truncates,
@@ -52,7 +52,7 @@ internal static class RestoreFaults
         });
     }
 
-    // Shrinking cannot take these requests out of a strike, and they say nothing about a state machine of the user's.
+    // Shrinking cannot take these requests out of an injection, and they test nothing in a user-supplied state machine.
     private static void ChangeTokens(FaultStrike strike, Part part)
     {
         if (!strike.World.Commands.HasOwnCommands)
@@ -103,7 +103,7 @@ internal static class RestoreFaults
             byte[] state = saved.Content[..^(_slip == Slip.Truncates ? 1 : 0)].ToArray();
             if (_slip == Slip.Damages)
             {
-                // The last byte of the manifest's length, or its first tag. The archive's checksum covers all other damage.
+                // The last byte of the manifest's length, or its first tag. The archive's checksum covers all other corruption.
                 state[sizeof(int) - draw.Below(RestoreKey.Damaged, 2)] = byte.MaxValue;
             }
 
@@ -145,7 +145,7 @@ internal static class RestoreFaults
             }
         }
 
-        // A refusal does not stop the operator, so that the later steps of a restore that has failed are tried, too.
+        // A rejection does not stop the operator, so that the later steps of a restore that has failed are tried, too.
         private void Take(int step)
         {
             if (step == _steps.Count)
@@ -171,7 +171,7 @@ internal static class RestoreFaults
             });
         }
 
-        // An operator who has hurried does not know yet how the restore ends.
+        // An operator who has pipelined the steps does not know yet how the restore ends.
         private void TryAgain()
         {
             if (_slip is not (null or Slip.GivesUp or Slip.Hurries) && attempt < AttemptsMax)
@@ -183,7 +183,7 @@ internal static class RestoreFaults
         private int NextServer() => draw.At(_requests++).Below(StepKey.Asked, strike.World.ServerCount);
     }
 
-    // The keys of a saved state that is restored.
+    // Draw keys for a saved state that is restored.
     private abstract class RestoreKey : StrikeKey
     {
         public const ushort IsStale = 4;
@@ -196,7 +196,7 @@ internal static class RestoreFaults
         public const ushort IsForeign = 14;
     }
 
-    // The keys of one step.
+    // Draw keys for one step.
     private static class StepKey
     {
         public const ushort Asked = 1;

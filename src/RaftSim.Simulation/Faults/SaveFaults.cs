@@ -3,25 +3,25 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Faults;
 
-// Operators save the replicated state, part by part. Some pause, repeat a part, ask for a wrong one, or give up.
+// Operators save the replicated state, in chunks (parts). Some pause, retry a part, request a wrong one, or abort.
 internal static class SaveFaults
 {
-    // Copies last for 30 s, so some of these pauses are too long.
+    // A server's copy of the state expires after 30 s, so some of these pauses are too long.
     private static readonly Duration _longPauseMin = Duration.Seconds(15);
     private static readonly Duration _longPauseMax = Duration.Seconds(40);
 
     public static FaultCatalogue.Entry[] All => [new(FaultKind.Save, 12, Strike, PerMille: 300)];
 
     /// <summary>Saves the state, and passes it on as one part if that succeeds.</summary>
-    /// <param name="strike">The strike.</param>
+    /// <param name="strike">The fault injection.</param>
     /// <param name="draw">Decides how the operator behaves.</param>
-    /// <param name="isStale">Whether the copy is that of the strike's server.</param>
+    /// <param name="isStale">Whether to save the possibly stale local state of the fault's server.</param>
     /// <param name="isHurried">Whether the operator never pauses.</param>
-    /// <param name="saved">Gets the state.</param>
+    /// <param name="saved">Receives the state.</param>
     public static void Save(FaultStrike strike, Draw draw, bool isStale, bool isHurried, Action<SavedPartReply> saved) =>
         new Saving(strike, draw, isStale, isHurried, saved).Ask(0);
 
-    // A server keeps four copies, so a crowd has up to six operators.
+    // A server keeps four copies, so up to six operators save concurrently.
     private static void Strike(FaultStrike strike)
     {
         bool isStale = strike.Draw.PerMille(SaveKey.IsStale, 500);
@@ -62,7 +62,7 @@ internal static class SaveFaults
         {
             if (reply is not SavedPartReply read)
             {
-                // The answer may have been lost. If the copy is gone, the operator begins again.
+                // The reply may have been lost. If the copy has been evicted, the operator starts over.
                 if (reply is ErrorReply { Kind: ServerErrorKind.NotFound })
                 {
                     (_save, part) = (0, 0);
@@ -81,7 +81,7 @@ internal static class SaveFaults
             _state.Write(read.Content.Span);
             if (step.PerMille(PartKey.Strays, 150))
             {
-                // Of these, only the same part again may be given.
+                // Of these requests, only a retry of the same part may succeed.
                 ulong[] parts = [part, part, part + (read.IsLast ? 1UL : 1_000UL), part == 0 ? 0 : part - 1];
                 strike.Ask(server, new SaveSnapshotRequest(isStale, _save, parts[step.Below(PartKey.Stray, parts.Length)]));
             }
@@ -100,7 +100,7 @@ internal static class SaveFaults
         }
     }
 
-    // The keys of operators that save at the same time.
+    // Draw keys for operators that save at the same time.
     private abstract class SaveKey : StrikeKey
     {
         public const ushort IsStale = 6;
@@ -108,14 +108,14 @@ internal static class SaveFaults
         public const ushort Others = 8;
     }
 
-    // The keys of one operator.
+    // Draw keys for one operator.
     private static class SavingKey
     {
         public const ushort Delay = 1;
         public const ushort Pause = 2;
     }
 
-    // The keys of one request for a part.
+    // Draw keys for one request for a part.
     private static class PartKey
     {
         public const ushort IsSameServer = 1;

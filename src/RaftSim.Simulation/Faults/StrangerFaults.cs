@@ -4,8 +4,8 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation.Faults;
 
 /// <summary>
-/// Lets a server of another region or another cluster ask to join. The checkers of Raft know only one cluster, so this happens in
-/// a world of its own, without the user's state machine.
+/// Lets a server of another region or another cluster try to join. The Raft checkers support only one cluster, so this happens in
+/// a separate world, without the user's state machine.
 /// </summary>
 internal static class StrangerFaults
 {
@@ -16,7 +16,7 @@ internal static class StrangerFaults
 
     public static FaultCatalogue.Entry[] All => [new(FaultKind.Strangers, 60, Strike)];
 
-    /// <summary>Creates three servers that list each other, and one that lists only itself.</summary>
+    /// <summary>Creates three servers that are each other's initial peers, and one whose only initial peer is itself.</summary>
     public static SimWorld WorldOf(ulong seed, Func<ServerOptions, ServerOptions> stranger) => new(seed, Stranger + 1, new()
     {
         Profile = Profile.Bare,
@@ -25,17 +25,17 @@ internal static class StrangerFaults
             : options with { Peers = [.. options.Peers.Take(Stranger)] },
     });
 
-    /// <summary>Requires that the three form a cluster, and that one of them turns the stranger away.</summary>
+    /// <summary>Requires that the three form a cluster, and that one of them rejects the foreign server.</summary>
     public static void RequireRefusal(SimWorld world, int asked)
     {
         Require(world.RunUntil(() => world.Status(asked).Commit > LogIndex.Zero, _patience), "three servers form no cluster");
         world.RunUntil(() => world.At(Stranger) is { Options.WaitToJoin: true } or { Status.Commit.Value: > 0 }, _patience);
         SimRequest join = world.Request(Stranger, new JoinRequest([world.AddressOf(asked)]));
         world.RunUntil(() => join.IsOver, _patience);
-        Require(join.Reply is JoinReply { Joined: 0 }, $"a stranger that asks to join gets {join.Reply}");
+        Require(join.Reply is JoinReply { Joined: 0 }, $"a foreign server that tries to join gets {join.Reply}");
         world.RunFor(world.At(asked).Options.AnnounceInterval * 2);
         Require(world.Status(asked).Configuration.Servers.Length == Stranger
-            && world.Node(Stranger).Cluster != world.Node(asked).Cluster, "a stranger is admitted");
+            && world.Node(Stranger).Cluster != world.Node(asked).Cluster, "a foreign server is admitted");
 
         void Require(bool isSo, string otherwise)
         {

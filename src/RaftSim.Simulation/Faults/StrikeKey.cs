@@ -1,8 +1,8 @@
 namespace RaftSim.Simulation.Faults;
 
 /// <summary>
-/// The keys of a strike that all kinds of faults share. The keys of one kind are in a class beside it, which derives from
-/// this one.
+/// Draw keys for one fault injection, shared by all kinds of faults. Each kind declares its own keys in a nested class that
+/// derives from this one.
 /// </summary>
 internal abstract class StrikeKey
 {
@@ -17,19 +17,19 @@ internal abstract class StrikeKey
     public const ushort Order = 16;
 }
 
-/// <summary>The keys of a fault that draws one more number: how many, how much or how long.</summary>
+/// <summary>Draw keys for a fault that draws one more number: how many, how much or how long.</summary>
 internal abstract class DegreeKey : StrikeKey
 {
     public const ushort Degree = 5;
 }
 
-/// <summary>The keys of a fault that waits for its moment as an <see cref="ILookout"/>.</summary>
+/// <summary>Draw keys for a fault that waits for an event as an <see cref="ILookout"/>.</summary>
 internal abstract class LookoutKey : StrikeKey
 {
     public const ushort LookoutSpan = 9;
 }
 
-/// <summary>The keys of a part of a strike: what happens to one server, in one turn, or at one question.</summary>
+/// <summary>Draw keys for a part of an injection: what happens to one server, in one round, or at one query.</summary>
 internal static class StrikePartKey
 {
     public const ushort Late = 1;

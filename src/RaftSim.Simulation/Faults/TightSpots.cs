@@ -5,15 +5,15 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation.Faults;
 
 /// <summary>
-/// Holds a cluster in a state that usually passes within milliseconds or needs several faults in a row, and lets callers and
-/// operators use it meanwhile. Many rules of Raft matter only there.
+/// Widens race windows: holds a cluster in a state that usually passes within milliseconds or needs several faults in a row, and
+/// lets clients and operators use it meanwhile. Many rules of Raft matter only there.
 /// </summary>
 internal sealed class TightSpots(FaultStrike strike, int leader)
 {
-    // More commands than this would make a strike expensive.
+    // More commands than this would make an injection expensive.
     private const ulong CompactionEntriesMax = 110;
 
-    // The next leader also commits what other callers have sent meanwhile, and the tail must reach beyond that.
+    // The next leader also commits what other clients have sent meanwhile, and the tail must reach beyond that.
     private const int TailEntries = 100;
 
     // The log allocates space in steps of this size.
@@ -31,7 +31,7 @@ internal sealed class TightSpots(FaultStrike strike, int leader)
     {
         if (strike.World.Leader is int leader && new TightSpots(strike, leader).Possible() is [_, ..] spots)
         {
-            // They take turns, so that a few strikes reach them all.
+            // The windows rotate, so that a few injections cover them all.
             spots[(int)(unchecked(strike.World.Seed + strike.Decision.Number) % (ulong)spots.Count)]();
             strike.Fired();
         }
@@ -53,7 +53,7 @@ internal sealed class TightSpots(FaultStrike strike, int leader)
 
         if (voters > 2 && _options.ReadLease)
         {
-            // It has two turns, because any other fault easily spoils its order of events.
+            // It is listed twice, because any other fault easily spoils its order of events.
             spots.AddRange([MissElection, MissElection]);
         }
 
@@ -65,7 +65,8 @@ internal sealed class TightSpots(FaultStrike strike, int leader)
         return spots;
     }
 
-    // The next leader hears all servers, but cannot commit its first entry. It is asked to read, write and change the members.
+    // The next leader hears from all servers, but cannot commit its first entry. It receives reads, a write and a membership
+    // change.
     private void ChangeBeforeCommit()
     {
         int next = Successor();
@@ -79,7 +80,7 @@ internal sealed class TightSpots(FaultStrike strike, int leader)
         strike.Ask(leader, new TransferLeadershipRequest(null, _world.AddressOf(next).Value));
     }
 
-    // The leader is cut off when it has stored a removal, mostly its own, for long enough to give up and campaign.
+    // When the leader has stored a removal, mostly its own, it is isolated for long enough to step down and campaign.
     private void HalfRemove()
     {
         LogIndex before = _world.Status(leader).ConfigurationIndex;
@@ -90,7 +91,7 @@ internal sealed class TightSpots(FaultStrike strike, int leader)
         OperatorFaults.TryRemove(strike, leader, isOwn ? leader : strike.Server);
     }
 
-    // The leader is down during the next election. It learns the term, restarts, and only then gets the request for its vote.
+    // The leader is down during the next election. It learns the term, restarts, and only then gets the vote request.
     private void MissElection()
     {
         Term term = _world.Status(leader).Term;
@@ -103,8 +104,8 @@ internal sealed class TightSpots(FaultStrike strike, int leader)
             _ => strike.Later(_world.Options.Disk.SyncMax * 3, () => strike.KillAndRestart(leader, Duration.Milliseconds(1)))));
     }
 
-    // A server takes commands and hears nothing, until another leader has compacted its log past them. A leader then has a long
-    // tail that contradicts the snapshot. A follower's commands are in it.
+    // A server accepts commands but receives no messages, until another leader has compacted its log past them. A deposed leader
+    // then has a long log tail that conflicts with the snapshot. A follower's commands are included in the snapshot.
     private void LeaveBehind(int server)
     {
         int entries = (int)(_options.SnapshotEntries + _options.TrailingEntries) + 1;
@@ -196,7 +197,7 @@ internal sealed class TightSpots(FaultStrike strike, int leader)
 
     private IEnumerable<int> AllBut(int server) => Enumerable.Range(0, _world.ServerCount).Where(other => other != server);
 
-    // Acts once, right after the step in which a server has done a certain thing, if that is in time.
+    // Fires once, right after the step in which a server meets a condition, if that happens before the timeout.
     private sealed class Once(FaultStrike strike, Duration within, Once.Sign isAwaited, Action<int> act) : ILookout
     {
         private readonly Duration _end = strike.World.Now + within;
@@ -217,7 +218,7 @@ internal sealed class TightSpots(FaultStrike strike, int leader)
         public void End() => _isOver = true;
     }
 
-    // Delivers the latest request for a server's vote again, whenever that server has started in the term of the request.
+    // Replays the latest vote request to a server, whenever that server has started in the term of the request.
     private sealed class LateBallot(FaultStrike strike, int server) : ILookout
     {
         private (int From, Envelope Envelope)? _request;
@@ -243,7 +244,7 @@ internal sealed class TightSpots(FaultStrike strike, int leader)
         public void End() => _request = null;
     }
 
-    // The keys of a tight spot. The number 5 is taken: it decides how a removal names its server.
+    // Draw keys for a race window. Key 5 is reserved: it decides how a removal names its server.
     private abstract class SpotKey : LookoutKey
     {
         public const ushort Hindrance = 6;

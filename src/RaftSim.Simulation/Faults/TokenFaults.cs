@@ -4,8 +4,8 @@ using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation.Faults;
 
-// Operators manage tokens and policies with the writes of the HTTP API, several at once and each through any server. There are
-// few names, so that they get in each other's way. After each write, a caller uses the token on another server.
+// Operators manage tokens and policies with the writes of the HTTP API, concurrently and each through any server. There are few
+// names, so that their writes conflict. After each write, a client uses the token on another server.
 internal static class TokenFaults
 {
     private const int CrowdPart = 0;
@@ -33,7 +33,7 @@ internal static class TokenFaults
     }
 
     /// <summary>Lets one to five operators act at about the same time.</summary>
-    /// <param name="strike">The strike.</param>
+    /// <param name="strike">The fault injection.</param>
     /// <param name="draw">Decides what they do.</param>
     /// <param name="written">Called after each write that was applied.</param>
     public static void Manage(FaultStrike strike, Draw draw, Action written)
@@ -83,7 +83,7 @@ internal static class TokenFaults
                             : [new(_token, null), Marker("token")]));
                     break;
                 case Deed.Create or Deed.Change or Deed.Delete:
-                    // A new token takes away those that have expired.
+                    // Creating a token deletes the expired ones.
                     RecordWrite[] expired = [new($"{Tokens}{(name + 1) % Names}", null)];
                     Write([Put(_token) with { Cas = 0 }, .. draw.PerMille(OperatorKey.HasExpired, 300) ? expired : []]);
                     break;
@@ -115,7 +115,7 @@ internal static class TokenFaults
             }
         }
 
-        // The caller may have its records from another server, which is ahead or behind.
+        // The client may have its records from another server, which is ahead or behind.
         private void Read(int server) => strike.Ask(
             server,
             new GetRecordsRequest(
@@ -141,7 +141,7 @@ internal static class TokenFaults
         });
     }
 
-    // The keys of operators that act together.
+    // Draw keys for operators that act concurrently.
     private static class CrowdKey
     {
         public const ushort Size = 1;
@@ -149,7 +149,7 @@ internal static class TokenFaults
         public const ushort Spread = 3;
     }
 
-    // The keys of one operator.
+    // Draw keys for one operator.
     private static class OperatorKey
     {
         public const ushort Server = 1;

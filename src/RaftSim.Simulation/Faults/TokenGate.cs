@@ -9,7 +9,7 @@ namespace RaftSim.Simulation.Faults;
 /// </summary>
 internal sealed class TokenGate(SimWorld world, int server)
 {
-    /// <summary>The beginning of the names of tokens and policies.</summary>
+    /// <summary>The name prefix of token and policy records.</summary>
     public const string Prefix = "acl/";
 
     private readonly int _incarnation = world.At(server).Incarnation;
@@ -18,10 +18,10 @@ internal sealed class TokenGate(SimWorld world, int server)
     /// <summary>Whether the server still runs.</summary>
     public bool IsOpen => world.IsUp(server) && world.At(server).Incarnation == _incarnation;
 
-    /// <summary>The latest copy.</summary>
+    /// <summary>The latest cached copy of the ACL records.</summary>
     public RecordCopy<RecordSet> Copy { get; private set; } = new(Prefix, RecordSet.None);
 
-    /// <summary>Checks a token, and continues whatever the verdict is. Nothing follows if the server stops.</summary>
+    /// <summary>Checks a token, and continues whatever the verdict is. The callback is not called if the server stops.</summary>
     public void Check(FaultStrike strike, string token, bool isChange, Action then)
     {
         TokenChecks.Check? check = _judge?.Begin(server);
@@ -75,7 +75,7 @@ internal sealed class TokenGate(SimWorld world, int server)
         }
     }
 
-    /// <summary>Brings the copy up to date, and passes on whether that has worked.</summary>
+    /// <summary>Refreshes the cached copy, and reports to the callback whether that succeeded.</summary>
     public void Update(FaultStrike strike, bool isStale, Action<bool> then, Duration? patience = null)
     {
         if (isStale && IsOpen && world.Node(server) is { IsStarted: true } node && Copy.Includes(node.State.RecordsIndex))
@@ -91,7 +91,7 @@ internal sealed class TokenGate(SimWorld world, int server)
         });
     }
 
-    // Unless the copy names a patience, the API waits as long as the server takes.
+    // Unless the copy specifies a timeout, the API waits as long as the server takes.
     private void Ask(FaultStrike strike, ServerRequest request, Duration? patience, Action<ServerReply?> then)
     {
         if (IsOpen)

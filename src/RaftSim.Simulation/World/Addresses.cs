@@ -3,9 +3,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation;
 
-/// <summary>
-/// The addresses of servers, the lists of them that operators keep, and servers that return at new addresses.
-/// </summary>
+/// <summary>Manages server addresses, the peer lists that operators configure, and restarts at new addresses.</summary>
 internal sealed class Addresses(SimWorld world)
 {
     private static readonly Duration _removalPatience = Duration.Seconds(30);
@@ -16,7 +14,7 @@ internal sealed class Addresses(SimWorld world)
     private long _removeAt;
     private long _takeOffAt;
 
-    /// <summary>The current address of each server. An array never changes, because running servers hold older ones.</summary>
+    /// <summary>The current address of each server. Copy-on-write, because running servers hold older arrays.</summary>
     public ListedPeer[] Peers { get; private set; } =
         [.. Enumerable.Range(0, world.ServerCount).Select(static i => new ListedPeer($"s{i}", FirstAddressOf(i)))];
 
@@ -57,7 +55,7 @@ internal sealed class Addresses(SimWorld world)
     /// <summary>Returns an address that no server has had.</summary>
     public ServerAddress NewAddress() => new($"moved{++_addresses}:4647");
 
-    /// <summary>Gives servers that are down new addresses, and an up-to-date list for their next start.</summary>
+    /// <summary>Assigns new addresses to stopped servers, and an up-to-date peer list for their next start.</summary>
     public void Move(ReadOnlySpan<int> servers, ReadOnlySpan<ServerAddress> addresses)
     {
         _hasMoved = true;
@@ -81,8 +79,8 @@ internal sealed class Addresses(SimWorld world)
     }
 
     /// <summary>
-    /// Gives a server an up-to-date list for its next start, with the servers that it knows or with all. A server that
-    /// joins by request gets a member to ask instead.
+    /// Gives a server an up-to-date peer list for its next start, with either the peers that it already has or all servers. A
+    /// server that joins by request gets a join address instead.
     /// </summary>
     public void Enlist(int server, bool isWhole = false)
     {
@@ -106,7 +104,7 @@ internal sealed class Addresses(SimWorld world)
         }
     }
 
-    /// <summary>Returns whether a server would find fewer than half of the others at the addresses in its list.</summary>
+    /// <summary>Returns whether a server would find fewer than half of the others at the addresses in its peer list.</summary>
     public bool IsListUseless(int server)
     {
         IReadOnlyList<ListedPeer> listed = world.Servers[server].Options.Peers;
@@ -120,10 +118,10 @@ internal sealed class Addresses(SimWorld world)
     }
 
     /// <summary>
-    /// Does what operators do about servers that have moved. A server that was removed may not be admitted again,
-    /// because the leader does not list its new address. So every server with an outdated list is restarted with the
-    /// right one. A server that has also lost its disk is new to the others, and they may not remove its former self.
-    /// So the operator requests that removal.
+    /// Simulates an operator's repairs after address changes. A removed server may not be readmitted, because the leader's peer
+    /// list lacks its new address, so every server with an outdated peer list is restarted with the current one. A server that
+    /// has also lost its disk has a new identity, and the others may not remove the stale member, so the operator requests that
+    /// removal.
     /// </summary>
     public void MendLists()
     {
@@ -154,8 +152,8 @@ internal sealed class Addresses(SimWorld world)
             && !(IsListRight(leader) && IsListRight(server.Number));
     }
 
-    // Takes servers that are gone for good off the lists if there is no leader for a while. Another server may have moved away
-    // from the address of such a one, and the others cannot know which of the two the list means.
+    // Removes permanently stopped servers from the peer lists if there is no leader for a while. Another server may previously
+    // have had such a server's address, and the others cannot tell which of the two the list refers to.
     private void UnlistGoneServers()
     {
         if (!_hasMoved || !Array.Exists(world.Servers, IsListedThoughGone))
@@ -169,7 +167,7 @@ internal sealed class Addresses(SimWorld world)
             return;
         }
 
-        // The lists are by number, so the server stays in them, at an address that no server uses.
+        // Peer lists are indexed by server number, so the entry stays, with an unused address.
         Peers =
             [.. Peers.Select((peer, i) => IsListedThoughGone(world.Servers[i]) ? peer with { Address = NewAddress() } : peer)];
         UpdateAllPeers();
@@ -189,7 +187,7 @@ internal sealed class Addresses(SimWorld world)
         }
     }
 
-    // Removes a member if no server runs with its disk any more. Autopilot gets the time to do so first.
+    // Removes a member if no server runs with its disk any more. Waits first, so that autopilot can do it.
     private void RemoveFormerSelf(int leader)
     {
         ServerId gone = default;

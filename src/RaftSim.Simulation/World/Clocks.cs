@@ -1,6 +1,6 @@
 namespace RaftSim.Simulation;
 
-/// <summary>The clocks of servers: how fast or slow they run, and how wrong their wall clocks are.</summary>
+/// <summary>Simulates the clocks of servers: drift and wall-clock skew.</summary>
 internal sealed class Clocks(SimWorld world)
 {
     // The upper limit for the origins of clocks: about 116 days, which is longer than any run takes.
@@ -31,7 +31,7 @@ internal sealed class Clocks(SimWorld world)
             ClockKey.Skew, world.Options.WallSkewMax * -1, world.Options.WallSkewMax);
     }
 
-    /// <summary>Lets the wall clock of a server jump. A running server follows it at once, as in the runtime.</summary>
+    /// <summary>Makes a server's wall clock jump. A running server sees the jump immediately, as in the runtime.</summary>
     public void JumpWallClock(int server, Duration by)
     {
         SimServer corrected = world.Servers[server];
@@ -46,7 +46,7 @@ internal sealed class Clocks(SimWorld world)
     }
 
     /// <summary>
-    /// Lets servers, callers and the network stand still for a time, with their clocks stopped. Only the script goes on.
+    /// Freezes servers, clients and the network for a time, with their clocks stopped. Only the script continues.
     /// </summary>
     public void Sleep(Duration span)
     {
@@ -59,7 +59,7 @@ internal sealed class Clocks(SimWorld world)
         }
     }
 
-    // Half of the clocks are as fast or as slow as permitted, because bounds are most likely broken at their limits.
+    // Half of the clocks have the maximum drift, because bounds are most likely to be violated at the extremes.
     private int DriftOf(SimServer server, Draw clock)
     {
         int max = world.Options.DriftPpmMax;
@@ -74,7 +74,7 @@ internal sealed class Clocks(SimWorld world)
         return clock.PerMille(ClockKey.IsExtreme, 500) ? edge : clock.Below(ClockKey.Drift, (2 * max) + 1) - max;
     }
 
-    // The keys of the clocks: of all together, of a server, and of one incarnation of it.
+    // The draw keys for clocks: per world, per server, and per incarnation.
     private static class ClockKey
     {
         public const ushort Origin = 1;

@@ -5,8 +5,8 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// Copies of data folders that run beside their originals, as when a running machine is cloned. They are extra servers
-/// with numbers after all others. Faults, callers and the rules of liveness skip them.
+/// Copies of data directories that run beside their originals, as when a running machine is cloned. They are extra servers,
+/// numbered after all others. Faults, clients and liveness checkers skip them.
 /// </summary>
 internal sealed class Copies(SimWorld world)
 {
@@ -15,7 +15,7 @@ internal sealed class Copies(SimWorld world)
 
     private readonly List<SimServer> _copies = [];
 
-    /// <summary>All copies, including those that are gone.</summary>
+    /// <summary>All copies, including those that were stopped.</summary>
     public IReadOnlyList<SimServer> Made => _copies;
 
     /// <inheritdoc cref="SimWorld.CopyDisk"/>
@@ -66,7 +66,7 @@ internal sealed class Copies(SimWorld world)
         }
     }
 
-    /// <summary>Takes all copies away for good.</summary>
+    /// <summary>Stops all copies permanently.</summary>
     public void EndCopies()
     {
         foreach (SimServer copy in _copies)
@@ -76,7 +76,7 @@ internal sealed class Copies(SimWorld world)
     }
 
     /// <summary>
-    /// Returns whether one more copy can run beside a server. A copy that lists half of the voters or fewer, and itself
+    /// Returns whether one more copy can run beside a server. A copy whose peer list has half of the voters or fewer, and itself
     /// in place of its original, could not be distinguished from a server that has moved.
     /// </summary>
     public bool MayCopy(int server, bool isInPlace) => _copies.Count < CopiesMax

@@ -4,8 +4,8 @@ using RaftSim.Storage;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// Disk operations one by one, crashes at a chosen one, and faults that a script, or the fault injector, can cause in a disk.
-/// Unless noted otherwise, the faults also work while the server is down.
+/// Executes disk operations, crashes servers at chosen operations, and injects disk faults for scripts and the fault injector.
+/// Unless stated otherwise, the faults also work while the server is down.
 /// </summary>
 internal sealed class Disks(SimWorld world)
 {
@@ -120,7 +120,7 @@ internal sealed class Disks(SimWorld world)
         world.Processes.Disturb(slow);
         if (times == 1)
         {
-            // Completes an operation that has begun slowly. The event of its later completion will find nothing to do.
+            // Completes an operation that began while the disk was slow. Its original completion event becomes a no-op.
             world.Timeline.Schedule(world.Timeline.Now, SimEventKind.Disk, server, 0, slow.DiskWake);
         }
 
@@ -184,7 +184,7 @@ internal sealed class Disks(SimWorld world)
     }
 
     /// <summary>
-    /// Returns whether a disk must be given up. A disk on which the requested fault has not occurred yet is good again.
+    /// Disarms a latent fault that has not fired yet. Returns whether the disk still has a latent fault and must be discarded.
     /// </summary>
     public bool EndDoom(int server)
     {
@@ -198,7 +198,7 @@ internal sealed class Disks(SimWorld world)
         return doomed.Doom != PendingDiskLoss.None;
     }
 
-    /// <summary>Ends all faults of a disk, including those that have not struck yet.</summary>
+    /// <summary>Ends all faults of a disk, including those that have not fired yet.</summary>
     public void Mend(SimServer server)
     {
         SlowDisk(server.Number, 1);
@@ -281,7 +281,7 @@ internal sealed class Disks(SimWorld world)
     {
         if (server.CrashAtIo == 1 || server.Disk.IsTearing)
         {
-            // The operation was carried out, but the server does not learn of it.
+            // The operation was executed, but the server never sees the completion.
             if (server.CrashAtIo == 1)
             {
                 world.Faults.Fired(FaultKind.CrashAtIo);
@@ -293,15 +293,14 @@ internal sealed class Disks(SimWorld world)
             return;
         }
 
-        // A server that starts on a full disk cannot begin anything. It reports that a little later, when there may be
-        // space again.
+        // A server cannot start up on a full disk. It reports the error a little later, when there may be space again.
         server.HasDiskFailed |= completion.Status == DiskStatus.Full && !server.IsObserved;
         server.CrashAtIo -= server.CrashAtIo > 0 ? 1 : 0;
         world.Loop.Take(server, Server.ServerInput.DiskCompleted(completion));
     }
 
-    // The parts of a disk's draws. The first three belong to one incarnation of its server. The others are numbered like the
-    // fourth and the fifth incarnation, because recorded seeds depend on that.
+    // The draw keys for a disk. The first three are per incarnation of its server. The others have the same values as the fourth
+    // and fifth incarnation, because recorded seeds depend on that.
     public static class DiskKey
     {
         public const ushort Crash = 1;

@@ -3,7 +3,7 @@ using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation;
 
-/// <summary>The event loop: carries out one event after the other, and stops at the first violation.</summary>
+/// <summary>The event loop: executes events sequentially, and stops at the first violation.</summary>
 internal sealed class EventLoop(SimWorld world)
 {
     // Even hundreds of simultaneous requests cause only a few thousand events.
@@ -16,7 +16,7 @@ internal sealed class EventLoop(SimWorld world)
     /// <inheritdoc cref="SimWorld.Events"/>
     public long Events => _events;
 
-    /// <summary>The broken rule that has ended the world, if any.</summary>
+    /// <summary>The invariant violation that has ended the run, if any.</summary>
     public Violation? Violation { get; private set; }
 
     /// <inheritdoc cref="SimWorld.IsCancelled"/>
@@ -56,7 +56,7 @@ internal sealed class EventLoop(SimWorld world)
         return holds;
     }
 
-    // Adds everything that matters to the hash: the time, the kind, the server, and a summary of the event.
+    // Mixes an event into the trace hash: its time, kind, server and summary.
     public void Note(in SimEvent happened, ulong gist)
     {
         _events++;
@@ -132,7 +132,7 @@ internal sealed class EventLoop(SimWorld world)
 
         world.Checkers.Replies?.Stepped(server);
 
-        // The state of autopilot may have changed although that of Raft has not.
+        // The autopilot state may have changed even if the Raft state has not.
         if (!world.Observer.TryObserve(server) && server.IsObserved)
         {
             world.Checkers.Health?.Look(server.Number, server.Status, server.Log);
@@ -256,7 +256,7 @@ internal sealed class EventLoop(SimWorld world)
         }
     }
 
-    // A server that always has more to do at the same moment would keep the world there forever.
+    // Detects livelock: a server that keeps scheduling work at the same instant would stop virtual time forever.
     private void RequireThatTimePasses(long time)
     {
         _eventsOfMoment = time == _moment ? _eventsOfMoment + 1 : 0;
@@ -308,7 +308,7 @@ internal sealed class EventLoop(SimWorld world)
     {
         if (server.DeadlineAt != next.Time)
         {
-            // An earlier deadline has replaced this one, or it was met already.
+            // An earlier deadline has replaced this one, or it has already fired.
             return;
         }
 
@@ -328,7 +328,7 @@ internal sealed class EventLoop(SimWorld world)
         }
     }
 
-    // Usually a deadline moves on before it is met, so only one that comes sooner needs an event of its own.
+    // A deadline is usually postponed before it fires, so only one that moves earlier needs a new event.
     private void ScheduleDeadline(SimServer server)
     {
         long due = server.Clock.WhenShows(server.Node!.NextDeadline);

@@ -5,20 +5,20 @@ using RaftSim.Simulation.Scenarios;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// Finds the time from which nothing more can happen in a story, so that a quick run need not simulate the heartbeats that
-/// follow. It accepts only cases in which that is plain: in all others, the run goes on to its end.
+/// Detects when a what-if run is quiescent, so that a quick run can skip the remaining heartbeats. It is conservative: in all but
+/// the obvious cases, the run continues to its end.
 /// </summary>
 /// <param name="world">The world.</param>
-/// <param name="scenario">The scenario that the world plays.</param>
+/// <param name="scenario">The scenario that the world runs.</param>
 internal sealed class FinalRest(SimWorld world, SimScenario scenario)
 {
-    // Verbs that have done all their work when their line is carried out, and leave no disk or link slow.
+    // Verbs that complete when their step executes, and leave no disk or link slow.
     private static readonly string[] _plainVerbs =
         ["stop", "kill", "crash", "restart", "add", "remove", "transfer", "isolate", "partition", "heal", "expect"];
 
     private readonly AutopilotConfig _config = scenario.Cluster.Config;
 
-    /// <summary>Runs the world, whose clock has just started, until it is at rest for good or the scenario ends.</summary>
+    /// <summary>Runs the world, whose clock has just started, until it is permanently quiescent or the scenario ends.</summary>
     public void Await()
     {
         if (!IsPlain())
@@ -26,7 +26,7 @@ internal sealed class FinalRest(SimWorld world, SimScenario scenario)
             return;
         }
 
-        // An expectation only looks at the cluster.
+        // An expectation only observes the cluster.
         Duration acted = world.Now + scenario.StartDelay + scenario.Steps.Where(static step => step.Verb is not "expect")
             .Select(static step => step.At).Append(scenario.DescribedAt).Max();
         Duration end = world.Now + scenario.Duration;
@@ -38,7 +38,7 @@ internal sealed class FinalRest(SimWorld world, SimScenario scenario)
             LogIndex committed = world.Committed;
             world.RunFor(Script.LookEvery);
 
-            // Only a commit ends the wait that a refused write has begun.
+            // Only a commit ends the outage that a rejected write has started.
             if (world.Now > acted + quiet && world.Committed > committed && IsAtRest())
             {
                 world.Clocks.Sleep(end - world.Now);

@@ -1,6 +1,6 @@
 namespace RaftSim.Simulation;
 
-/// <summary>Splits, cuts and slowdowns of the network.</summary>
+/// <summary>Injects network faults: partitions, cut links and slow links.</summary>
 internal sealed class Links(SimWorld world)
 {
     private int _splits;
@@ -67,7 +67,7 @@ internal sealed class Links(SimWorld world)
         world.Say($"connection between s{one} and s{other} breaks");
     }
 
-    /// <summary>Adds a time to every message between two servers, in both directions. Zero ends it.</summary>
+    /// <summary>Adds latency to every message between two servers, in both directions. Zero removes it.</summary>
     public void DelayLink(int one, int other, Duration oneWay)
     {
         foreach ((int from, int to) in (ReadOnlySpan<(int, int)>)[(one, other), (other, one)])
@@ -113,8 +113,8 @@ internal sealed class Links(SimWorld world)
     }
 
     /// <summary>
-    /// Splits the network; returns the number of the split, which is needed to end it. <paramref name="onEffect"/> is
-    /// called when the split first stops a message.
+    /// Partitions the network, and returns the partition's number, which is needed to end it. <paramref name="onEffect"/> is
+    /// called when the partition first blocks a message.
     /// </summary>
     public int Split(ReadOnlySpan<int> side, Action onEffect)
     {
@@ -123,7 +123,7 @@ internal sealed class Links(SimWorld world)
         return ++_splits;
     }
 
-    /// <summary>Ends a split, unless there has been another one since.</summary>
+    /// <summary>Ends a partition, unless a later one has replaced it.</summary>
     public void Rejoin(int split)
     {
         if (split == _splits)
@@ -153,7 +153,7 @@ internal sealed class Links(SimWorld world)
         }
     }
 
-    // Records faults that are not visible as cut links, for the checkers that judge whether any server is left out.
+    // Records faults that are not visible as cut links, for the checkers that evaluate whether any server is impaired.
     private void Handicap(FaultKind kind, int from, int to, bool isOn, string what)
     {
         if (isOn && _handicaps.Add((kind, from, to)))

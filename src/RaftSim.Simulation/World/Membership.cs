@@ -5,7 +5,7 @@ using RaftSim.Simulation.Recording;
 
 namespace RaftSim.Simulation;
 
-/// <summary>Servers that come later, join by request, leave for good or return.</summary>
+/// <summary>Manages servers that start later, join by request, leave permanently or rejoin.</summary>
 internal sealed class Membership(SimWorld world)
 {
     private int _fewestVoters;
@@ -13,14 +13,14 @@ internal sealed class Membership(SimWorld world)
     private bool _hasLeavers;
     private ulong _joins;
 
-    /// <summary>Whether servers have zones or other tags, start with several versions, or come later.</summary>
+    /// <summary>Whether servers have zones or other tags, start with several versions, or join later.</summary>
     public bool IsShaped => world.Options.Newcomers > 0 || _isMixed
         || Array.Exists(world.Servers, server => server.Options.Meta.Count > 0);
 
     /// <summary>The smallest number of voters that autopilot may leave because of zones and upgrades.</summary>
     public int FewestVoters => _fewestVoters;
 
-    /// <summary>Creates all servers, and starts those that are there from the beginning.</summary>
+    /// <summary>Creates all servers, and starts the initial ones.</summary>
     public void Found()
     {
         int founders = world.ServerCount - world.Options.Newcomers;
@@ -59,7 +59,9 @@ internal sealed class Membership(SimWorld world)
         }
     }
 
-    /// <summary>Starts a newcomer. Only servers that list it admit it, unless it joins by request.</summary>
+    /// <summary>
+    /// Starts a joining server. Unless it joins by request, only servers that have it in their peer list admit it.
+    /// </summary>
     public void Admit(int server)
     {
         if (world.Servers[server].Presence == Presence.Coming)
@@ -70,7 +72,7 @@ internal sealed class Membership(SimWorld world)
     }
 
     /// <summary>
-    /// Adds the newcomers to a server's list for its next start; returns true if the server was killed for that.
+    /// Adds the joining servers to a server's peer list for its next start; returns true if the server was killed for that.
     /// </summary>
     public bool Relist(int server)
     {
@@ -86,7 +88,7 @@ internal sealed class Membership(SimWorld world)
         return isUp;
     }
 
-    /// <summary>Takes a server away for good.</summary>
+    /// <summary>Stops a server permanently.</summary>
     public void Retire(int server)
     {
         world.Kill(server);
@@ -95,7 +97,7 @@ internal sealed class Membership(SimWorld world)
         world.Say(world.At(server), "is shut down permanently");
     }
 
-    // Completes the changes that operators have begun.
+    // Completes the server additions that operators have begun.
     public void FinishHandover()
     {
         foreach (SimServer server in world.Servers)
@@ -109,8 +111,8 @@ internal sealed class Membership(SimWorld world)
     }
 
     /// <summary>
-    /// Records that a server has left for good. From its next start on, it asks any member to admit it, because the
-    /// others may not list it.
+    /// Records that a server has left permanently. From its next start on, it sends a join request to any member, because it may
+    /// be missing from their peer lists.
     /// </summary>
     public void HasLeft(int server)
     {
@@ -118,9 +120,7 @@ internal sealed class Membership(SimWorld world)
         world.Say(world.At(server), "has left permanently");
     }
 
-    /// <summary>
-    /// Does what operators do about removed servers that should come back: asks them to join through a member.
-    /// </summary>
+    /// <summary>Simulates an operator who makes removed servers rejoin through a member.</summary>
     /// <param name="leader">The leader.</param>
     public void Readmit(int leader)
     {
@@ -141,10 +141,11 @@ internal sealed class Membership(SimWorld world)
         }
     }
 
-    /// <summary>Lets a server start without asking any member for admission, from its next start on.</summary>
+    /// <summary>Clears a server's join addresses, effective from its next start.</summary>
     public void ForgetJoin(int server) => world.At(server).Options = world.At(server).Options with { Join = [] };
 
-    // Prepares a server to join. It lists only itself, and asks one member, which need not be the leader, nor be up.
+    // Prepares a server to join. Its peer list has only itself, and it contacts one member, which need not be the leader or be
+    // up.
     public void LetJoin(SimServer server)
     {
         ServerAddress member = server.Options.WaitToJoin ? default : AnyMember(server.Number);
@@ -152,11 +153,11 @@ internal sealed class Membership(SimWorld world)
             server.Options with { Peers = [world.Addresses.Peers[server.Number]], Join = member.IsNone ? [] : [member] };
     }
 
-    /// <summary>Starts a newcomer, which asks the members that are up for admission.</summary>
+    /// <summary>Starts a joining server, which sends join requests to the running members.</summary>
     public void AddServer(int server) =>
         AddServer(server, [.. world.Servers.Where(other => other.IsUp).Select(other => other.Options.Address)]);
 
-    /// <summary>Starts a newcomer, which asks some servers for admission.</summary>
+    /// <summary>Starts a joining server, which sends join requests to the given addresses.</summary>
     public void AddServer(int server, ServerAddress[] members)
     {
         SimServer added = world.Servers[server];
@@ -195,7 +196,7 @@ internal sealed class Membership(SimWorld world)
         SortedSet<string> zones = new(StringComparer.Ordinal);
         int alone = 0;
 
-        // Zones that only newcomers have add no votes until these come.
+        // Zones that only joining servers have add no voters until those servers join.
         foreach (SimServer server in world.Servers.AsSpan(0, world.ServerCount - world.Options.Newcomers))
         {
             if (server.Options.Meta.TryGetValue(ServerTraits.ZoneTag, out string? zone))

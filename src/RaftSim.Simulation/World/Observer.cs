@@ -6,7 +6,7 @@ using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation;
 
-/// <summary>Shows the checkers what each step has changed.</summary>
+/// <summary>Notifies the checkers of what each step has changed.</summary>
 internal sealed class Observer(SimWorld world)
 {
     /// <summary>Whether two servers were at the same index when their states were compared.</summary>
@@ -86,7 +86,7 @@ internal sealed class Observer(SimWorld world)
         return true;
     }
 
-    // Records the actual status of a server when it reports, whatever the report itself says.
+    // Records a server's actual stats at the time it reports them, regardless of the reported values.
     public void NoteReport(SimServer server)
     {
         RaftStatus status = server.Node!.Raft!.Status;
@@ -179,7 +179,7 @@ internal sealed class Observer(SimWorld world)
         return changes;
     }
 
-    // Checks the whole log, entry by entry, because observations follow only what changed at its end.
+    // Checks the whole log, entry by entry, because observations track only what changed at its end.
     private static void Audit(SimServer server)
     {
         LogIndex differs = server.Log.Audit(server.Node!.Raft!, server.Status);
@@ -190,8 +190,8 @@ internal sealed class Observer(SimWorld world)
         }
     }
 
-    // Servers that have handed out the same entries have the same built-in state, from the log or from a snapshot: it is applied
-    // in the same step, ahead of the user's state machine.
+    // Servers that have emitted the same committed entries have the same built-in state, from the log or from a snapshot: it is
+    // applied in the same step, ahead of the user's state machine.
     private void RequireSameState()
     {
         SortedDictionary<LogIndex, (int Server, string State)> states = [];

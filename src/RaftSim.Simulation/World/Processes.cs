@@ -180,8 +180,8 @@ internal sealed class Processes(SimWorld world)
     public void Shutdown(int server) => Shutdown(server, null);
 
     /// <summary>
-    /// Asks a server to shut down, and calls <paramref name="stopped"/> when it has done so, unless something else
-    /// stops it first.
+    /// Requests a graceful shutdown, and calls <paramref name="stopped"/> when it completes, unless something else stops the
+    /// server first.
     /// </summary>
     public void Shutdown(int server, Action? stopped) => world.Watched(() =>
     {
@@ -196,10 +196,10 @@ internal sealed class Processes(SimWorld world)
         }
     });
 
-    /// <summary>Runs an action when the current process of a server has shut down in an orderly way.</summary>
+    /// <summary>Runs an action when the current process of a server has shut down gracefully.</summary>
     public void WhenStopped(int server, Action stopped) => world.At(server).Stopped += stopped;
 
-    /// <summary>Ends a pause, and lets the server return if it stops.</summary>
+    /// <summary>Ends a pause, and makes the server restart if it then stops.</summary>
     public void Unpause(SimServer server)
     {
         server.BusyUntil = world.Timeline.Now;
@@ -268,8 +268,7 @@ internal sealed class Processes(SimWorld world)
         }
     }
 
-    // Handles a server that reports that it cannot go on. If its disk has failed, that is right, and it restarts as
-    // after a crash.
+    // Handles a server's fatal error. If its disk has failed, the error is legitimate, and the server restarts as after a crash.
     public void Fall(SimServer server, string reason)
     {
         if (world.Versions.TryStopOutdated(server, reason) || TryFollowError(server, reason))
@@ -277,7 +276,7 @@ internal sealed class Processes(SimWorld world)
             return;
         }
 
-        // It is also right on a full disk, where a server cannot begin anything.
+        // The error is also legitimate on a full disk, where a server cannot start up.
         bool mayFail = server.Disk.IsFull || server.HasDiskFailed || server.Doom != PendingDiskLoss.None || server.MustFail;
         if (world.Options.Disk is { FailuresPerMillion: 0, SyncFailuresPerMillion: 0 } && !mayFail)
         {
@@ -294,8 +293,7 @@ internal sealed class Processes(SimWorld world)
         RestartLater(server);
     }
 
-    // Restarts a server later. In a run the rules of the faults apply; in a script, the downtime of the chosen point,
-    // if it has one.
+    // Schedules a restart. With a fault injector, its rules apply; in a script, the crash point's downtime, if it has one.
     public void RestartLater(SimServer server)
     {
         world.Course.Injector?.RestartLater(server.Number);
@@ -318,7 +316,7 @@ internal sealed class Processes(SimWorld world)
     public void Disturb(SimServer server) => server.DisturbedAt = Math.Max(server.DisturbedAt, world.Timeline.Now);
 
     /// <summary>
-    /// Stops a server, and starts it again with the setting that its error names. Later starts lack the setting, as if the
+    /// Restarts a server with the SkipCommands setting that its error message names. Later starts lack the setting, as if the
     /// operator had removed it too early.
     /// </summary>
     public void RestartPast(SimServer server, string setting)
@@ -350,7 +348,7 @@ internal sealed class Processes(SimWorld world)
         }
     }
 
-    // A server may reach the skip's entry while its state machine is still on its way to the command. It then names the setting.
+    // A server may reach the skip entry before its state machine has reached the fatal command. Its error then names the setting.
     private bool TryFollowError(SimServer server, string reason)
     {
         if (world.Options.FatalCommand is null || reason.Split($"{server.Options.SkipSetting}=") is not [_, string rest])
@@ -362,7 +360,7 @@ internal sealed class Processes(SimWorld world)
         return true;
     }
 
-    // Sometimes the whole machine stops, and nothing refuses connections. No server looks for a copy of another one.
+    // Sometimes the whole machine stops, and nothing refuses connections. No server connects to a copy.
     private void ScheduleRefusals(SimServer stopped)
     {
         Draw draw = Draw.Of(world.Seed, Concern.Refusal).At(stopped.Number).At(stopped.Incarnation);

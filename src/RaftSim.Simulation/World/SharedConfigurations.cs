@@ -4,15 +4,15 @@ using RaftSim.Wire;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// Decodes each configuration once for all servers and checkers of a world. Configurations never change, so this has no effect
-/// on a run. With a copy in each server, the memory that messages touch would grow with the square of the servers.
-/// Checkers must not conclude from the same object that they see the same server.
+/// Caches decoded configurations for all servers and checkers of a world. Configurations are immutable, so this does not affect a
+/// run. With a copy per server, the memory that messages touch would grow quadratically with the cluster size. Checkers must not
+/// infer from reference equality that they see the same server.
 /// </summary>
 internal sealed class SharedConfigurations
 {
     private readonly Lookup<ReadOnlyMemory<byte>, Configuration> _decoded = new(new SameBytes());
 
-    // Ids and addresses as servers hold them. Texts that are the same object are compared without reading them.
+    // Interns the ID and address strings that servers hold, so that comparisons succeed on reference equality.
     private readonly Lookup<string, string> _texts = new(StringComparer.Ordinal);
 
     public SharedConfigurations() => Codec = new(Encode, Decode);

@@ -4,61 +4,61 @@ using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation;
 
-/// <summary>The configuration of a world. The defaults describe a calm one.</summary>
+/// <summary>The configuration of a world. The defaults describe a fault-free world.</summary>
 public sealed record SimOptions
 {
-    /// <summary>How the network treats messages at first. Default: <see cref="LinkOptions.Calm"/>.</summary>
+    /// <summary>The initial network latency and message fault rates. Default: <see cref="LinkOptions.Calm"/>.</summary>
     public LinkOptions Network { get; init; } = LinkOptions.Calm;
 
-    /// <summary>Whether messages travel as bytes, by the real codec. Default: no, which is faster.</summary>
+    /// <summary>Whether messages are serialized with the real codec. Default: no, which is faster.</summary>
     public bool EncodesMessages { get; init; }
 
-    /// <summary>How long it takes to apply a batch of commands, on average. Not negative; default 50 µs.</summary>
+    /// <summary>The mean time to apply a batch of commands. Not negative; default 50 µs.</summary>
     public Duration ApplyMean { get; init; } = Duration.Microseconds(50);
 
     /// <summary>
-    /// How long a server is busy after each step, on average. Inputs that arrive meanwhile are handled together. Not
-    /// negative; default 0, which gives every input a step of its own.
+    /// How long a server is busy after each step, on average. Inputs that arrive meanwhile are handled together. Not negative;
+    /// default 0, which handles every input in a separate step.
     /// </summary>
     public Duration StepMean { get; init; }
 
     /// <summary>
-    /// How much a clock may run too fast or too slow, in millionths. 0 to <see cref="RaftOptions.ClockDriftPpmLimit"/>;
-    /// default 0.
+    /// The maximum clock drift, in parts per million. 0 to <see cref="RaftOptions.ClockDriftPpmLimit"/>; default 0.
     /// </summary>
     public int DriftPpmMax { get; init; }
 
-    /// <summary>How much a wall clock may be ahead or behind. Not negative; default 0.</summary>
+    /// <summary>The maximum wall clock skew, in either direction. Not negative; default 0.</summary>
     public Duration WallSkewMax { get; init; }
 
-    /// <summary>How disks behave at first.</summary>
+    /// <summary>The initial disk options.</summary>
     public SimDiskOptions Disk { get; init; } = new();
 
     /// <summary>Creates the state machine of a server. Default: <see cref="TallyMachine"/>.</summary>
     public Func<IStateMachine> StateMachine { get; init; } = () => new TallyMachine();
 
     /// <summary>
-    /// Creates the next version of the state machine. During <see cref="SimWorld.Run"/>, one server after another changes to it,
-    /// and in some worlds one changes back for a while. <see langword="null"/>, the default: there is no upgrade.
+    /// Creates the next version of the state machine. During <see cref="SimWorld.Run"/>, a rolling upgrade installs it, and in
+    /// some worlds one server is temporarily rolled back. <see langword="null"/>, the default: there is no upgrade.
     /// </summary>
     public Func<IStateMachine>? UpgradedStateMachine { get; init; }
 
     /// <summary>
-    /// A command at which the state machine throws. It replaces about one in a hundred commands of the workload. A server that
-    /// fails at it is started again with the setting that its error names. Default: <see langword="null"/>, for no such command.
+    /// A poison command, on which the state machine throws. It replaces about one in a hundred commands of the workload. A server
+    /// that fails on it is restarted with the setting that its error message names. Default: <see langword="null"/>, for no such
+    /// command.
     /// </summary>
     public ReadOnlyMemory<byte>? FatalCommand { get; init; }
 
     /// <summary>
-    /// The requests of callers during <see cref="SimWorld.Run"/>, unless <see cref="SimWorld.WithWorkload"/> sets them.
-    /// In a world of a swarm, the seed draws the numbers that have their default values here. <see langword="null"/>:
-    /// about 20 requests per second, or what the seed draws.
+    /// The client requests during <see cref="SimWorld.Run"/>, unless <see cref="SimWorld.WithWorkload"/> sets them. In a world of
+    /// a swarm, the seed draws the properties that are left at their defaults. <see langword="null"/>: about 20 requests per
+    /// second, or what the seed draws.
     /// </summary>
     public Workload? Workload { get; init; }
 
     /// <summary>
-    /// Simulates a job on the leader: returns the command for a fencing number, or an empty array to send nothing. Each server
-    /// with a tenure sends it every 200 ms, even while it is paused. Default: no job.
+    /// Simulates a job on the leader: returns the command for a fencing token, or an empty array to send nothing. Each server
+    /// with a leadership session sends it every 200 ms, even while it is paused. Default: no job.
     /// </summary>
     public Func<ulong, byte[]>? LeaderJob { get; init; }
 
@@ -66,25 +66,27 @@ public sealed record SimOptions
     public Func<int, ServerOptions, ServerOptions> Configure { get; init; } = (_, options) => options;
 
     /// <summary>
-    /// How many servers are missing at first. These are the last ones; those before them form the cluster without them.
-    /// They come during <see cref="SimWorld.Run"/>, or with <see cref="SimWorld.Admit()"/>. Must be fewer than all
+    /// The number of servers that join later. They have the highest numbers; the others form the cluster without them. They are
+    /// added during <see cref="SimWorld.Run"/>, or by <see cref="SimWorld.Admit()"/>. Must be less than the total number of
     /// servers; default 0.
     /// </summary>
     public int Newcomers { get; init; }
 
     /// <summary>
-    /// Whether newcomers join by request, each through any member, so that no other server restarts. Default: every
-    /// server restarts with a longer list.
+    /// Whether those servers join with a join request, each through any member, so that no other server restarts. Default: every
+    /// server restarts with a longer list of initial peers.
     /// </summary>
     public bool NewcomersJoin { get; init; }
 
     /// <summary>Additional checkers, besides the built-in ones.</summary>
     public IReadOnlyList<IChecker> Checkers { get; init; } = [];
 
-    /// <summary>The release of the servers that do not run <see cref="UpgradedStateMachine"/> yet. Default: today's.</summary>
+    /// <summary>
+    /// The release of the servers that do not run <see cref="UpgradedStateMachine"/> yet. Default: the current one.
+    /// </summary>
     internal OldRelease? OldRelease { get; init; }
 
-    /// <summary>Returns the transport that a server uses in place of the network's, by its number. Default: that one.</summary>
+    /// <summary>Wraps or replaces the simulated transport of a server, by its number. Default: leaves it unchanged.</summary>
     internal Func<int, ITransport, ITransport> TransportOf { get; init; } = static (_, transport) => transport;
 
     /// <summary>Creates additional checkers that need their world.</summary>

@@ -6,16 +6,16 @@ using RaftSim.Simulation.Folders;
 
 namespace RaftSim.Simulation;
 
-/// <summary>What must happen to a disk that is not as it should be.</summary>
+/// <summary>A latent disk fault, which determines when the disk is wiped.</summary>
 internal enum PendingDiskLoss : byte
 {
-    /// <summary>Nothing: the disk is good.</summary>
+    /// <summary>The disk is healthy.</summary>
     None,
 
-    /// <summary>A bit has rotted. If the server refuses the disk at its next start, the disk is emptied.</summary>
+    /// <summary>The disk has bit rot. It is wiped if the server rejects it at its next start.</summary>
     Rotten,
 
-    /// <summary>The disk lacks confirmed data. It is emptied at the next crash.</summary>
+    /// <summary>The disk has lost acknowledged writes. It is wiped at the next crash.</summary>
     Lost,
 }
 
@@ -25,26 +25,26 @@ internal enum Presence : byte
     /// <summary>The server is part of the world, up or down.</summary>
     Here,
 
-    /// <summary>The server has not come yet.</summary>
+    /// <summary>The server has not been added yet.</summary>
     Coming,
 
-    /// <summary>The server was taken away for good.</summary>
+    /// <summary>The server was permanently removed.</summary>
     Gone,
 }
 
-/// <summary>A place for a server in a world. Its disk stays, while its incarnations come and go.</summary>
+/// <summary>A server slot in a world. Its disk persists across incarnations.</summary>
 internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
 {
     /// <summary>Called at the next operation of the slow disk.</summary>
     public FirstEffect SlowDiskEffect;
 
-    /// <summary>Called at the operation with which the disk stalls.</summary>
+    /// <summary>Called at the operation that stalls the disk.</summary>
     public FirstEffect StalledDiskEffect;
 
-    /// <summary>Called when the full disk refuses something.</summary>
+    /// <summary>Called when the full disk rejects an operation.</summary>
     public FirstEffect FullDiskEffect;
 
-    /// <summary>Called when the server crashes at an operation of its disk.</summary>
+    /// <summary>Called when the server crashes at a disk operation.</summary>
     public FirstEffect CrashAtIoEffect;
 
     /// <summary>Called when a step takes longer than usual.</summary>
@@ -69,7 +69,7 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
 
     public SimDisk Disk { get; } = disk;
 
-    /// <summary>The files of its state machine; <see langword="null"/> until one has needed them.</summary>
+    /// <summary>The state machine's directory; <see langword="null"/> until a state machine needs one.</summary>
     public IStateFolder? StateFolder { get; set; }
 
     /// <summary>Whether the server is part of the world. If it is not, it never starts.</summary>
@@ -104,7 +104,7 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     /// <summary>The time of the earliest Deadline event that is scheduled.</summary>
     public long DeadlineAt { get; set; } = long.MaxValue;
 
-    /// <summary>The status at the last observation. It stays while the server is down.</summary>
+    /// <summary>The status at the last observation. It is retained while the server is down.</summary>
     public ref readonly RaftStatus Status => ref Kept.Value;
 
     /// <summary>The latest status of this incarnation; that of an empty server until it is observed.</summary>
@@ -118,18 +118,16 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     /// <summary>A copy of the log, made for this incarnation.</summary>
     public ReplicaLog Log { get; set; } = new();
 
-    /// <summary>
-    /// The identity of the data folder at the last observation; none after a wipe, until the server has started.
-    /// </summary>
+    /// <summary>The ID of the data directory at the last observation; none after a wipe, until the server has started.</summary>
     public DiskId DiskId { get; set; }
 
-    /// <summary>When the server was last down, paused, slow or cut off. For a pause, this may be in the future.</summary>
+    /// <summary>When the server was last down, paused, slow or partitioned. For a pause, this may be in the future.</summary>
     public long DisturbedAt { get; set; }
 
-    /// <summary>How many times as long as usual the disk takes.</summary>
+    /// <summary>The factor by which disk latency is multiplied.</summary>
     public int DiskSlowness { get; set; } = 1;
 
-    /// <summary>How much longer the next operation of the disk takes.</summary>
+    /// <summary>The extra latency of the next disk operation.</summary>
     public Duration DiskStall { get; set; }
 
     /// <summary>How long the server is busy after each step, on average, if that is longer than usual.</summary>
@@ -146,13 +144,13 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     /// </summary>
     public (SimDiskCrash Loss, Action OnEffect)? CrashBeforeSync { get; set; }
 
-    /// <summary>The number of disk operations that were carried out or failed, in all incarnations.</summary>
+    /// <summary>The number of disk operations that were executed or failed, in all incarnations.</summary>
     public long DiskOperations { get; set; }
 
     /// <summary>The point at which the server must crash; <see langword="null"/> for none.</summary>
     public CrashPoint? CrashPoint { get; set; }
 
-    /// <summary>How long the server is down after it crashes there or gives up; zero: until it is restarted.</summary>
+    /// <summary>The downtime after a crash at that point or a fatal error; zero: until an explicit restart.</summary>
     public Duration Downtime { get; set; }
 
     /// <summary>When the server restarts automatically.</summary>
@@ -161,47 +159,46 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     /// <summary>How far the wall clock is ahead.</summary>
     public Duration WallSkew { get; set; }
 
-    /// <summary>What the wall clock showed when the server's clock showed 0.</summary>
+    /// <summary>The wall clock time at which the server's monotonic clock was 0.</summary>
     public WallTime WallClockOrigin { get; set; }
 
-    /// <summary>What must happen to the disk.</summary>
+    /// <summary>The latent fault of the disk, if any.</summary>
     public PendingDiskLoss Doom { get; set; }
 
     /// <summary>
-    /// With <see cref="PendingDiskLoss.Rotten"/>: the incarnation at that time, which may have read the disk before.
+    /// With <see cref="PendingDiskLoss.Rotten"/>: the incarnation at the time of the corruption, which may have read the disk
+    /// earlier.
     /// </summary>
     public int RottenSince { get; set; }
 
     /// <summary>Whether the disk has reported a failure to this incarnation.</summary>
     public bool HasDiskFailed { get; set; }
 
-    /// <summary>The number of current faults that may make the server seem dead.</summary>
+    /// <summary>The number of active faults that may make the server seem dead.</summary>
     public int Impairments { get; set; }
 
-    /// <summary>How many of them are not visible as cut links: slowness of all kinds, and links that come and go.</summary>
+    /// <summary>How many of those faults are not visible as partitions: all kinds of slowdown, and flapping links.</summary>
     public int HiddenImpairments { get; set; }
 
     /// <summary>The number of the disk operation that began last.</summary>
     public int DiskWake { get; set; }
 
-    /// <summary>
-    /// Whether the server was asked to shut down in an orderly way. If it leads, it then transfers leadership.
-    /// </summary>
+    /// <summary>Whether a graceful shutdown was requested. A leader then transfers leadership.</summary>
     public bool IsStopping { get; set; }
 
-    /// <summary>Whether the server is started again if its process ends in an orderly way.</summary>
+    /// <summary>Whether the server is restarted after its process exits gracefully.</summary>
     public bool ReturnsAfterStop { get; set; }
 
-    /// <summary>Called when the server has shut down in an orderly way.</summary>
+    /// <summary>Called when the server has shut down gracefully.</summary>
     public Action? Stopped { get; set; }
 
-    /// <summary>Whether a script has given the server a setting with which it must give up.</summary>
+    /// <summary>Whether a script has given the server a setting that must cause a fatal error.</summary>
     public bool MustFail { get; set; }
 
-    /// <summary>Why the server gave up in the current step, if it did.</summary>
+    /// <summary>The fatal error of the current step, if any.</summary>
     public string? Failure { get; set; }
 
-    /// <summary>The requests that this incarnation has not answered yet.</summary>
+    /// <summary>The requests that this incarnation has not replied to yet.</summary>
     public List<SimRequest> Open { get; } = [];
 
     public bool IsUp => Node is not null;
@@ -210,7 +207,7 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
 
     public ReadOnlySpan<ServerInput> Inbox => _inbox.AsSpan(0, InboxCount);
 
-    /// <summary>Pauses the server for a while. The callback is called when an input first has to wait for that.</summary>
+    /// <summary>Pauses the server until a given time. The callback runs when the pause first delays an input.</summary>
     public void Pause(long now, long until, Action onEffect)
     {
         if (PausedUntil <= now)
@@ -224,7 +221,7 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
         DisturbedAt = Math.Max(DisturbedAt, BusyUntil);
     }
 
-    /// <summary>Notes that an input has to wait.</summary>
+    /// <summary>Records that an input is delayed, which fires the callback of an active pause.</summary>
     public void Hold(long now)
     {
         if (PausedUntil > now)
@@ -257,7 +254,9 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
         return ApplyMean;
     }
 
-    /// <summary>Returns what the clock shows. Many checkers ask at the same moment, so the last result is kept.</summary>
+    /// <summary>
+    /// Returns the server's monotonic time. The last result is cached, because many checkers read it in the same step.
+    /// </summary>
     public MonoTime TimeAt(long world) => (_read.World == world ? _read : _read = (world, Clock.At(world))).Shown;
 
     public void Enqueue(in ServerInput input)

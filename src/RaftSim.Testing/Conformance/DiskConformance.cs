@@ -14,7 +14,7 @@ public abstract class DiskConformance
     /// <summary>Waits for the next completion.</summary>
     protected abstract DiskCompletion AwaitCompletion();
 
-    /// <summary>Stops using the disk and opens the same folder again. Everything synced must still be there.</summary>
+    /// <summary>Stops using the disk and opens the same directory again. Everything synced must still be there.</summary>
     protected abstract void Reopen();
 
     [Fact]

@@ -98,7 +98,7 @@ internal sealed class EnvelopeSamples
         _ => _prng.NextUInt64(),
     };
 
-    /// <summary>Creates a text: empty, ASCII, in other alphabets, or long.</summary>
+    /// <summary>Creates a string: empty, ASCII, in other alphabets, or long.</summary>
     public string Text() => _prng.Below(6) switch
     {
         0 => "",

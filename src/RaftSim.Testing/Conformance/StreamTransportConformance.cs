@@ -3,7 +3,7 @@ using RaftSim.Runtime;
 namespace RaftSim.Testing;
 
 /// <summary>
-/// The contract of <see cref="IStreamTransport"/> as xunit tests, in addition to that of every transport. The engine of DotNext
+/// The contract of <see cref="IStreamTransport"/> as xunit tests, in addition to that of every transport. The DotNext engine
 /// needs streams.
 /// </summary>
 public abstract class StreamTransportConformance : TransportConformance

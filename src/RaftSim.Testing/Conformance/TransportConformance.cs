@@ -50,7 +50,7 @@ public abstract class TransportConformance : IAsyncLifetime
         Assert.Equal(0, a.Count);
     }
 
-    // Messages of one lane arrive in order. Raft's pipelining needs this for its speed (dissertation §10.2.1).
+    // Messages of one lane arrive in order. Raft's pipelining needs this for throughput (dissertation §10.2.1).
     [Theory]
     [MemberData(nameof(Lanes))]
     public async Task Lane_keeps_the_order(Lane lane)
@@ -230,7 +230,7 @@ public abstract class TransportConformance : IAsyncLifetime
 
     /// <summary>Lets messages arrive until a condition holds. Returns false if it does not within a minute.</summary>
     /// <param name="condition">The condition.</param>
-    /// <param name="retry">To be called repeatedly meanwhile, as servers repeat messages.</param>
+    /// <param name="retry">To be called repeatedly meanwhile, as servers retransmit messages.</param>
     protected virtual Task<bool> RunUntilAsync(Func<bool> condition, Action? retry = null) =>
         Harness.RunUntilAsync(condition, retry);
 

@@ -45,7 +45,7 @@ internal sealed class TransportEndpoint
         }
     }
 
-    /// <summary>Accepts a message; blocks while its lane is held.</summary>
+    /// <summary>Accepts a message; blocks while its lane is blocked.</summary>
     public void Accept(Envelope envelope)
     {
         _open[(int)envelope.Lane].Wait();

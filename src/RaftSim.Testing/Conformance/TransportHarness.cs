@@ -6,7 +6,7 @@ namespace RaftSim.Testing;
 /// <param name="open">Opens the transport of an endpoint, and gives the endpoint an address if it has none yet.</param>
 internal class TransportHarness(Func<TransportEndpoint, ITransport> open) : IAsyncDisposable
 {
-    /// <summary>It only keeps a broken transport from hanging the test.</summary>
+    /// <summary>Only keeps a broken transport from hanging the test.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
     private static readonly TimeSpan _retryInterval = TimeSpan.FromMilliseconds(10);
@@ -39,7 +39,7 @@ internal class TransportHarness(Func<TransportEndpoint, ITransport> open) : IAsy
 
     /// <summary>Waits in real time until a condition holds; false if it does not within <see cref="Limit"/>.</summary>
     /// <param name="condition">Checked after each arrival.</param>
-    /// <param name="retry">Called repeatedly, as servers repeat messages.</param>
+    /// <param name="retry">Called repeatedly, as servers retransmit messages.</param>
     public async Task<bool> RunUntilAsync(Func<bool> condition, Action? retry = null)
     {
         using CancellationTokenSource limit = new(Limit);

@@ -7,8 +7,8 @@ using RaftSim.Raft;
 namespace RaftSim.Testing;
 
 /// <summary>
-/// Renders a value completely as text. Two values are equal when their texts are. Comparing records does not show this,
-/// because they compare lists and buffers by reference. A missing id equals an empty one, as everywhere.
+/// Renders a value recursively as a string, for deep equality checks. Record equality is not enough, because it compares lists
+/// and buffers by reference. A missing id equals an empty one, as everywhere.
 /// </summary>
 internal static class ValueText
 {

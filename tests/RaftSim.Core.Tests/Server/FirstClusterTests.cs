@@ -30,7 +30,7 @@ public sealed class FirstClusterTests
         _first.Heard(_b, Says(_a, _b));
         Assert.Null(_first.TryForm(out string why));
         Assert.Contains(_c.Address.Value, why, StringComparison.Ordinal);
-        Assert.Contains("has not answered", why, StringComparison.Ordinal);
+        Assert.Contains("has not responded", why, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -56,7 +56,7 @@ public sealed class SimpleStateMachineTests
 
     [Fact]
     public void Queries_are_optional() => Assert.Equal(
-        "the state machine did not answer: Words does not support queries",
+        "the state machine failed the query: Words does not support queries",
         new StateMachineRunner(new SessionMachine(new Words(""))).Query(default).Error);
 
     private static ISnapshotSink SinkWith(IStateMachine machine, ISnapshotSource source)

@@ -37,7 +37,7 @@ public sealed class StateMachineRunnerTests
         _machine.FailsIn = null;
         QueryResult answered = _runner.Query(new byte[] { 3 });
 
-        Assert.Equal((null, "the state machine did not answer: out of ink"), (failed.Result, failed.Error));
+        Assert.Equal((null, "the state machine failed the query: out of ink"), (failed.Result, failed.Error));
         Assert.Equal([3], answered.Result!.Value.ToArray());
         Assert.Equal("", answered.Error);
     }

@@ -80,7 +80,7 @@ public sealed partial class TypedStateMachineTests
         Assert.Null(new StateMachineRunner(new SessionMachine(sum)).BeginQuery("2"u8.ToArray(), out Func<QueryResult>? rest));
         Apply(sum, "1");
         Assert.Equal("80"u8, rest!().Result!.Value.Span);
-        Assert.StartsWith("the state machine did not answer", Ask(sum, "x"), StringComparison.Ordinal);
+        Assert.StartsWith("the state machine failed the query", Ask(sum, "x"), StringComparison.Ordinal);
     }
 
     private static string Apply(IStateMachine machine, string command) => Encoding.UTF8.GetString(

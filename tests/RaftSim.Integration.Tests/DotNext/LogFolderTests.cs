@@ -77,7 +77,7 @@ public sealed class LogFolderTests : IDisposable
         ServerFailedException refused = await Assert.ThrowsAsync<ServerFailedException>(() => TermsAsync("before"));
 
         Assert.Equal(
-            $"entry {index} of the log in {At("before")} is damaged. Empty the whole data folder, so that this server joins as "
+            $"entry {index} of the log in {At("before")} is corrupt. Empty the whole data folder, so that this server joins as "
             + "a new one",
             refused.Message);
     }

@@ -75,7 +75,7 @@ public sealed class RemoteServerTests
             new ErrorReply(ServerErrorKind.Refused, "command of 1048577 bytes: at most 1048576 are allowed"),
             await port.Remote.RequestAsync(new ProposeRequest(new byte[Limits.CommandBytesMax + 1])));
         Assert.Equal(
-            new ErrorReply(ServerErrorKind.Refused, "the state machine did not answer: what is the question?"),
+            new ErrorReply(ServerErrorKind.Refused, "the state machine failed the query: the query is empty"),
             await port.Remote.RequestAsync(new QueryRequest(default)));
         Assert.Equal(
             ServerErrorKind.SessionGone,
@@ -112,7 +112,7 @@ public sealed class RemoteServerTests
         Task<ServerReply> small = port.Remote.RequestAsync(Echo(7, 100));
 
         Assert.StartsWith(
-            "an answer of ", Assert.IsType<ErrorReply>(await large.WaitAsync(Quick.SafetyNet)).Text, StringComparison.Ordinal);
+            "a response of ", Assert.IsType<ErrorReply>(await large.WaitAsync(Quick.SafetyNet)).Text, StringComparison.Ordinal);
         Assert.IsType<CommandReply>(await small.WaitAsync(Quick.SafetyNet));
     }
 

@@ -64,7 +64,7 @@ public sealed class TlsFileTests : IDisposable
         options.CaFile = _authority.CaFile;
         Assert.Equal(
             [
-                $"CertFile \"{options.CertFile}\": must be signed by an authority in {_authority.CaFile}, and contain all "
+                $"CertFile \"{options.CertFile}\": must be signed by a CA in {_authority.CaFile}, and contain all "
                 + "intermediate certificates",
             ],
             options.Problems());

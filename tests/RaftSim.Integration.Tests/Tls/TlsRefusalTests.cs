@@ -54,7 +54,7 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
     {
         TlsOptions options = _foreign.Issue();
         await File.AppendAllTextAsync(options.CaFile, await File.ReadAllTextAsync(_authority.CaFile));
-        await SendAsync(options, $"its certificate is not signed by an authority in {_authority.CaFile}");
+        await SendAsync(options, $"its certificate is not signed by a CA in {_authority.CaFile}");
     }
 
     [Fact]

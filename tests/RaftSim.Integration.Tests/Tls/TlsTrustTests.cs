@@ -79,9 +79,9 @@ public sealed class TlsTrustTests : IDisposable
     }
 
     [Theory]
-    [InlineData("namesake", "its certificate is not signed by an authority in ")]
-    [InlineData("expired", "its authority CN=middle expired at ")]
-    [InlineData("clients only", "its authority CN=middle does not allow server authentication")]
+    [InlineData("namesake", "its certificate is not signed by a CA in ")]
+    [InlineData("expired", "its CA CN=middle expired at ")]
+    [InlineData("clients only", "its CA CN=middle does not allow server authentication")]
     public async Task A_trusted_intermediate_is_checked(string fault, string reason)
     {
         using TestAuthority signer = new(
@@ -127,7 +127,7 @@ public sealed class TlsTrustTests : IDisposable
         File.AppendAllText(options.CertFile, File.ReadAllText(limited.CaFile));
 
         Assert.EndsWith(
-            "its authority CN=limited does not allow client authentication", Assert.Single(options.Problems()),
+            "its CA CN=limited does not allow client authentication", Assert.Single(options.Problems()),
             StringComparison.Ordinal);
     }
 
@@ -143,10 +143,10 @@ public sealed class TlsTrustTests : IDisposable
 
     [Theory]
     [InlineData("der", "cert", "must contain a certificate in PEM form; it is binary, such as DER or PKCS #12")]
-    [InlineData("cut", "cert", "must contain a certificate in PEM form; the one in it is damaged or truncated")]
+    [InlineData("cut", "cert", "must contain a certificate in PEM form; the one in it is corrupt or truncated")]
     [InlineData("swapped", "key", "must contain a private key in PEM form; it has only CERTIFICATE")]
     [InlineData("reversed", "key", "; it belongs to certificate 2, so put that one first")]
-    [InlineData("openssh", "key", "its OPENSSH PRIVATE KEY is damaged or of another kind")]
+    [InlineData("openssh", "key", "its OPENSSH PRIVATE KEY is corrupt or of another kind")]
     [InlineData("encrypted", "key", "must not be encrypted; openssl pkey -in FILE -out NEWFILE writes it without a password")]
     [InlineData("ed25519", "key", "must be an RSA or ECDSA key, as .NET requires for TLS; ")]
     public async Task The_true_reason_is_reported(string fault, string file, string reason)

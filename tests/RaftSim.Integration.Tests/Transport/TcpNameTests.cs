@@ -65,7 +65,7 @@ public sealed class TcpNameTests : IAsyncLifetime, IAsyncDisposable
         Assert.Equal("RaftSim 1 control\n", await stranger.HearAsync());
         _time.Advance(ConnectTimeout / 2);
         string line = await _logger.LineWithAsync("Cannot reach");
-        Assert.Contains("127.0.0.1: no answer within 1s; 127.0.0.2: ", line);
+        Assert.Contains("127.0.0.1: no response within 1s; 127.0.0.2: ", line);
     }
 
     // If resolving a name takes longer than the connection timeout, only the first message is delayed.

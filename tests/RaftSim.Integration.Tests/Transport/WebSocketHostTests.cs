@@ -102,7 +102,7 @@ public sealed class WebSocketHostTests : IAsyncLifetime, IDisposable
         await StartAsync(0, WithCertificate(_authority), isHttps: true);
         await StartAsync(1, WithCertificate(other), isHttps: true);
 
-        await _log.LineWithAsync("its certificate is not signed by an authority in CertificateAuthority");
+        await _log.LineWithAsync("its certificate is not signed by a CA in CertificateAuthority");
     }
 
     [Fact]

@@ -55,7 +55,7 @@ public sealed class SimulatedLockTests : IDisposable
         SimOptions options = new() { Workload = Workload.Of(_ => new byte[8]) with { Caller = () => new Throwing() } };
         Violation? violation = new SimWorld(1, 1, options).Run(Duration.Seconds(2)).Violation;
         Assert.Equal("workload", violation?.Checker);
-        Assert.StartsWith("the caller threw System.FormatException", violation!.Explanation, StringComparison.Ordinal);
+        Assert.StartsWith("the client threw System.FormatException", violation!.Explanation, StringComparison.Ordinal);
     }
 
     // The replay of a failure, its shrunk scenario and its fresh process all keep variables. A bridge needs three servers,

@@ -50,7 +50,7 @@ public sealed class CommandCheckerTests
     {
         _machines.Applied(Applied(0, 1, 1, "a", "yes"));
         Assert.Contains(
-            "a different answer",
+            "a different result",
             Caught(_machines, () => _machines.Applied(Applied(1, 1, 1, "a", "no"))),
             StringComparison.Ordinal);
     }

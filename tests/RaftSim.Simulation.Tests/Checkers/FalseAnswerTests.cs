@@ -75,7 +75,7 @@ public sealed class FalseAnswerTests
         RemoveServerRequest request = new(FollowerId, null);
         _world.Checkers.Replies!.Handles(_world.At(_leader), ServerInput.Requested(999, request with { OnlyFailed = true }));
         _world.Node(_leader).Handle([ServerInput.Requested(999, request)], _world.At(_leader).TimeAt(_world.Timeline.Now));
-        Assert.Contains("must spare", Caught("removal-answers", () => { }), StringComparison.Ordinal);
+        Assert.Contains("must not remove it", Caught("removal-answers", () => { }), StringComparison.Ordinal);
     }
 
     [Fact]

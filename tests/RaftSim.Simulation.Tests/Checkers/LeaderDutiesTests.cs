@@ -9,7 +9,7 @@ public sealed class LeaderDutiesTests
     // A leader that outlasts the timeout without a majority, or with a hanging disk, is detected. The checker is given a
     // shorter timeout than the servers have.
     [Theory]
-    [InlineData(true, "no majority has answered it")]
+    [InlineData(true, "no majority has responded to it")]
     [InlineData(false, "its disk has not moved")]
     public void A_leader_that_resigns_too_late_is_detected(bool isCutOff, string why)
     {

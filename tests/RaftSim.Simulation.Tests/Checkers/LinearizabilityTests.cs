@@ -103,7 +103,7 @@ public sealed class LinearizabilityTests
         Apply("a", 1);
         Apply("a", 2);
         Reply(same[1], 1);
-        Assert.Contains("a second caller", Caught(() => Reply(same[2], 1)), StringComparison.Ordinal);
+        Assert.Contains("a second client", Caught(() => Reply(same[2], 1)), StringComparison.Ordinal);
         Assert.Contains("applied 3 times", Caught(() => Apply("a", 3)), StringComparison.Ordinal);
     }
 

@@ -171,7 +171,7 @@ public sealed class OwedStepsTests
         _couldAnswer = false;
         PassTwice();
         _couldAnswer = true;
-        Assert.Contains("has not answered id1", Caught(_replies, PassTwice), StringComparison.Ordinal);
+        Assert.Contains("has not replied to id1", Caught(_replies, PassTwice), StringComparison.Ordinal);
 
         void PassTwice()
         {
@@ -226,7 +226,7 @@ public sealed class OwedStepsTests
         _replies.Received(0, Message(RaftMessageKind.PreVote, 2, term: 4));
         Pass(1);
         Assert.Contains(
-            "has not answered a caller",
+            "has not replied to a client",
             Caught(_replies, () => _replies.Received(0, Message(RaftMessageKind.PreVote, 2, term: 4))),
             StringComparison.Ordinal);
     }

@@ -292,7 +292,7 @@ public sealed class PolicyActsTests
         _judges = [_replaced];
         Meet(1, 2);
         Show([0, 1, 2]);
-        Assert.Contains("no other server takes its place", Caught(_replaced, Demote), StringComparison.Ordinal);
+        Assert.Contains("no other server replaces it", Caught(_replaced, Demote), StringComparison.Ordinal);
         Set(AutopilotConfig.Default with { EnableRedundancyZones = true });
         Demote();
         Set(AutopilotConfig.Default);

@@ -57,7 +57,7 @@ public sealed class ChecksumTests
         Write(world, 12);
         Assert.True(world.RunUntil(() => Reported(world) is [2], _minute));
         Assert.Matches(
-            "^s2 .*its CodeVersion 1 answers differently from CodeVersion 2 .*finish the upgrade",
+            "^s2 .*its CodeVersion 1 returns different results than CodeVersion 2 .*finish the upgrade",
             world.Node(2).Divergence.ReportOn("s2"));
 
         world.Kill(0);

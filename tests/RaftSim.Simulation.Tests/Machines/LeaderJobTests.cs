@@ -79,7 +79,7 @@ public sealed class LeaderJobTests
 
     [Theory]
     [InlineData("follows", "does not lead")]
-    [InlineData("transfers", "hands over")]
+    [InlineData("transfers", "transfers its leadership")]
     [InlineData("stops", "or stops")]
     [InlineData("expired", "over or too long")]
     [InlineData("endless", "over or too long")]

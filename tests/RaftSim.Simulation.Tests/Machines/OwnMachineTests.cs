@@ -14,7 +14,7 @@ public sealed class OwnMachineTests
     // A mistake in the state machine is found even in a calm world, where no server restarts, and the message
     // names its cause.
     [Theory]
-    [InlineData(Mistake.SnapshotLacksKey, "same-answers", "answers the query \"k7\" with \"\"")]
+    [InlineData(Mistake.SnapshotLacksKey, "same-answers", "responds to the query \"k7\" with \"\"")]
     [InlineData(Mistake.SnapshotIsLate, "same-answers", "applied before it is read")]
     [InlineData(Mistake.Clock, "same-answers", "depends on a clock")]
     [InlineData(Mistake.OldAnswers, "same-answers", "earlier queries")]
@@ -96,7 +96,7 @@ public sealed class OwnMachineTests
         };
         Violation violation = Assert.IsType<Violation>(new SimWorld(seed: 32, servers: 3, options).Run(Span).Violation);
         Assert.Equal("same-answers", violation.Checker);
-        Assert.Contains("answers the command \"up\" with \"1\"", violation.Explanation, StringComparison.Ordinal);
+        Assert.Contains("responds to the command \"up\" with \"1\"", violation.Explanation, StringComparison.Ordinal);
     }
 
     // The seed decides every property of a workload that the test does not set. The replay command does not name

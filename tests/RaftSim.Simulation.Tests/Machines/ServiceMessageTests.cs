@@ -22,7 +22,7 @@ public sealed class ServiceMessageTests
 
     [Fact]
     public void A_difference_between_versions_names_them() => Assert.Contains(
-        "One answer is from First with CodeVersion 0, and one from Second with CodeVersion 2. Possible causes: the versions",
+        "One result is from First with CodeVersion 0, and one from Second with CodeVersion 2. Possible causes: the versions",
         Assert.Throws<SimulationFailedException>(() => Upgrade(addsField: true).Run(seeds: 5)).Message, StringComparison.Ordinal);
 
     [Fact]

@@ -85,7 +85,7 @@ public sealed class ServiceTestTests
     {
         ServiceTest<Lock> test = Calm().InOrder("idle", _ => null, (_, _) => false);
         Assert.StartsWith(
-            "idle: there was nothing to judge",
+            "idle: there was nothing to check",
             Assert.Throws<SimulationFailedException>(() => test.Run(seeds: 1)).Message,
             StringComparison.Ordinal);
     }

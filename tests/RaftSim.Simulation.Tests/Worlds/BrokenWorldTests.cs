@@ -19,7 +19,7 @@ public sealed class BrokenWorldTests
         SimulationResult result = world.Run(Span);
         Violation violation = Assert.IsType<Violation>(result.Violation);
         Assert.Equal("state-machine-safety", violation.Checker);
-        Assert.Contains("a different answer", violation.Explanation, StringComparison.Ordinal);
+        Assert.Contains("a different result", violation.Explanation, StringComparison.Ordinal);
         Assert.Equal(result.Elapsed, violation.Time);
         Assert.True(result.Elapsed < Span);
         Assert.Contains("601", result.ReplayCommand, StringComparison.Ordinal);

@@ -108,7 +108,7 @@ public sealed class ExplanationTests
         world.Await(() => world.Leader is null, "the leader steps down");
         ErrorReply error = world.Ask<ErrorReply>(left, new GetAutopilotExplanationRequest());
         Assert.Equal(ServerErrorKind.NoLeader, error.Kind);
-        Assert.StartsWith("No cluster leader: no answer from the voters ", error.Text, StringComparison.Ordinal);
+        Assert.StartsWith("No cluster leader: no response from the voters ", error.Text, StringComparison.Ordinal);
         Assert.Contains($"s{second} (", error.Text, StringComparison.Ordinal);
         Assert.Contains($"s{third} (", error.Text, StringComparison.Ordinal);
         Assert.DoesNotContain($"s{left} (", error.Text, StringComparison.Ordinal);

@@ -47,7 +47,7 @@ public sealed class JoiningTests
         int leader = world.AwaitLeader();
         JoinReply reply = world.Ask<JoinReply>(leader, new JoinRequest([new("s3:4647"), new($"s{leader}:4647")]));
         Assert.Equal((0, ""), (reply.Joined, reply.Warning));
-        Assert.Contains("s3:4647 did not answer", reply.Error, StringComparison.Ordinal);
+        Assert.Contains("s3:4647 did not respond", reply.Error, StringComparison.Ordinal);
         Assert.Contains($"s{leader}:4647 is s{leader} itself", reply.Error, StringComparison.Ordinal);
         Assert.Equal(3, world.Members());
     }
@@ -259,7 +259,7 @@ public sealed class JoiningTests
         world.Isolate(3);
         world.Admit();
         world.RunFor(Duration.Seconds(30));
-        Assert.Matches("^s3 has not joined a cluster yet: s[0-2]:4647 did not answer$", Assert.Single(events.RefusalsOf(3)));
+        Assert.Matches("^s3 has not joined a cluster yet: s[0-2]:4647 did not respond$", Assert.Single(events.RefusalsOf(3)));
     }
 
     private static SimWorld World(

@@ -136,7 +136,7 @@ public sealed class PlantedDefectTests
         SimWorld world = new(seed: 626);
         world.AwaitLeader();
         ((List<SimRequest>)world.Requests).Add(new SimRequest(0, 0, 1, new GetAutopilotHealthRequest(), world.Now));
-        Assert.Contains("a request has no answer", Unlively(world), StringComparison.Ordinal);
+        Assert.Contains("a request has no reply", Unlively(world), StringComparison.Ordinal);
     }
 
     // A server that does not get its vote back is detected. Here autopilot never runs.

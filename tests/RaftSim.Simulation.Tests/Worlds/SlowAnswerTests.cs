@@ -38,9 +38,9 @@ public sealed class SlowAnswerTests
     }
 
     [Theory]
-    [InlineData(true, true, "the state machine has not answered within 10s")]
-    [InlineData(false, true, "the state machine has not answered within 10s")]
-    [InlineData(false, false, "the leader has not answered within 10s")]
+    [InlineData(true, true, "the state machine has not responded within 10s")]
+    [InlineData(false, true, "the state machine has not responded within 10s")]
+    [InlineData(false, false, "the leader has not responded within 10s")]
     public void A_query_that_takes_too_long_fails_with_the_reason(bool asksLeader, bool isHeard, string reason)
     {
         SimWorld world = new(seed: 27);

@@ -6,7 +6,7 @@ using RaftSim.Server;
 namespace RaftSim.TestUtilities;
 
 /// <summary>
-/// A state machine with one alarm. A command is a number of milliseconds, after which it rings. Every answer is a
+/// A state machine with one alarm. A command is a number of milliseconds, after which it rings. Every result is an
 /// <see cref="Alarm"/>.
 /// </summary>
 /// <param name="rang">Called when it rings.</param>

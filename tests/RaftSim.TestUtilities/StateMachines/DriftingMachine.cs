@@ -3,7 +3,9 @@ using RaftSim.Server;
 
 namespace RaftSim.TestUtilities;
 
-/// <summary>Counts its commands. A test can change the count, which shows in the answers or only in the checksum.</summary>
+/// <summary>
+/// Counts its commands. A test can change the count, to cause a divergence that shows in the results or only in the checksum.
+/// </summary>
 public sealed class DriftingMachine(bool hasChecksum) : SimpleStateMachine
 {
     private long _count;

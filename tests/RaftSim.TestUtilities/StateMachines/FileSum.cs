@@ -5,7 +5,7 @@ using RaftSim.Server;
 namespace RaftSim.TestUtilities;
 
 /// <summary>
-/// A <see cref="SumMachine"/> on disk, with the same snapshots. Its file has the sum, then the checkpoint. It wants to be woken
+/// A <see cref="SumMachine"/> on disk, with the same snapshots. Its file has the sum, then the checkpoint. It requests a wake-up
 /// while the sum is negative, and then makes it positive.
 /// </summary>
 internal sealed class FileSum : IDiskStateMachine
@@ -19,7 +19,7 @@ internal sealed class FileSum : IDiskStateMachine
     /// <summary>The indexes of the commands that this instance has applied.</summary>
     public ConcurrentQueue<LogIndex> Applied { get; } = new();
 
-    /// <summary>The indexes that it was told to persist.</summary>
+    /// <summary>The indexes that it was requested to persist.</summary>
     public ConcurrentQueue<LogIndex> Persisted { get; } = new();
 
     public ConcurrentQueue<(LogIndex Index, RestoreReason Reason)> Restores { get; } = new();
@@ -28,7 +28,7 @@ internal sealed class FileSum : IDiskStateMachine
 
     public bool IsDisposed { get; private set; }
 
-    /// <summary>Whether it only pretends to persist, and says so through <see cref="DurableIndex"/>.</summary>
+    /// <summary>Whether it only pretends to persist, and reports that through <see cref="DurableIndex"/>.</summary>
     public bool Lags { get; set; }
 
     /// <summary>Whether it fails instead of changing its file.</summary>

@@ -5,8 +5,8 @@ using RaftSim.Server;
 namespace RaftSim.TestUtilities;
 
 /// <summary>
-/// An alarm that publishes events: those that a command asks for, and "rang". The events of a command are "0", "1", and so on,
-/// filled up with spaces.
+/// An <see cref="AlarmMachine"/> that publishes events: those that a command requests, and "rang". The events of a command are
+/// "0", "1", and so on, padded with spaces.
 /// </summary>
 internal class NewsMachine : AlarmMachine
 {

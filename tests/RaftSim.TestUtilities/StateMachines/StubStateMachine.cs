@@ -3,7 +3,7 @@ using RaftSim.Server;
 
 namespace RaftSim.TestUtilities;
 
-/// <summary>A state machine without a state of its own, which calls a test's delegates: to count, echo, throw or block.</summary>
+/// <summary>A stateless state machine that calls a test's delegates: to count, echo, throw or block.</summary>
 internal sealed class StubStateMachine : IStateMachine
 {
     /// <summary>Called for each command. By default, the result is empty.</summary>

@@ -47,7 +47,7 @@ internal sealed class SumMachine(long? fears = null) : IStateMachine
     {
         if (query.IsEmpty)
         {
-            throw new InvalidOperationException("what is the question?");
+            throw new InvalidOperationException("the query is empty");
         }
 
         WriteSum(result);

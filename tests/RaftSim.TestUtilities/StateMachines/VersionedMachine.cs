@@ -3,7 +3,9 @@ using RaftSim.Server;
 
 namespace RaftSim.TestUtilities;
 
-/// <summary>A number. Version 1 can add to it; version 2 can also double it. The answer to everything is the number.</summary>
+/// <summary>
+/// A number. Version 1 can add to it; version 2 can also double it. Every command and query returns the number.
+/// </summary>
 public class VersionedMachine(int version) : SimpleStateMachine
 {
     private long _number;
@@ -18,7 +20,7 @@ public class VersionedMachine(int version) : SimpleStateMachine
 
     public override int RequiredVersion(ReadOnlyMemory<byte> command) => Math.Min(command.Span[0], version);
 
-    // An unknown command changes nothing, so replicas of different versions would drift apart silently.
+    // An unknown command changes nothing, so replicas of different versions would diverge silently.
     public override void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
     {
         byte kind = entry.Payload.Span[0];

@@ -3,12 +3,12 @@ using RaftSim.Client;
 
 namespace RaftSim.Cli.Advisor;
 
-/// <summary>What one server answers to the reads that describe its cluster.</summary>
+/// <summary>One server's responses to the API queries that describe its cluster.</summary>
 internal sealed record ClusterAnswers
 {
     private const string Failure = "Error reading the cluster: ";
 
-    // Together 10 s: Nomad's new leader needs 3 to 4 s.
+    // 10 s in total: a new Nomad leader needs 3 to 4 s.
     private const int AttemptsMax = 20;
 
     private static readonly TimeSpan _emptyReportPause = TimeSpan.FromMilliseconds(500);
@@ -25,22 +25,22 @@ internal sealed record ClusterAnswers
     /// <summary>The health report, if there is one.</summary>
     public ClusterHealth? Health { get; init; }
 
-    /// <summary>What several health reports have shown.</summary>
+    /// <summary>The followers' liveness, inferred from successive health reports.</summary>
     public required SignsOfLife Signs { get; init; }
 
-    /// <summary>The time of the health report, by the clock of the asked server.</summary>
+    /// <summary>The time of the health report, by the clock of the queried server.</summary>
     public DateTimeOffset? Date { get; init; }
 
-    /// <summary>The asked server's description of itself, which may be missing.</summary>
+    /// <summary>The queried server's description of itself, which may be missing.</summary>
     public required JsonFields Self { get; init; }
 
-    /// <summary>The status of the answer to that read.</summary>
+    /// <summary>The HTTP status of the /v1/agent/self response.</summary>
     public int SelfStatus { get; init; }
 
-    /// <summary>Whether no leader answered, so that the asked server reported what it last knew.</summary>
+    /// <summary>Whether no leader responded, so that the data comes from stale reads on the queried server.</summary>
     public bool IsStale { get; init; }
 
-    /// <summary>Sends the reads. A cluster without a leader can be read, too.</summary>
+    /// <summary>Sends the queries. A cluster without a leader can be read, too.</summary>
     public static async Task<ClusterAnswers> AskAsync(OperatorClient client, CancellationToken cancellation)
     {
         await client.ChooseServerAsync(cancellation);
@@ -77,7 +77,7 @@ internal sealed record ClusterAnswers
         }
     }
 
-    // A new leader's report is empty for its first seconds, and signs of life count only under one leader.
+    // A new leader's report is empty for its first seconds, and the liveness probe is valid only if the leader does not change.
     private static async Task<(ApiReply Raft, ApiReply? Report, SignsOfLife Signs)> ObserveAsync(
         OperatorClient client, CancellationToken cancellation)
     {
@@ -100,7 +100,7 @@ internal sealed record ClusterAnswers
             if (attempt == AttemptsMax)
             {
                 throw new UsageException($"{client.Address}: the leader is new and has not checked the servers yet, so it is not "
-                    + "known which are down; ask again in a few seconds");
+                    + "known which are down; try again in a few seconds");
             }
         }
 

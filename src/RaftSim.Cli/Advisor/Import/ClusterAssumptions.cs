@@ -6,13 +6,13 @@ using static RaftSim.Cli.Advisor.ClusterFindings;
 
 namespace RaftSim.Cli.Advisor;
 
-/// <summary>Says what is not known of a running cluster, and what the simulator does not model.</summary>
+/// <summary>Describes what is unknown about a running cluster, and what the simulator does not model.</summary>
 internal static class ClusterAssumptions
 {
     // Two of autopilot's rounds at their default length.
     private static readonly Duration _promotionMax = Duration.Seconds(20);
 
-    /// <summary>Returns one line for each assumption, the particular ones first.</summary>
+    /// <summary>Returns one line for each assumption, the most specific first.</summary>
     public static IEnumerable<string> Of(ClusterReport report) =>
         State(report).Concat(Servers(report)).Concat(Rules(report)).Concat(Timing(report)).Where(static line => line.Length > 0);
 
@@ -23,7 +23,7 @@ internal static class ClusterAssumptions
         ReportedServer[] up = [.. report.Servers.Where(static server => !server.IsDown)];
         yield return If(
             report.Leader is null,
-            "Without a leader, the servers and settings are those that the asked server last knew.");
+            "Without a leader, the servers and settings are those that the queried server last knew.");
         yield return If(
             report.Leader is not null && report.Answers.Health?.Servers is null or [],
             "The leader gave no health report, so the servers that look alive are assumed to be healthy.");
@@ -45,7 +45,7 @@ internal static class ClusterAssumptions
             "The leader is new, and may give votes sooner than the simulated one.");
     }
 
-    // Zones and upgrades are the reasons for which autopilot holds back a vote.
+    // Zones and upgrades are the reasons for which autopilot defers a promotion.
     private static bool IsOverdue(ReportedServer server, ClusterReport report)
     {
         bool isStandby = report.Autopilot.EnableRedundancyZones && server.Zone.Length > 0;
@@ -85,7 +85,7 @@ internal static class ClusterAssumptions
                 .Where(static name => !name.Real.Equals(name.Used, StringComparison.Ordinal)).Distinct()
                 .Select(static name => $"{name.Used} for \"{name.Real}\""),
         ];
-        yield return If(renamed.Length > 0, $"Names must be unique words, so the question uses {StoryText.Join(renamed)}.");
+        yield return If(renamed.Length > 0, $"Names must be unique words, so the scenario uses {StoryText.Join(renamed)}.");
     }
 
     private static IEnumerable<string> Rules(ClusterReport report)
@@ -127,8 +127,8 @@ internal static class ClusterAssumptions
         string cause = answers switch
         {
             { SelfStatus: 403 } => "The token may not read /v1/agent/self",
-            { Self.Exists: false } => string.Create(CultureInfo.InvariantCulture, $"/v1/agent/self answers {answers.SelfStatus}"),
-            _ when report.Asked is null => "The asked agent is not one of these servers",
+            { Self.Exists: false } => string.Create(CultureInfo.InvariantCulture, $"/v1/agent/self returns {answers.SelfStatus}"),
+            _ when report.Asked is null => "The queried agent is not one of these servers",
             _ => $"{report.Asked.Name} does not report its timing",
         };
         string defaults = report.Product == Product.RaftSim

@@ -5,16 +5,16 @@ using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Cli.Advisor;
 
-/// <summary>Says what a running cluster reported.</summary>
+/// <summary>Describes what a running cluster reported.</summary>
 internal static class ClusterFindings
 {
-    /// <summary>Returns one line for each topic on which there is something to say.</summary>
+    /// <summary>Returns one line for each topic that has findings.</summary>
     public static IEnumerable<string> Of(ClusterReport report) =>
         new[] { Servers(report), NonVoters(report), Trouble(report), Traits(report), Settings(report) }
             .Select(static sentences => string.Join(' ', sentences.Where(static sentence => sentence.Length > 0)))
             .Where(static line => line.Length > 0);
 
-    /// <summary>Returns the names of some servers and the words for one or for several of them; empty for no servers.</summary>
+    /// <summary>Returns the servers' names followed by the singular or plural phrase; empty for no servers.</summary>
     public static string About(IEnumerable<ReportedServer> servers, string one, string several) =>
         About(servers.Select(static server => server.Name), one, several);
 

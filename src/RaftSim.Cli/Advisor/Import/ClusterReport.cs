@@ -8,13 +8,13 @@ using RaftSim.Simulation.Scenarios;
 
 namespace RaftSim.Cli.Advisor;
 
-/// <summary>What the answers of a running cluster mean: its product, its servers and its settings.</summary>
+/// <summary>Interprets a running cluster's API responses: its product, servers and settings.</summary>
 internal sealed class ClusterReport
 {
     private static readonly string[] _timesOfRaftSim =
         ["ElectionTimeout", "HeartbeatInterval", "FailureTimeout", "AutopilotStateInterval", "AutopilotReconcileInterval"];
 
-    /// <summary>Reads the answers. Throws <see cref="FormatException"/> if they describe no cluster.</summary>
+    /// <summary>Parses the responses. Throws <see cref="FormatException"/> if they describe no cluster.</summary>
     public ClusterReport(ClusterAnswers answers)
     {
         Answers = answers;
@@ -35,7 +35,7 @@ internal sealed class ClusterReport
         Autopilot = ReadAutopilot(answers.Settings);
     }
 
-    /// <summary>The answers.</summary>
+    /// <summary>The raw API responses.</summary>
     public ClusterAnswers Answers { get; }
 
     /// <summary>The product that the leader runs.</summary>
@@ -47,13 +47,13 @@ internal sealed class ClusterReport
     /// <summary>The leader; null if no server leads.</summary>
     public ReportedServer? Leader { get; }
 
-    /// <summary>The server that answered; null if it did not describe itself, or is not one of <see cref="Servers"/>.</summary>
+    /// <summary>The queried server; null if it did not describe itself, or is not one of <see cref="Servers"/>.</summary>
     public ReportedServer? Asked { get; }
 
-    /// <summary>The version of most servers; empty if none reports one.</summary>
+    /// <summary>The most common server version; empty if none reports one.</summary>
     public string UsualVersion { get; }
 
-    /// <summary>The timing of the asked server, as in the line <c>timing</c>; empty if it is not known.</summary>
+    /// <summary>The queried server's timing, in the syntax of a <c>timing</c> line; empty if it is not known.</summary>
     public string Timing { get; }
 
     /// <summary>The autopilot settings.</summary>
@@ -62,7 +62,7 @@ internal sealed class ClusterReport
     /// <summary>The engine of a RaftSim server; empty if it is not known.</summary>
     public string Engine => OwnConfig["RaftSim"]["Engine"].Text;
 
-    /// <summary>Whether the asked server's autopilot only checks health.</summary>
+    /// <summary>Whether the queried server's autopilot only checks health.</summary>
     public bool IsAutopilotIdle => OwnConfig["RaftSim"]["AutopilotReconciliation"].Text is "false";
 
     /// <summary>The region of the servers; empty if it is not known.</summary>
@@ -74,7 +74,7 @@ internal sealed class ClusterReport
         member.Tag("region").Equals(Region, StringComparison.Ordinal)
             && !Servers.Any(server => server.Member == member));
 
-    /// <summary>The entries of the asked server's <c>retry_join</c>, each with its word in a question.</summary>
+    /// <summary>The entries of the queried server's <c>retry_join</c>, each with its token in the scenario language.</summary>
     public IReadOnlyList<(string Address, string Word)> RetryJoin =>
         [.. JoinSettings["RetryJoin"].Texts.Select(address => (address, WordOf(address)))];
 
@@ -82,14 +82,14 @@ internal sealed class ClusterReport
     private JsonFields JoinSettings =>
         OwnConfig["Server"]["ServerJoin"] is var block && block["RetryJoin"].Items is [_, ..] ? block : OwnConfig["Server"];
 
-    // A Nomad client, or a server of another region, has settings that say nothing about these servers.
+    // A Nomad client, or a server of another region, has settings that do not apply to these servers.
     private JsonFields OwnConfig => Asked is null ? JsonFields.None : Answers.Self["config"];
 
-    /// <summary>Whether a server will never vote. Nomad's community edition ignores the mark.</summary>
+    /// <summary>Whether a server will never vote. Nomad's community edition ignores the non-voter tag.</summary>
     public bool IsReplica(ReportedServer server) =>
         server is { IsMarkedReplica: true, IsVoter: false } && Product != Product.Nomad;
 
-    // Nomad's members gossip on a port of their own, and RaftSim's have only Raft's.
+    // Nomad members have a separate gossip port; RaftSim members have only the Raft port.
     private static bool IsOfNomad(ReportedServer server) => server.IsEnterprise || server.Tag("revision").Length > 0
         || server.Member?.Port.Equals(server.Tag("port"), StringComparison.Ordinal) == false;
 
@@ -118,7 +118,7 @@ internal sealed class ClusterReport
         ];
     }
 
-    // The default port of gossip may be left out. An IP address without a server may belong to a machine that is gone.
+    // The default port of gossip may be left out. An IP address without a server may belong to a decommissioned machine.
     private string WordOf(string address) => Servers
         .FirstOrDefault(server =>
             ((string?[])[address, $"{address}:4648"]).Contains(server.Member?.JoinAddress, StringComparer.Ordinal))?.Name
@@ -159,7 +159,7 @@ internal sealed class ClusterReport
         return [.. servers.Select(server => server with { Zone = zones[server.Zone] })];
     }
 
-    // Returns the nearest name that is one word of the language and means nothing else.
+    // Reserves and returns the closest name that is a single scenario token, is not a keyword and is not taken.
     private static string Claim(string wanted, HashSet<string> taken)
     {
         string word = string.Concat(wanted.Select(static letter =>

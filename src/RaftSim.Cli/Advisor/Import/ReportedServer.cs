@@ -8,10 +8,10 @@ namespace RaftSim.Cli.Advisor;
 /// <summary>A server of a running cluster, as Raft, the membership and the health report describe it together.</summary>
 internal sealed record ReportedServer
 {
-    // No delay of a network is as long as this, so a server with an older contact is not merely slow.
+    // Longer than any network delay, so a server with an older last contact is not merely slow.
     private static readonly TimeSpan _silence = TimeSpan.FromSeconds(5);
 
-    /// <summary>Joins what the answers say about a server of the Raft configuration.</summary>
+    /// <summary>Merges the responses' data about a server of the Raft configuration.</summary>
     public ReportedServer(RaftPeer server, ClusterAnswers answers)
     {
         Id = server.Id;
@@ -44,7 +44,7 @@ internal sealed record ReportedServer
     /// <summary>Its id in Raft.</summary>
     public string Id { get; }
 
-    /// <summary>What an operator can call it.</summary>
+    /// <summary>The identifiers by which an operator can refer to it.</summary>
     public ServerLabel Label { get; }
 
     /// <summary>Its entry in the membership; null if it has none.</summary>
@@ -53,10 +53,10 @@ internal sealed record ReportedServer
     /// <summary>Its name in the cluster, without the region.</summary>
     public string RealName { get; }
 
-    /// <summary>Its name in a question.</summary>
+    /// <summary>Its name in a scenario.</summary>
     public string Name { get; init; }
 
-    /// <summary>The name of its zone in a question; empty for none.</summary>
+    /// <summary>The name of its zone in a scenario; empty for none.</summary>
     public string Zone { get; init; }
 
     /// <summary>Its version; empty if it reports none that can be read.</summary>
@@ -83,13 +83,13 @@ internal sealed record ReportedServer
     /// <summary>Whether it has failed or left, or the membership does not know it.</summary>
     public bool IsGone { get; }
 
-    /// <summary>Whether it still counts as alive, but does not answer the leader.</summary>
+    /// <summary>Whether it still counts as alive, but does not respond to the leader.</summary>
     public bool IsSilent { get; }
 
     /// <summary>Whether it still takes part, but is shutting down.</summary>
     public bool IsLeaving { get; }
 
-    /// <summary>Whether it is treated as down although the cluster has not given it up.</summary>
+    /// <summary>Whether it is treated as down although the cluster has not declared it failed.</summary>
     public bool IsInDoubt => IsSilent || IsLeaving;
 
     /// <summary>Whether the simulation starts without it.</summary>

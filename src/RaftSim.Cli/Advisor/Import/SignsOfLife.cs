@@ -3,24 +3,24 @@ using RaftSim.Client;
 namespace RaftSim.Cli.Advisor;
 
 /// <summary>
-/// Finds servers that have died, but are still reported as healthy. A leader asks all servers for their figures every 2 s, and
-/// repeats the last ones of a server that does not answer. Those of a living one differ each time, even in an idle cluster.
+/// Detects servers that have failed but are still reported as healthy. The leader fetches every server's stats every 2 s, and
+/// reuses the previous stats of one that does not respond. A live server's stats change each time, even in an idle cluster.
 /// </summary>
-/// <param name="Silent">The ids of the followers whose figures stand still.</param>
+/// <param name="Silent">IDs of followers whose stats did not change between polls.</param>
 /// <param name="IsComplete">Whether all other followers have shown that they are up.</param>
 internal sealed record SignsOfLife(IReadOnlyList<string> Silent, bool IsComplete)
 {
-    // Two rounds and their timeout, so that one slow answer raises no doubt.
+    // Two rounds and their timeout, so that one slow response does not make a server suspect.
     private const int ReadingsMax = 50;
 
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan _contactNoise = TimeSpan.FromSeconds(1);
 
-    /// <summary>What is known without a health report.</summary>
+    /// <summary>The result without a health report.</summary>
     public static SignsOfLife None { get; } = new([], IsComplete: false);
 
-    /// <summary>Reads the health until every follower has shown a sign of life, or for 5 s.</summary>
-    /// <param name="readAfter">Reads it after a pause; null if there is no report.</param>
+    /// <summary>Polls the health report until every follower has proved to be alive, for at most 5 s.</summary>
+    /// <param name="readAfter">Fetches the report after a delay; returns null if there is no report.</param>
     public static async Task<SignsOfLife> AwaitAsync(Func<TimeSpan, Task<ClusterHealth?>> readAfter)
     {
         if (await readAfter(TimeSpan.Zero) is not { Servers.Count: > 0 } first)

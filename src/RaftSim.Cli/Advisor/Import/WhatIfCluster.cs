@@ -5,7 +5,7 @@ using RaftSim.Simulation.Scenarios;
 
 namespace RaftSim.Cli.Advisor;
 
-/// <summary>A running cluster, of this program or of Nomad, as the cluster of a question. It is only read.</summary>
+/// <summary>A running RaftSim or Nomad cluster, imported as the cluster of a what-if scenario. The import is read-only.</summary>
 /// <param name="Cluster">The servers and their settings.</param>
 /// <param name="Found">What the cluster reported, in sentences.</param>
 /// <param name="Assumed">What it did not report, and what the simulator cannot model, in sentences.</param>
@@ -17,7 +17,7 @@ internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> 
     /// <summary>Whether a server that has just died would have gone unnoticed.</summary>
     public bool MayHideDeath { get; init; }
 
-    /// <summary>Asks any server about all servers, the product and the settings.</summary>
+    /// <summary>Queries any one server for all servers, the product and the settings.</summary>
     public static async Task<WhatIfCluster> ReadAsync(OperatorClient client, CancellationToken cancellation)
     {
         try
@@ -42,7 +42,8 @@ internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> 
         }
     }
 
-    // The simulated servers would elect a leader at once, and the answer would be about a healthy cluster.
+    // Rejects a leaderless cluster whose majority looks alive: the simulated servers would elect a leader immediately, and the
+    // result would describe a healthy cluster.
     private static void RequireExplained(ClusterReport report, string address)
     {
         int voters = report.Servers.Count(static server => server.IsVoter);
@@ -50,8 +51,8 @@ internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> 
         if (report.Leader is null && alive > voters / 2)
         {
             string share = string.Create(CultureInfo.InvariantCulture, $"{alive} of {voters}");
-            throw new UsageException($"{address}: no leader answers, although {share} voters look alive, so it is not known "
-                + "which are down or cut off; ask again in a minute, or ask another server");
+            throw new UsageException($"{address}: no leader responds, although {share} voters look alive, so it is not known "
+                + "which are down or partitioned; try again in a minute, or query another server");
         }
     }
 
@@ -79,7 +80,8 @@ internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> 
 
     private static IEnumerable<string> LinesOf(ReportedServer server, ClusterReport report)
     {
-        // Health of a longer standing makes no difference to autopilot, and would only take time to simulate.
+        // Being healthy for longer than the stabilization time makes no difference to autopilot, and would only take time to
+        // simulate.
         Duration healthy = new[] { server.HealthyFor ?? Duration.Zero, report.Autopilot.ServerStabilizationTime }.Min();
         string version = server.Version.Length > 0 ? server.Version : report.UsualVersion;
         (bool IsSo, string Line)[] lines =

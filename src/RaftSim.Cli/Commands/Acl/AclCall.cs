@@ -7,11 +7,11 @@ namespace RaftSim.Cli.Commands.Acl;
 /// <summary>One run of a command of <c>raftsim acl</c>, and its requests.</summary>
 /// <param name="Client">The client for the server.</param>
 /// <param name="Parsed">The command line.</param>
-/// <param name="Terminal">The terminal for the answer.</param>
-/// <param name="Cancellation">Ends the requests.</param>
+/// <param name="Terminal">The terminal for the output.</param>
+/// <param name="Cancellation">Cancels the requests.</param>
 internal sealed record AclCall(OperatorClient Client, ParseResult Parsed, Terminal Terminal, CancellationToken Cancellation)
 {
-    // Nomad's words for these two refusals do not say what to do.
+    // Nomad's messages for these two errors give no hint how to fix them.
     private static readonly (string End, string Advice)[] _advice =
     [
         ("(ACL support disabled)", "start the server with --acl"),
@@ -24,10 +24,10 @@ internal sealed record AclCall(OperatorClient Client, ParseResult Parsed, Termin
     /// <summary>Creates the option that <see cref="WantsJson"/> reads.</summary>
     public static Option<bool> JsonOption() => ApiOptions.Flag("json", "Prints JSON.");
 
-    /// <summary>Sends a request whose answer has no body.</summary>
+    /// <summary>Sends a request whose response has no body.</summary>
     /// <param name="method">The method.</param>
     /// <param name="path">The path below <c>/v1/acl/</c>.</param>
-    /// <param name="failure">The beginning of an error's text.</param>
+    /// <param name="failure">The prefix of error messages.</param>
     /// <param name="body">The body, if any.</param>
     public Task SendAsync(HttpMethod method, string path, string failure, JsonObject? body = null) =>
         AdviseAsync(Client.AskAsync(method, "/v1/acl/" + path, body?.ToJsonString(), failure, Cancellation));
@@ -56,7 +56,7 @@ internal sealed record AclCall(OperatorClient Client, ParseResult Parsed, Termin
     }
 
     private UsageException NotA(string kind, string failure) =>
-        UsageException.Whole($"{failure}the answer of {Client.Address} is not {kind}");
+        UsageException.Whole($"{failure}the response from {Client.Address} is not {kind}");
 
     private Task<JsonNode> AskAsync(string path, string failure, JsonObject? body) => AdviseAsync(Client.AskJsonAsync(
         body is null ? HttpMethod.Get : HttpMethod.Put, "/v1/acl/" + path, body?.ToJsonString(), failure, Cancellation));

@@ -6,7 +6,7 @@ namespace RaftSim.Cli.Commands.Acl;
 /// <summary><c>raftsim acl</c>: manages tokens and policies. Its arguments and output are those of Nomad's commands.</summary>
 internal static class AclCommand
 {
-    /// <summary>The reason for refusing anything about roles.</summary>
+    /// <summary>The rejection reason for role commands and options.</summary>
     public const string NoRoles = "roles are not supported; give a token its policies with --policy";
 
     private const string NoLogin = "are not supported; create tokens with raftsim acl token create";
@@ -41,7 +41,7 @@ internal static class AclCommand
         return command;
     }
 
-    /// <summary>Adds hidden options of Nomad that are refused with a reason, and returns the command.</summary>
+    /// <summary>Adds hidden options of Nomad that are rejected with a reason, and returns the command.</summary>
     public static Command Refusing(Command command, string reason, params string[] options)
     {
         foreach (string name in options)

@@ -1,14 +1,14 @@
 namespace RaftSim.Cli.Commands.Acl;
 
-/// <summary>Reads a policy or a secret from a file or the standard input, however an editor has saved it.</summary>
+/// <summary>Reads a policy or a secret from a file or standard input, and normalizes its encoding and line endings.</summary>
 internal static class AclInput
 {
     private const int LengthMax = 1 << 20;
 
     /// <summary>Returns the text of a file; <c>-</c> is the standard input.</summary>
     /// <param name="file">The argument that names the file.</param>
-    /// <param name="terminal">The current folder and the standard input.</param>
-    /// <param name="failure">The beginning of an error's text.</param>
+    /// <param name="terminal">Provides the working directory and standard input.</param>
+    /// <param name="failure">The prefix for error messages.</param>
     public static string Read(string file, Terminal terminal, string failure)
     {
         try
@@ -26,7 +26,7 @@ internal static class AclInput
     }
 
     private static StreamReader Open(string path) =>
-        Directory.Exists(path) ? throw new IOException("must be a file, not a folder") : new(path);
+        Directory.Exists(path) ? throw new IOException("must be a file, not a directory") : new(path);
 
     private static string Clean(string text)
     {

@@ -43,7 +43,7 @@ internal static class AclText
         output.WriteLine();
         output.WriteLine("Roles");
 
-        // Only a token of Nomad can have any.
+        // Only tokens issued by Nomad can have roles.
         string[][] roles =
             [.. (token["Roles"] as JsonArray ?? []).OfType<JsonObject>().Select(static role => Row(role["ID"], role["Name"]))];
         Columns.Print(output, "", roles.Length > 0 ? [["ID", "Name"], .. roles] : [[None]]);
@@ -75,11 +75,11 @@ internal static class AclText
     }
 
     /// <summary>Prints a list as a table or as JSON.</summary>
-    /// <param name="call">The run of the command.</param>
+    /// <param name="call">The command invocation.</param>
     /// <param name="items">The tokens or policies.</param>
-    /// <param name="members">The members of each in JSON.</param>
-    /// <param name="empty">The line in place of a table without rows.</param>
-    /// <param name="titles">The titles of the table.</param>
+    /// <param name="members">The properties to include in JSON output.</param>
+    /// <param name="empty">The message to print if the list is empty.</param>
+    /// <param name="titles">The column headers.</param>
     /// <param name="cells">Returns the cells of a row.</param>
     public static void List(
         AclCall call, JsonObject[] items, string[] members, string empty, string[] titles, Func<JsonObject, object?[]> cells)
@@ -98,15 +98,15 @@ internal static class AclText
         }
     }
 
-    /// <summary>Whether a token has all rights.</summary>
+    /// <summary>Whether the token is a management token, which has all permissions.</summary>
     public static bool IsManagement(JsonObject token) => $"{token["Type"]}" is "management";
 
-    // Nomad leaves out an expiry that is not set, but no other member.
+    // Nomad omits an unset expiration time, but no other property.
     private static JsonObject Pick(JsonObject item, params string[] members) => new(members
         .Where(name => name is not Expiry || item[name] is not null)
         .Select(name => KeyValuePair.Create(name, item[name]?.DeepClone())));
 
-    // The text is rearranged, not parsed, because Nomad's times have more digits than .NET keeps.
+    // Reformats the string without parsing it, because Nomad's timestamps are more precise than .NET's.
     private static string TimeOf(JsonNode? time) =>
         $"{time}" is [.. string utc, 'Z'] ? $"{utc.Replace('T', ' ')} +0000 UTC" : $"{time}";
 

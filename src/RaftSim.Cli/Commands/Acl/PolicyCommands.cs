@@ -18,7 +18,7 @@ internal static class PolicyCommands
         Command apply = new("apply", "Creates a policy from a file, or replaces it.\n\n"
             + "The file has rules in HCL or JSON, such as: operator { policy = \"read\" }\n\n"
             + "Examples:\n"
-            + "  raftsim acl policy apply -description \"Sees the live page\" board board.hcl\n"
+            + "  raftsim acl policy apply -description \"Can view the web UI\" board board.hcl\n"
             + "  echo 'operator { policy = \"read\" }' | raftsim acl policy apply board -")
         {
             NameArgument(),
@@ -38,7 +38,7 @@ internal static class PolicyCommands
             AclCall.JsonOption(),
         };
         Command delete = new("delete", "Deletes a policy.\n\nExample:\n  raftsim acl policy delete board") { NameArgument() };
-        return new("policy", "Writes, reads and deletes policies, which say what a token may do.")
+        return new("policy", "Writes, reads and deletes policies, which define what a token may do.")
         {
             AclCommand.Serve(AclCommand.Refusing(apply, NoJobs, "--job", "--group", "--task"), terminal, ApplyAsync),
             AclCommand.Serve(list, terminal, ListAsync),
@@ -48,7 +48,7 @@ internal static class PolicyCommands
         };
     }
 
-    /// <summary>Returns the path of a policy.</summary>
+    /// <summary>Returns the API path of a policy, after validating its name.</summary>
     public static string PathOf(string name, string failure) => name switch
     {
         "" => throw UsageException.Whole(failure + "missing policy name"),

@@ -69,7 +69,7 @@ internal static class TokenCommands
     private static Command Editing(Command command)
     {
         Option<string?> type = ApiOptions.Value(
-            "type", "TYPE", "client, which has the rights of its policies, or management, which has all. A new one is a client.");
+            "type", "TYPE", "client, with the permissions of its policies, or management, with all. New ones default to client.");
         type.CompletionSources.Add("client", "management");
         command.Add(ApiOptions.Value("name", "NAME", "A human-readable name."));
         command.Add(new Option<string[]>("--policy")
@@ -115,7 +115,7 @@ internal static class TokenCommands
         {
             null or "" => "",
 
-            // The usual error would repeat the secret.
+            // The usual "no such file" error would echo the secret.
             string file when Guid.TryParse(file, out _) && !File.Exists(Path.Combine(call.Terminal.Folder, file)) =>
                 throw UsageException.Whole(Failure + "the argument must be a file with the secret, or - for the standard input"),
             string file => AclInput.Read(file, call.Terminal, Failure).Trim(),
@@ -143,7 +143,7 @@ internal static class TokenCommands
         await SaveAsync(call, PathIn(call, Failure), Failure, token);
     }
 
-    // A token may name a policy that is written later, so a missing one is only a warning.
+    // A token may reference a policy that is created later, so a missing policy is only a warning.
     private static async Task SaveAsync(AclCall call, string path, string failure, JsonObject token)
     {
         AclText.Token(call, await call.OneAsync(path, failure, token));

@@ -10,15 +10,15 @@ namespace RaftSim.Cli.Commands;
 /// <summary><c>raftsim cluster</c>: several servers in this process, for trying things out.</summary>
 internal static class ClusterCommand
 {
-    /// <summary>Its name.</summary>
+    /// <summary>The name of the command.</summary>
     public const string Name = "cluster";
 
-    /// <summary>Makes it.</summary>
+    /// <summary>Creates the command.</summary>
     public static Command Create(Terminal terminal)
     {
-        Command command = new(Name, "Runs a cluster of real servers in this process, each with its own ports and folder, until "
-            + "Ctrl+C. When restarted with the same folder, it keeps its data.\n\n"
-            + "In a terminal, keys kill, start, pause and cut off servers, add one, and transfer leadership. A digit selects a "
+        Command command = new(Name, "Runs a cluster of real servers in this process, each with its own ports and data, until "
+            + "Ctrl+C. When restarted with the same directory, it keeps its data.\n\n"
+            + "In a terminal, keys kill, start, pause and isolate servers, add one, and transfer leadership. A digit selects a "
             + "server, and the last line lists the keys that act on it.\n\n"
             + "Examples:\n"
             + "  raftsim cluster --servers 5 --data-dir five\n"
@@ -47,7 +47,7 @@ internal static class ClusterCommand
         _ = IgnoredSettings.WarnOfStoredAsync(values, run.Cluster.Servers[0], terminal.Time, reload.Interrupted);
         if (display is not null)
         {
-            display.MarkupLine($"Live page: [bold]{run.Addresses[0].Http}/ui/[/]");
+            display.MarkupLine($"Web UI: [bold]{run.Addresses[0].Http}/ui/[/]");
             display.WriteLine($"Data: {run.Folder ?? "in memory"}");
             display.WriteLine($"Engine: {run.Engine}");
             if (run.CaFile is not null)

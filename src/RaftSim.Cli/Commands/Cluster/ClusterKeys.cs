@@ -9,11 +9,11 @@ using Spectre.Console;
 namespace RaftSim.Cli.Commands;
 
 /// <summary>
-/// The terminal of <c>raftsim cluster</c>: shows every server below the events, and carries out what keys ask for.
+/// The interactive console of <c>raftsim cluster</c>: shows every server below the event log, and executes key commands.
 /// </summary>
 internal sealed class ClusterKeys : IAsyncDisposable
 {
-    // Health and what autopilot is to do change without an event.
+    // Health and autopilot's plans change without raising an event, so they are polled.
     private static readonly TimeSpan _lookInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan _answeredWithin = TimeSpan.FromSeconds(1);
 
@@ -31,7 +31,7 @@ internal sealed class ClusterKeys : IAsyncDisposable
     private int _selected;
     private string _notice = "";
 
-    /// <summary>Begins.</summary>
+    /// <summary>Starts the refresh loop and the key reader.</summary>
     public ClusterKeys(ClusterRun run, IAnsiConsole display, Terminal terminal)
     {
         _run = run;
@@ -42,7 +42,7 @@ internal sealed class ClusterKeys : IAsyncDisposable
         _working = Task.WhenAll(FollowAsync(), ReadKeysAsync(terminal.Keys!()));
     }
 
-    /// <summary>Leaves the terminal as it was.</summary>
+    /// <summary>Stops both loops and restores the terminal.</summary>
     public async ValueTask DisposeAsync()
     {
         await _ending.CancelAsync();
@@ -54,7 +54,7 @@ internal sealed class ClusterKeys : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // As it should be.
+            // Expected: the loops were just cancelled.
         }
         finally
         {
@@ -79,7 +79,7 @@ internal sealed class ClusterKeys : IAsyncDisposable
             return null;
         }
 
-        // It may be paused at this moment, and answers nothing then.
+        // The leader may be paused and never respond, so the query needs a timeout.
         using CancellationTokenSource late = new(_answeredWithin, _time);
         using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, _ending.Token);
         try
@@ -145,7 +145,7 @@ internal sealed class ClusterKeys : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // The cluster stops.
+            // The cluster is shutting down.
         }
     }
 

@@ -7,10 +7,10 @@ using RaftSim.Runtime;
 
 namespace RaftSim.Cli.Commands;
 
-/// <summary>Where the servers of a cluster listen.</summary>
-/// <param name="Http">The HTTP address of each server, s1 first; port 0: any.</param>
+/// <summary>The listen addresses of a local cluster's servers, persisted in <c>cluster.json</c>.</summary>
+/// <param name="Http">The HTTP address of each server, starting with s1. Port 0 means any free port.</param>
 /// <param name="Raft">The Raft address of each server.</param>
-/// <param name="Founders">How many of them formed the cluster; the others were added later. 0: all formed it.</param>
+/// <param name="Founders">The number of initial servers; the others were added later. 0 means that all are initial.</param>
 internal sealed record ClusterLayout(
     IReadOnlyList<string> Http,
     IReadOnlyList<string> Raft,
@@ -21,17 +21,18 @@ internal sealed record ClusterLayout(
 
     private static readonly JsonSerializerOptions _format = new() { WriteIndented = true, NewLine = "\n" };
 
-    /// <summary>How many servers.</summary>
+    /// <summary>The number of servers.</summary>
     [JsonIgnore]
     public int Count => Http.Count;
 
-    /// <summary>How many servers formed the cluster: settings such as the zones are dealt out among these.</summary>
+    /// <summary>The number of initial servers. Per-server settings such as zones are distributed among them.</summary>
     [JsonIgnore]
     public int FormedBy => Founders == 0 ? Count : Founders;
 
     /// <summary>
-    /// What the settings ask for. A folder that was used before decides what they leave open, and must not contradict them:
-    /// the addresses are part of a cluster's configuration. Throws <see cref="UsageException"/>.
+    /// Computes the layout from the settings. A layout stored in the data directory supplies unspecified values. It must not
+    /// conflict with explicit ones, because the addresses are part of the Raft configuration. Throws
+    /// <see cref="UsageException"/>.
     /// </summary>
     public static ClusterLayout Decide(SettingValues values, string? folder)
     {
@@ -44,26 +45,26 @@ internal sealed record ClusterLayout(
             return wanted;
         }
 
-        // The command that formed the cluster continues it after servers were added, too.
+        // Also accepts the initial count, so that the original command line still works after servers were added.
         if (values.TextOrNull(KnownSettings.Servers) is not null && servers != stored.Count && servers != stored.FormedBy)
         {
             throw values.Wrong(KnownSettings.Servers,
-                $"the folder {folder} contains a cluster of {stored.Count}; use that number, or another --data-dir");
+                $"the directory {folder} contains a cluster of {stored.Count}; use that number, or another --data-dir");
         }
 
         bool asksForOtherPorts = basePort != 0 && values.TextOrNull(KnownSettings.BasePort) is not null
             && !Of(stored.FormedBy, basePort).Raft.SequenceEqual(stored.Raft.Take(stored.FormedBy), StringComparer.Ordinal);
         return asksForOtherPorts
             ? throw values.Wrong(KnownSettings.BasePort,
-                $"the cluster in the folder {folder} uses addresses starting at {stored.Raft[0]}; omit this option, "
+                $"the cluster in the directory {folder} uses addresses starting at {stored.Raft[0]}; omit this option, "
                 + "or use another --data-dir")
             : stored;
     }
 
     /// <summary>
-    /// Where a server that is added should listen: at the next ports if the others are in order, and else at any.
+    /// Returns the addresses for an added server: the next ports if the layout is sequential, otherwise any free ports.
     /// </summary>
-    /// <param name="position">Which server, from 0.</param>
+    /// <param name="position">The zero-based index of the server.</param>
     public (string Http, string Raft) PlaceOf(int position)
     {
         int first = IPEndPoint.Parse(Http[0]).Port;
@@ -73,10 +74,10 @@ internal sealed record ClusterLayout(
             : (At(0), At(0));
     }
 
-    /// <summary>Notes it in the folder, so that the cluster is found again where it was.</summary>
+    /// <summary>Saves the layout in the data directory, so that a restarted cluster reuses its addresses.</summary>
     public void Save(string folder)
     {
-        // In one step: a process that is killed meanwhile leaves the former file.
+        // Replaces the file atomically: if the process is killed midway, the previous file stays intact.
         string path = Path.Combine(folder, FileName);
         string next = path + ".new";
         using (StreamWriter file = new(PrivateFiles.Create(next)))
@@ -117,9 +118,9 @@ internal sealed record ClusterLayout(
         }
         catch (JsonException)
         {
-            // Reported below, like any other damage to the file.
+            // Reported below, like any other corruption of the file.
         }
 
-        throw new UsageException($"{path}: is damaged; it must contain the HTTP and Raft addresses of 1 to 9 servers");
+        throw new UsageException($"{path}: is corrupt; it must contain the HTTP and Raft addresses of 1 to 9 servers");
     }
 }

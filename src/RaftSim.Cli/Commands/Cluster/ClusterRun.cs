@@ -10,7 +10,7 @@ using RaftSim.Variables;
 
 namespace RaftSim.Cli.Commands;
 
-/// <summary>The servers of <c>raftsim cluster</c>, each with its web server, and what is done to them.</summary>
+/// <summary>Hosts the Raft servers of <c>raftsim cluster</c>, each with its web server.</summary>
 internal sealed class ClusterRun : IAsyncDisposable
 {
     private readonly SettingValues _values;
@@ -22,7 +22,7 @@ internal sealed class ClusterRun : IAsyncDisposable
     private ClusterLayout _layout;
     private bool _takesAnyPort;
 
-    /// <summary>Prepares them. Throws <see cref="UsageException"/> when a setting is wrong.</summary>
+    /// <summary>Creates the servers without starting them. Throws <see cref="UsageException"/> for an invalid setting.</summary>
     public ClusterRun(SettingValues values, Terminal terminal, ILoggerFactory loggers)
     {
         _values = values;
@@ -51,7 +51,7 @@ internal sealed class ClusterRun : IAsyncDisposable
         Lab = new ClusterLab(Cluster, HttpOf, AddAsync, Acted);
     }
 
-    /// <summary>The folder that holds a folder for each server; <see langword="null"/>: everything is in memory.</summary>
+    /// <summary>The parent of the servers' data directories; <see langword="null"/> if everything is in memory.</summary>
     public string? Folder { get; }
 
     /// <summary>The name of the consensus engine.</summary>
@@ -60,23 +60,23 @@ internal sealed class ClusterRun : IAsyncDisposable
     /// <summary>The Raft servers.</summary>
     public LocalCluster Cluster { get; }
 
-    /// <summary>What can be done to them.</summary>
+    /// <summary>Executes actions on the servers, such as kill, pause and isolate.</summary>
     public ClusterLab Lab { get; }
 
-    /// <summary>Prints what happens.</summary>
+    /// <summary>Prints the servers' events.</summary>
     public EventLines Events { get; }
 
-    /// <summary>Where each server is found.</summary>
+    /// <summary>The addresses and the data directory of each server.</summary>
     public IReadOnlyList<AddressRow> Addresses => [.. Cluster.Servers.Select((server, i) => new AddressRow(
         server.Name,
         $"{_webs.Scheme}://{_layout.Http[i]}",
         _layout.Raft[i],
         Folder is null ? "memory" : Path.Combine(Folder, server.Name)))];
 
-    /// <summary>The file with the authority of the servers' certificates; <see langword="null"/> without HTTPS.</summary>
+    /// <summary>The CA certificate file for the servers' certificates; <see langword="null"/> without HTTPS.</summary>
     public string? CaFile => _certificates is { Options: { Http: true, CaFile.Length: > 0 } options } ? options.CaFile : null;
 
-    /// <summary>Starts everything.</summary>
+    /// <summary>Starts the web servers and the Raft servers, then saves the layout.</summary>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         for (int i = 0; i < _layout.Count; i++)
@@ -89,16 +89,14 @@ internal sealed class ClusterRun : IAsyncDisposable
         SaveLayout();
     }
 
-    /// <summary>Begins to print events and to answer SIGHUP.</summary>
+    /// <summary>Starts printing events and handling SIGHUP.</summary>
     public void Begin(Reload reload)
     {
         Events.Begin();
         reload.Begin(ClusterCommand.Name, Events, _certificates, _access);
     }
 
-    /// <summary>
-    /// Stops the Raft servers first: that answers the requests that the web servers wait for.
-    /// </summary>
+    /// <summary>Stops the Raft servers first, which completes the requests that the web servers are waiting for.</summary>
     public async ValueTask DisposeAsync()
     {
         await Cluster.DisposeAsync();
@@ -109,7 +107,7 @@ internal sealed class ClusterRun : IAsyncDisposable
 
     private void Configure(RaftServerOptions server)
     {
-        // They are called s1, s2, ….
+        // Servers are named s1, s2, ….
         int position = int.Parse(server.Name.AsSpan(1), CultureInfo.InvariantCulture) - 1;
         ServerSettings.ApplyCommon(_values, server, KnownSettings.OfCluster, Engine);
         ServerSettings.ApplyTags(_values, position, _layout.FormedBy, server);
@@ -140,7 +138,7 @@ internal sealed class ClusterRun : IAsyncDisposable
         Events.Add(server.Name, $"was added: {_webs.Scheme}://{HttpOf(server)}");
     }
 
-    // The next port may be in use by another program: then any other one is as good.
+    // Another program may be using the next port; in that case, retries on any free port.
     private async Task<LocalServer> OnFreePortAsync(Func<Task<LocalServer>> start)
     {
         try

@@ -7,20 +7,20 @@ using Spectre.Console.Rendering;
 
 namespace RaftSim.Cli.Commands;
 
-/// <summary>A key that does something to the selected server.</summary>
+/// <summary>Binds a key to an action on the selected server.</summary>
 internal readonly record struct ServerKey(char Key, LabAction Action, string Label);
 
 /// <summary>One server as the terminal shows it.</summary>
 /// <param name="Name">Its name.</param>
-/// <param name="Http">Where its API is served.</param>
-/// <param name="State">What was done to it.</param>
-/// <param name="Role">Its place in the cluster as the leader sees it; <see langword="null"/>: none.</param>
-/// <param name="Text">Why it is as it is, and what autopilot is to do with it.</param>
+/// <param name="Http">Its HTTP address.</param>
+/// <param name="State">Whether it is running, stopped, paused or isolated.</param>
+/// <param name="Role">Its Raft role according to the leader; <see langword="null"/> if it has none.</param>
+/// <param name="Text">The reason for its health status, and autopilot's plan for it.</param>
 /// <param name="IsHealthy">Whether autopilot counts it as healthy.</param>
 internal sealed record ServerRow(
     string Name, string Http, LocalServerState State, RaftState? Role, string Text, bool IsHealthy)
 {
-    /// <summary>The keys that do something to it now.</summary>
+    /// <summary>The key bindings that apply in its current state.</summary>
     public IReadOnlyList<ServerKey> Keys => State switch
     {
         LocalServerState.Stopped => [new('s', LabAction.Start, "start")],
@@ -35,7 +35,7 @@ internal sealed record ServerRow(
         ],
     };
 
-    /// <summary>Its state in a word or two.</summary>
+    /// <summary>A short label for its state or role.</summary>
     public string Word => (State, Role) switch
     {
         (LocalServerState.Stopped, _) => "stopped",
@@ -48,11 +48,11 @@ internal sealed record ServerRow(
     };
 }
 
-/// <summary>What the terminal of <c>raftsim cluster</c> shows below the events: every server, and the keys.</summary>
+/// <summary>The panel that <c>raftsim cluster</c> shows below the event log: the servers and the key help.</summary>
 /// <param name="Servers">The servers.</param>
-/// <param name="Selected">The position of the one that keys act on.</param>
-/// <param name="CanAdd">Whether there may be more.</param>
-/// <param name="Notice">Why the last key did nothing; empty if it did something.</param>
+/// <param name="Selected">The index of the selected server.</param>
+/// <param name="CanAdd">Whether another server can be added.</param>
+/// <param name="Notice">Why the last key press had no effect; empty if it had one.</param>
 internal sealed record ClusterView(IReadOnlyList<ServerRow> Servers, int Selected, bool CanAdd, string Notice)
 {
     private static readonly Style _plain = Style.Plain;
@@ -63,7 +63,7 @@ internal sealed record ClusterView(IReadOnlyList<ServerRow> Servers, int Selecte
     /// Reads the state of every server.
     /// </summary>
     /// <param name="lab">The servers.</param>
-    /// <param name="explanation">What the leader's autopilot says; <see langword="null"/> without a leader.</param>
+    /// <param name="explanation">The explanation from the leader's autopilot; <see langword="null"/> without a leader.</param>
     public static IReadOnlyList<ServerRow> RowsOf(ClusterLab lab, AutopilotExplanation? explanation) =>
     [
         .. lab.Servers.Select(server =>
@@ -81,7 +81,7 @@ internal sealed record ClusterView(IReadOnlyList<ServerRow> Servers, int Selecte
         }),
     ];
 
-    /// <summary>The lines.</summary>
+    /// <summary>Renders the panel.</summary>
     public IReadOnlyList<IReadOnlyList<Segment>> Lines() =>
     [
         .. Servers.Select(Line),

@@ -6,7 +6,7 @@ using RaftSim.Cli.Syntax;
 
 namespace RaftSim.Cli.Commands;
 
-/// <summary><c>raftsim help</c>: prints what <c>--help</c> does, the options that many commands share, or a list.</summary>
+/// <summary><c>raftsim help</c>: prints a command's help, the shared connection options, or a reference list.</summary>
 internal static class HelpCommand
 {
     /// <summary>The topic about the options of <see cref="ApiOptions"/>.</summary>
@@ -49,7 +49,7 @@ internal static class HelpCommand
 
     /// <summary>Returns the topic as a command with its options.</summary>
     public static Command Connection() =>
-        ApiOptions.AddTo(new(ConnectionTopic, "Every command that asks a running cluster takes these options."));
+        ApiOptions.AddTo(new(ConnectionTopic, "Every command that contacts a running cluster takes these options."));
 
     private static Command? Find(Command? command, string name) =>
         command?.Subcommands.FirstOrDefault(sub => sub.Aliases.Append(sub.Name).Contains(name, StringComparer.Ordinal));

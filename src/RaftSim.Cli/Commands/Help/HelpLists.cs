@@ -1,15 +1,15 @@
 namespace RaftSim.Cli.Commands;
 
 /// <summary>
-/// The reference that <c>raftsim help</c> prints from the folder Help. Each line there is a name and its description. Tests
-/// generate all lists from the code, except that of the checkers.
+/// The reference lists that <c>raftsim help</c> prints, embedded from the Help directory. Each line has a name and its
+/// description. Tests generate all lists from the code, except the list of checkers.
 /// </summary>
 internal static class HelpLists
 {
     /// <summary>The names of the lists.</summary>
     public static string[] Names => ["checkers", "faults", "states", "metrics"];
 
-    /// <summary>Returns the list with this name, or else the entries with it, by list.</summary>
+    /// <summary>Returns the list with this name, or the entries with this name, grouped by list.</summary>
     public static ILookup<string, (string Name, string Text)> Find(string word) => Names
         .SelectMany(Read, static (list, entry) => (List: list, Entry: entry))
         .Where(one => word.Equals(one.List, StringComparison.Ordinal) || word.Equals(one.Entry.Name, StringComparison.Ordinal))

@@ -6,9 +6,7 @@ using RaftSim.Client;
 
 namespace RaftSim.Cli.Commands;
 
-/// <summary>
-/// <c>raftsim operator autopilot get-config</c> and <c>set-config</c>. Their texts are those of Nomad's commands.
-/// </summary>
+/// <summary><c>raftsim operator autopilot get-config</c> and <c>set-config</c>. Their output matches Nomad's commands.</summary>
 internal static class AutopilotConfigCommands
 {
     private const string Path = AutopilotConfiguration.Path;

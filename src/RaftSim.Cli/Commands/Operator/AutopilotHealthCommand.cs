@@ -8,8 +8,8 @@ using RaftSim.Client;
 namespace RaftSim.Cli.Commands;
 
 /// <summary>
-/// <c>raftsim operator autopilot health</c> and <c>state</c>. Their texts are those of Nomad's commands: an unhealthy
-/// cluster is an error.
+/// <c>raftsim operator autopilot health</c> and <c>state</c>. Their output matches Nomad's commands: an unhealthy cluster is an
+/// error.
 /// </summary>
 internal static class AutopilotHealthCommand
 {

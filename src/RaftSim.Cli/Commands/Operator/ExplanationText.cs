@@ -2,7 +2,7 @@ using RaftSim.Cli.Output;
 
 namespace RaftSim.Cli.Commands;
 
-/// <summary>Explains autopilot's actions to the user: the times, each server, then the latest events.</summary>
+/// <summary>Prints autopilot's explanation: its timing, a row for each server, then the latest events.</summary>
 internal static class ExplanationText
 {
     private static readonly string[] _titles = ["Server", "State", "Health", "For", "Why", "Next"];
@@ -48,7 +48,7 @@ internal static class ExplanationText
         server.Outlook,
     ];
 
-    // Returns the time between two moments in whole seconds. A moment that should already have passed gives 0.
+    // Formats the interval in whole seconds. A negative interval, such as for an overdue round, is clamped to 0.
     private static string Span(DateTimeOffset from, DateTimeOffset to) =>
         Duration.Seconds(Math.Max(0, (to - from).Ticks / TimeSpan.TicksPerSecond)).ToString();
 }

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace RaftSim.Cli.Commands;
 
-/// <summary>The explanation that the autopilot of a cluster gives through its HTTP API.</summary>
+/// <summary>The response body of <c>GET /v1/operator/autopilot/explain</c>.</summary>
 internal sealed record ExplanationView(
     DateTimeOffset Time,
     DateTimeOffset? StateTime,
@@ -17,7 +17,7 @@ internal sealed record ExplanationView(
         RespectRequiredConstructorParameters = true,
     };
 
-    /// <summary>Reads a reply; throws <see cref="JsonException"/> if it is not an explanation.</summary>
+    /// <summary>Parses a response body; throws <see cref="JsonException"/> if it is not an explanation.</summary>
     public static ExplanationView Parse(string json) => JsonSerializer.Deserialize<ExplanationView>(json, _exact)
         ?? throw new JsonException("it is null");
 }

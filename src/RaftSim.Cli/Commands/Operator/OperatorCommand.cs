@@ -64,7 +64,7 @@ internal static class OperatorCommand
         }
     }
 
-    // A server that autopilot has removed is only in the events.
+    // A server that autopilot has removed appears only in the events, so the lookup falls back to them.
     private static string OnlyAbout(string server, string answer)
     {
         JsonNode? explanation = JsonNode.Parse(answer, documentOptions: new() { AllowDuplicateProperties = false });

@@ -7,8 +7,8 @@ using RaftSim.Server;
 namespace RaftSim.Cli.Commands;
 
 /// <summary>
-/// <c>raftsim operator raft</c>: lists and removes servers of the Raft configuration. Its texts are those of Nomad's
-/// commands.
+/// <c>raftsim operator raft</c>: lists and removes servers of the Raft configuration, and transfers leadership. Its output
+/// matches Nomad's commands.
 /// </summary>
 internal static class RaftPeerCommands
 {
@@ -115,7 +115,7 @@ internal static class RaftPeerCommands
         return 0;
     }
 
-    // Nomad's options keep Nomad's answers: a value that fits the option, or that means no server, is sent as it is.
+    // Nomad's options keep Nomad's behavior: a value that is well-formed for the option, or matches no server, is sent unchanged.
     private static string? Named(ParseResult parsed, string failure) =>
         (parsed.GetValue(_server), parsed.GetValue(_id), parsed.GetValue(_address)) switch
         {

@@ -7,8 +7,7 @@ using RaftSim.Runtime;
 namespace RaftSim.Cli.Commands;
 
 /// <summary>
-/// <c>raftsim operator snapshot</c>: saves and restores archives of the replicated state. Its texts are those of
-/// Nomad's commands.
+/// <c>raftsim operator snapshot</c>: saves and restores archives of the replicated state. Its output matches Nomad's commands.
 /// </summary>
 internal static class SnapshotCommands
 {
@@ -39,7 +38,7 @@ internal static class SnapshotCommands
         };
     }
 
-    /// <summary>Returns the path in the only argument.</summary>
+    /// <summary>Returns the file path; requires exactly one argument.</summary>
     public static string FileOf(ParseResult parsed, Terminal terminal) => parsed.GetValue(_file) is [var file]
         ? OptionFile.PathOf(file, terminal.Folder)
         : throw UsageException.Whole("This command takes one argument: <filename>");
@@ -91,7 +90,7 @@ internal static class SnapshotCommands
         return 0;
     }
 
-    // Like Nomad, writes a day of one digit without a leading zero.
+    // Like Nomad, does not zero-pad the day.
     private static string DefaultName(DateTimeOffset now) => string.Create(
         CultureInfo.InvariantCulture, $"nomad-state-{now:yyyyMM}{now.Day}-{now.ToUnixTimeSeconds()}.snap");
 
@@ -111,7 +110,7 @@ internal static class SnapshotCommands
         return 0;
     }
 
-    // Nomad and earlier releases answer only when they have finished.
+    // Nomad and earlier releases send no progress frames: they respond only once the restore is complete.
     private static async Task<string?> FollowAsync(
         HttpResponseMessage reply, TransferProgress progress, CancellationToken cancellation)
     {

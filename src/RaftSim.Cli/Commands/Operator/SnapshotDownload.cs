@@ -5,7 +5,7 @@ using RaftSim.Runtime;
 
 namespace RaftSim.Cli.Commands;
 
-/// <summary>Writes a server's reply to a save into a file, and makes the file durable.</summary>
+/// <summary>Streams the response to a snapshot save request into a file, and makes the file durable.</summary>
 internal sealed class SnapshotDownload(FileStream file, string address, Terminal terminal, TransferProgress progress)
 {
     private const string Stage = "Saving";
@@ -13,8 +13,8 @@ internal sealed class SnapshotDownload(FileStream file, string address, Terminal
     private readonly GrowingFile _growing = new(file);
 
     /// <summary>
-    /// Returns the server's reason for a failure, or <see langword="null"/> for success. Throws
-    /// <see cref="InvalidDataException"/> if the reply is damaged.
+    /// Returns the server's failure reason, or <see langword="null"/> on success. Throws <see cref="InvalidDataException"/> if
+    /// the response is corrupt.
     /// </summary>
     public async Task<string?> ReceiveAsync(HttpResponseMessage reply, CancellationToken cancellation)
     {

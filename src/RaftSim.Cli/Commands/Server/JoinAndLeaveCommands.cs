@@ -6,8 +6,8 @@ using RaftSim.Server;
 namespace RaftSim.Cli.Commands;
 
 /// <summary>
-/// <c>raftsim server join</c>, <c>force-leave</c> and <c>leave</c>. Their texts are those of Nomad's commands, except
-/// for the last one, which uses Consul's.
+/// <c>raftsim server join</c>, <c>force-leave</c> and <c>leave</c>. Their output matches Nomad's commands, except that
+/// <c>leave</c> matches Consul's.
 /// </summary>
 internal static class JoinAndLeaveCommands
 {
@@ -65,7 +65,7 @@ internal static class JoinAndLeaveCommands
 
         static bool HasPort(string text) => text.Contains(':', StringComparison.Ordinal);
 
-        // For Nomad, a word that means no member is a host name.
+        // As in Nomad, an argument that matches no member is treated as a host name.
         string AddressOf(string text)
         {
             ServerChoice choice = new(text, members.Select(KnownServers.LabelOf));
@@ -97,7 +97,7 @@ internal static class JoinAndLeaveCommands
             failure,
             cancellation);
 
-        // As in Nomad, this is no error: a script may repeat the command after the server has gone.
+        // As in Nomad, this is not an error: a script may retry the command after the server was removed.
         if (choice.IsUnknown && members.Length > 0)
         {
             terminal.Error.WriteLine($"Warning: {CommandLine.LineOf(choice.Problem)}");

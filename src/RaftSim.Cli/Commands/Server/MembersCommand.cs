@@ -6,8 +6,7 @@ using RaftSim.Client;
 namespace RaftSim.Cli.Commands;
 
 /// <summary>
-/// <c>raftsim server members</c>: lists the servers that the queried server knows. Its texts are those of Nomad's
-/// command.
+/// <c>raftsim server members</c>: lists the servers that the queried server knows. Its output matches Nomad's command.
 /// </summary>
 internal static class MembersCommand
 {

@@ -61,7 +61,7 @@ internal static class ServerCommand
         await using WebServers webs = new(certificates, access);
         await webs.StartAsync(server, http.ToString(), values, terminal);
 
-        // The server takes requests while it reads its folder, which can take long.
+        // The server accepts requests while it loads its data directory, which can take a long time.
         Task started = server.StartAsync(reload.Interrupted);
         webs.Admit();
         await started;
@@ -77,8 +77,8 @@ internal static class ServerCommand
         _ = IgnoredSettings.WarnOfStoredAsync(values, server, terminal.Time, reload.Interrupted);
         await Ending.WaitAsync(server.Completion, reload.Interrupted);
 
-        // The port closes first, so that clients turn to another server: this one would refuse their requests while it
-        // stops. Requests that are still waiting then are answered once it has stopped.
+        // Closes the HTTP port first, so that clients fail over: this server would reject their requests while it stops. Requests
+        // that are still pending after the drain timeout get their responses once it has stopped.
         Task answered = webs.StopAsync();
         await answered.WaitAsync(_answeredWithin, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await server.StopAsync(CancellationToken.None);

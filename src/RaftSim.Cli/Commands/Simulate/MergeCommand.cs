@@ -5,7 +5,7 @@ using RaftSim.Simulation.Campaigns;
 
 namespace RaftSim.Cli.Commands;
 
-/// <summary><c>raftsim simulate merge</c>: joins the results of several processes or machines into one report.</summary>
+/// <summary><c>raftsim simulate merge</c>: merges the results of several processes or machines into one report.</summary>
 internal static class MergeCommand
 {
     /// <summary>Creates the command.</summary>

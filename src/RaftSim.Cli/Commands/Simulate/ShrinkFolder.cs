@@ -6,8 +6,8 @@ using RaftSim.Simulation.Shrinking;
 namespace RaftSim.Cli.Commands;
 
 /// <summary>
-/// Reduces a failing run to its essential parts, and writes them to a folder: a scenario, a test, a trace and a page
-/// that shows the run.
+/// Shrinks a failing run to a minimal reproduction, and writes it to a directory as a scenario, a test, a trace and a timeline
+/// page.
 /// </summary>
 internal static class ShrinkFolder
 {
@@ -17,7 +17,7 @@ internal static class ShrinkFolder
     public static string Replay(string file, SimulationRequest request) =>
         ThisProgram.With($"simulate --scenario {ThisProgram.Quote(file)}{request.AdjustOption}");
 
-    /// <summary>Creates the folder, if one was requested, before anything runs.</summary>
+    /// <summary>Creates the output directory, if one was requested, before anything runs.</summary>
     public static void Make(string? folder, Terminal terminal)
     {
         try
@@ -33,7 +33,7 @@ internal static class ShrinkFolder
         }
     }
 
-    /// <summary>Shrinks a failed run, if requested, and reports what is left.</summary>
+    /// <summary>Shrinks a failed run, if requested, then writes and prints the result.</summary>
     public static void Fill(SimulationRequest request, SimScenario scenario, SimulationResult result, Terminal terminal)
     {
         if (request.ShrinkFolder is not { } folder)
@@ -69,7 +69,7 @@ internal static class ShrinkFolder
         string hint = request.Adjust is null ? "" : $"# Run this with{request.AdjustOption}.\n";
         File.WriteAllText(Path.Combine(path, $"{name}.scenario"), hint + left.ToScenario());
 
-        // A test could not name the options of such a world.
+        // A generated test could not express the adjusted options of such a world.
         if (request.Adjust is null)
         {
             File.WriteAllText(

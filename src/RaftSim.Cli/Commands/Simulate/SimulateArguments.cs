@@ -10,10 +10,10 @@ namespace RaftSim.Cli.Commands;
 /// <param name="First">The first seed.</param>
 /// <param name="Last">The last seed.</param>
 /// <param name="Servers">The number of servers, or null to let the seed decide.</param>
-/// <param name="Duration">How long faults strike.</param>
+/// <param name="Duration">How long faults are injected.</param>
 /// <param name="Faults">The kinds of faults.</param>
 /// <param name="TraceFile">The file for the trace.</param>
-/// <param name="ShrinkFolder">The folder for the reduced form of a failure.</param>
+/// <param name="ShrinkFolder">The output directory for a shrunk failure.</param>
 internal sealed record SimulationRequest(
     ulong First, ulong Last, int? Servers, Duration Duration, FaultPlan Faults, string? TraceFile, string? ShrinkFolder)
 {
@@ -34,22 +34,22 @@ internal sealed record SimulationRequest(
     /// <summary>Whether the request is for a range of seeds, even if the range has only one.</summary>
     public bool IsRange { get; init; }
 
-    /// <summary>The file for a page that shows the run.</summary>
+    /// <summary>The output file for the HTML timeline.</summary>
     public string? HtmlFile { get; init; }
 
     /// <summary>Whether every world runs a second time, which must give the same trace.</summary>
     public bool Twice { get; init; }
 
-    /// <summary>Whether the servers keep variables, and callers use their locks.</summary>
+    /// <summary>Whether the servers run the variable store, with clients that use its locks.</summary>
     public bool HasVariables { get; init; }
 
     /// <summary>Changes the options of a world; <see langword="null"/> for no change.</summary>
     public Func<SimOptions, SimOptions>? Adjust => HasVariables ? VariableWorld.Adjust : null;
 
-    /// <summary>What a command line needs for <see cref="Adjust"/>.</summary>
+    /// <summary>The command-line option that reproduces <see cref="Adjust"/>.</summary>
     public string AdjustOption => HasVariables ? VariableWorld.Option : "";
 
-    /// <summary>Limits for how long things may take, in a single world or in all worlds of a range together.</summary>
+    /// <summary>Latency bounds, checked for a single world or across all worlds of a range.</summary>
     public IReadOnlyList<Requirement> Requirements { get; init; } = [];
 
     /// <summary>Runs the world of a seed once or twice, as requested.</summary>
@@ -126,7 +126,7 @@ internal sealed record SimulateArguments(
     string? Results,
     bool Variables)
 {
-    /// <summary>Reads the options. If one is invalid, returns false and one line that names the value and the rule.</summary>
+    /// <summary>Parses the options. If one is invalid, returns false and a one-line error with the value and the rule.</summary>
     public bool TryRead(out SimulationRequest request, out string error)
     {
         request = new SimulationRequest(0, 0, null, RaftSim.Duration.Seconds(60), FaultPlan.All, Trace, Shrink)
@@ -256,7 +256,7 @@ internal sealed record SimulateArguments(
         UInt128 StartOf(UInt128 share) => (seeds / count * share) + (seeds % count * share / count);
     }
 
-    /// <summary>Reads <c>A..B</c>, two seeds of which the first is not larger.</summary>
+    /// <summary>Parses an inclusive seed range <c>A..B</c>, where A must not exceed B.</summary>
     public static bool TryReadRange(string text, out ulong first, out ulong last)
     {
         string[] ends = text.Split("..");

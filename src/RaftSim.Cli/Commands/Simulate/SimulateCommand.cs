@@ -10,8 +10,8 @@ using RaftSim.Simulation.Scenarios;
 namespace RaftSim.Cli.Commands;
 
 /// <summary>
-/// <c>raftsim simulate</c>: runs a cluster in virtual time from a seed. Prints the seed, the verdict, the command that
-/// repeats the run, statistics, and finally the trace hash. Exits with 1 if a promise was broken.
+/// <c>raftsim simulate</c>: runs a cluster in virtual time from a seed. Prints the seed, the verdict, the replay command,
+/// statistics, and finally the trace hash. Exits with 1 if an invariant was violated.
 /// </summary>
 public static class SimulateCommand
 {
@@ -56,7 +56,7 @@ public static class SimulateCommand
 
     private static readonly Option<bool> _variables = new("--variables")
     {
-        Description = "Lets the servers keep variables. Callers write them and compete for locks, and their answers are checked.",
+        Description = "Runs the variable store. Clients write variables and compete for locks, and their results are checked.",
     };
 
     private static readonly Option<string?> _trace = new("--trace")
@@ -112,7 +112,7 @@ public static class SimulateCommand
 
     private static readonly Option<string?> _shrink = new("--shrink")
     {
-        Description = "Reduces a failing run to the few decisions that matter, and writes them to a folder: as a scenario, a C# "
+        Description = "Reduces a failing run to the few decisions that matter, and saves them in a directory as a scenario, a C# "
             + "test, a trace and a timeline page.",
         HelpName = "FOLDER",
     };
@@ -257,15 +257,15 @@ public static class SimulateCommand
         return result.Violation is null ? 0 : 1;
     }
 
-    // A world with a function that runs it, the command that runs it again, and its scenario. The function calls its
-    // argument with every further world that it runs afterwards.
+    // A world with its run function, replay command and scenario. Run passes every additional world that it runs (the second run
+    // of --twice) to its callback.
     private sealed record LoneWorld(
         SimWorld World,
         Func<Action<SimWorld>, SimulationResult> Run,
         string Replay,
         Func<SimulationResult, SimScenario> Scenario);
 
-    // If a world hangs, another thread flushes what this writer still has in memory.
+    // Synchronized, because another thread flushes this writer's buffer if a world hangs.
     private static TextWriter? Open(string option, string? file, Terminal terminal) => file is null
         ? null
         : OptionFile.Use(

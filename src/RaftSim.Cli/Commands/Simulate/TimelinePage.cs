@@ -5,8 +5,7 @@ using RaftSim.Simulation.Recording;
 namespace RaftSim.Cli.Commands;
 
 /// <summary>
-/// The file with the page that shows a run. It is opened before anything runs, so that a wrong path is reported at
-/// once.
+/// The output file for a run's HTML timeline. It is opened before anything runs, so that an invalid path is reported immediately.
 /// </summary>
 internal sealed class TimelinePage : IDisposable
 {
@@ -28,7 +27,7 @@ internal sealed class TimelinePage : IDisposable
         : OptionFile.Use("--html", file, terminal.Folder, path => new TimelinePage(file, new StreamWriter(path), terminal));
 
     /// <summary>
-    /// Checks whether a file can be written that may never be needed. Throws the same error as <see cref="Open"/>, and
+    /// Checks that the file is writable, for runs that may never write it. Throws the same error as <see cref="Open"/>, and
     /// leaves no new file behind.
     /// </summary>
     public static void Require(string? file, Terminal terminal)

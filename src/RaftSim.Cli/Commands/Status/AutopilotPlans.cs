@@ -4,13 +4,13 @@ using static System.FormattableString;
 
 namespace RaftSim.Cli.Commands.Status;
 
-/// <summary>Says what autopilot is doing or waiting for.</summary>
+/// <summary>Describes what autopilot is doing or waiting for.</summary>
 internal static partial class AutopilotPlans
 {
-    // Holds the place of a server's name, so that plans for several servers can be compared.
+    // Stands in for the server name, so that the plans of several servers can be compared.
     private const string Place = "\0";
 
-    /// <summary>Returns one sentence for all servers with the same plan; none without a health report.</summary>
+    /// <summary>Returns one sentence per group of servers with the same plan; empty without a health report.</summary>
     public static IReadOnlyList<string> Of(ClusterStatus status)
     {
         if (!status.IsChecked)
@@ -29,7 +29,7 @@ internal static partial class AutopilotPlans
         return plans.Length > 0 ? plans : ["nothing to do"];
     }
 
-    /// <summary>Describes the upgrade that is under way; null if all running servers have one version.</summary>
+    /// <summary>Describes the upgrade in progress; null if all running servers have the same version.</summary>
     public static string? UpgradeOf(ClusterStatus status)
     {
         string[] versions =
@@ -75,7 +75,7 @@ internal static partial class AutopilotPlans
         return explained["Outlook"].Text.Replace($" {name}", $" {Place}", StringComparison.Ordinal);
     }
 
-    // Nomad does not explain itself, but its plain rules follow from the settings.
+    // Nomad has no explain endpoint, but its basic rules can be inferred from the settings.
     private static string Expected(StatusServer server, ClusterStatus status)
     {
         AutopilotConfiguration? settings = status.Answers.Settings;

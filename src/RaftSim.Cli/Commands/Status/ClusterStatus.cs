@@ -3,10 +3,10 @@ using static System.FormattableString;
 
 namespace RaftSim.Cli.Commands.Status;
 
-/// <summary>The verdict on a cluster, and the figures that it rests on.</summary>
+/// <summary>The verdict on a cluster's health, and the numbers that it is based on.</summary>
 internal sealed class ClusterStatus
 {
-    /// <summary>Judges the answers of a server.</summary>
+    /// <summary>Evaluates the responses of one server.</summary>
     public ClusterStatus(StatusAnswers answers)
     {
         Answers = answers;
@@ -21,10 +21,10 @@ internal sealed class ClusterStatus
         };
     }
 
-    /// <summary>The answers.</summary>
+    /// <summary>The responses of the queried server.</summary>
     public StatusAnswers Answers { get; }
 
-    /// <summary>What a suggested command needs at its end to reach the same server; empty if nothing.</summary>
+    /// <summary>The option to append to a suggested command so that it reaches the same server; may be empty.</summary>
     public string AddressOption { get; init; } = "";
 
     /// <summary>The verdict.</summary>
@@ -33,7 +33,7 @@ internal sealed class ClusterStatus
     /// <summary>All servers, the failing ones first.</summary>
     public IReadOnlyList<StatusServer> Servers { get; }
 
-    /// <summary>Those of the Raft configuration.</summary>
+    /// <summary>The servers in the Raft configuration.</summary>
     public IReadOnlyList<StatusServer> Peers { get; }
 
     /// <summary>Whether the leader has reported their health.</summary>
@@ -42,8 +42,8 @@ internal sealed class ClusterStatus
     /// <summary>The name of the leader; null for none.</summary>
     public string? Leader => Answers.Leader.Length > 0 ? NameAt(Answers.Leader) : null;
 
-    /// <summary>The name of the asked server, or words for it.</summary>
-    public string Asked => Answers.Members?.ServerName is { Length: > 0 } name ? name : "the asked server";
+    /// <summary>The name of the queried server, or a generic description if the name is unknown.</summary>
+    public string Asked => Answers.Members?.ServerName is { Length: > 0 } name ? name : "the queried server";
 
     /// <summary>The number of voters; null if the token may not read which servers vote.</summary>
     public int? Voters => Peers.Count == 0 || Peers.Any(static server => server is { Role: "unknown", Health: not "unchecked" })
@@ -85,7 +85,7 @@ internal sealed class ClusterStatus
     private string WhyNoLeader => this switch
     {
         { Answers.Peers.Count: 0 } => $"{Asked} is not part of a cluster",
-        { Answers.Followed.Length: > 0 } => $"{NameAt(Answers.Followed)} was the leader, but does not answer as one",
+        { Answers.Followed.Length: > 0 } => $"{NameAt(Answers.Followed)} was the leader, but does not respond as one",
         { Answers.Members: not null, Quorum: { } quorum } when WorkingVoters < quorum =>
             Invariant($"{Asked} reaches {WorkingVoters} of {Count(Voters ?? 0, "voter")}, and an election needs {quorum}"),
         _ => $"{Asked} knows none",

@@ -3,15 +3,15 @@ using static RaftSim.Cli.Commands.Status.StatusServer;
 
 namespace RaftSim.Cli.Commands.Status;
 
-/// <summary>Says what an operator should do next.</summary>
+/// <summary>Suggests the operator's next steps.</summary>
 internal static class StatusAdvice
 {
-    /// <summary>Returns sentences, the most urgent first; none if all is well.</summary>
+    /// <summary>Returns the suggestions, most urgent first; empty if no action is needed.</summary>
     public static IEnumerable<string> For(ClusterStatus status)
     {
         IEnumerable<string> steps = status.Verdict == Verdict.NoLeader ? WithoutLeader(status) : WithLeader(status);
         return status.Answers.MissingRight is { } right
-            ? steps.Append($"To see more, give -token or NOMAD_TOKEN a valid token with the right {right}.")
+            ? steps.Append($"To see more, give -token or NOMAD_TOKEN a valid token with the permission {right}.")
             : steps;
     }
 
@@ -32,16 +32,16 @@ internal static class StatusAdvice
         {
             return
             [
-                "An election may be under way: ask again in a few seconds.",
-                $"If this lasts, too few voters run, or {status.Asked} is cut off: ask another server with -address.",
+                "An election may be in progress: retry in a few seconds.",
+                $"If this lasts, too few voters run, or {status.Asked} is isolated: query another server with -address.",
             ];
         }
 
         return
         [
             $"Start whichever is stopped: {NamesOf(down)}.",
-            $"If none is, {status.Asked} may be cut off: check the network, and ask another server with -address.",
-            "Only if a majority is lost for good: raftsim help storage recover",
+            $"If none is, {status.Asked} may be isolated: check the network, and query another server with -address.",
+            "Only if a majority is permanently lost: raftsim help storage recover",
         ];
     }
 
@@ -49,7 +49,7 @@ internal static class StatusAdvice
     {
         if (Those(static server => server.IsDown) is [var first, ..] down)
         {
-            yield return $"Start or reconnect {NamesOf(down)}. To remove a server for good: "
+            yield return $"Start or reconnect {NamesOf(down)}. To remove a server permanently: "
                 + $"raftsim server force-leave {ThisProgram.Quote(first.Name)}{status.AddressOption}";
         }
 
@@ -61,10 +61,10 @@ internal static class StatusAdvice
         if (status is { IsChecked: false, Answers.MissingRight: null }
             || Those(static one => one.Health is "unchecked") is not [])
         {
-            yield return "Ask again in a few seconds.";
+            yield return "Retry in a few seconds.";
         }
 
-        // Autopilot calls a cluster healthy as soon as it has removed the failed servers.
+        // Autopilot reports a cluster as healthy as soon as it has removed the failed servers, even with too few voters left.
         if (status is { Verdict: Verdict.Healthy, Voters: < 3 } && Those(static server => server.Role is "non-voter") is [])
         {
             yield return Those(static server => server.Health is "removed") is [_, ..] removed

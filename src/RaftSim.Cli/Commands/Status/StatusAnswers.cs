@@ -3,25 +3,25 @@ using RaftSim.Client;
 
 namespace RaftSim.Cli.Commands.Status;
 
-/// <summary>What one server says about its cluster. A part is null if it was denied, failed or came too late.</summary>
+/// <summary>One server's responses about its cluster. A part is null if its request was denied, failed or timed out.</summary>
 internal sealed record StatusAnswers
 {
-    /// <summary>The beginning of an error's text.</summary>
+    /// <summary>The prefix for error messages.</summary>
     public const string Failure = "Error reading the status: ";
 
-    /// <summary>The Raft address of the server that the asked one follows; empty for none.</summary>
+    /// <summary>The Raft address of the leader according to the queried server's local state; empty for none.</summary>
     public string Followed { get; init; } = "";
 
-    /// <summary>The Raft address of the leader; empty if none answered.</summary>
+    /// <summary>The Raft address of the leader; empty if no leader responded.</summary>
     public string Leader { get; init; } = "";
 
-    /// <summary>The Raft addresses of the configuration, which need no token.</summary>
+    /// <summary>The Raft addresses in the configuration. Reading them needs no token.</summary>
     public IReadOnlyList<string>? Peers { get; init; }
 
-    /// <summary>The asked server's copy of the Raft configuration.</summary>
+    /// <summary>The queried server's copy of the Raft configuration.</summary>
     public RaftConfiguration? Raft { get; init; }
 
-    /// <summary>The members that the asked server knows.</summary>
+    /// <summary>The members that the queried server knows.</summary>
     public MemberList? Members { get; init; }
 
     /// <summary>The autopilot settings.</summary>
@@ -33,16 +33,16 @@ internal sealed record StatusAnswers
     /// <summary>Autopilot's explanation, which Nomad does not have.</summary>
     public JsonFields? Explanation { get; init; }
 
-    /// <summary>The consensus engine of the asked server, which Nomad does not report.</summary>
+    /// <summary>The consensus engine of the queried server, which Nomad does not report.</summary>
     public string? Engine { get; init; }
 
-    /// <summary>The right that the token lacks for the most useful part; null if it has it.</summary>
+    /// <summary>The permission that the token lacks for the most useful request; null if it was not denied.</summary>
     public string? MissingRight { get; init; }
 
-    /// <summary>Asks a server. Throws <see cref="UsageException"/> if it does not answer at all.</summary>
+    /// <summary>Queries a server. Throws <see cref="UsageException"/> if it does not respond at all.</summary>
     /// <param name="client">The client.</param>
-    /// <param name="timeout">The time for its first answer, and again for all the others.</param>
-    /// <param name="cancellation">Ends the requests.</param>
+    /// <param name="timeout">The timeout for the first request, and again for the others, which run concurrently.</param>
+    /// <param name="cancellation">Cancels the requests.</param>
     public static async Task<StatusAnswers> AskAsync(OperatorClient client, TimeSpan timeout, CancellationToken cancellation)
     {
         await client.ChooseServerAsync(timeout, cancellation);
@@ -54,7 +54,7 @@ internal sealed record StatusAnswers
                 Failure + (first.Status == 200 ? $"{client.Address} did not respond like a RaftSim server" : first.Problem));
         }
 
-        // A server without a leader would hold a request for the leader for seconds.
+        // Skips requests that need the leader if the server knows none, because they would block for seconds.
         bool follows = followed.Length > 0;
         Task<ApiReply> leader = GetAsync("/v1/status/leader", follows);
         Task<ApiReply> health = GetAsync(ClusterHealth.Path, follows);

@@ -3,7 +3,7 @@ using RaftSim.Cli.Api;
 
 namespace RaftSim.Cli.Commands.Status;
 
-/// <summary><c>raftsim status</c>: shows how a cluster is, and what to do if something is wrong.</summary>
+/// <summary><c>raftsim status</c>: shows a cluster's health, and what to do if something is wrong.</summary>
 internal static class StatusCommand
 {
     private const string DefaultTimeout = "3s";

@@ -4,15 +4,15 @@ using System.Text.Json.Nodes;
 
 namespace RaftSim.Cli.Commands.Status;
 
-/// <summary>The status as one JSON object, which always has all its members.</summary>
+/// <summary>Formats the status as one JSON object, in which every property is always present.</summary>
 internal static class StatusJson
 {
     private static readonly JsonSerializerOptions _readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>Describes a cluster.</summary>
+    /// <summary>Returns the JSON for a cluster's status.</summary>
     public static string Of(ClusterStatus status) => Write(status.Verdict, status.Summary, status);
 
-    /// <summary>Says that the server did not answer.</summary>
+    /// <summary>Returns the JSON for a server that did not respond.</summary>
     public static string OfFailure(string error) => Write(Verdict.Unknown, error, null);
 
     private static string Write(Verdict verdict, string summary, ClusterStatus? status) => new JsonObject

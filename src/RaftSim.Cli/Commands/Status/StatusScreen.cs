@@ -4,7 +4,7 @@ using static System.FormattableString;
 
 namespace RaftSim.Cli.Commands.Status;
 
-/// <summary>Prints the status on one screen, or with <paramref name="isWhole"/> without leaving anything out.</summary>
+/// <summary>Prints the status so that it fits on one screen, or in full with <paramref name="isWhole"/>.</summary>
 internal sealed class StatusScreen(Terminal terminal, bool isWhole)
 {
     // One line of 24 stays free for the prompt.
@@ -13,7 +13,7 @@ internal sealed class StatusScreen(Terminal terminal, bool isWhole)
 
     private readonly int _width = Math.Clamp(terminal.Display?.Profile.Width ?? 0, 80, 100);
 
-    /// <summary>Prints it.</summary>
+    /// <summary>Prints the verdict, the details, the server table and the next steps.</summary>
     public void Print(ClusterStatus status)
     {
         string[] verdict = [.. Lines([status.Summary], _width, 2)];

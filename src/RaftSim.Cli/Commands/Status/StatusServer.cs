@@ -2,7 +2,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Cli.Commands.Status;
 
-/// <summary>A server as <c>raftsim status</c> shows it. Roles and health are the words that it prints.</summary>
+/// <summary>A server as <c>raftsim status</c> shows it. Role and health are the strings that it prints.</summary>
 /// <param name="Label">Its id, name and address.</param>
 /// <param name="Role">leader, voter, non-voter, replica, none outside the Raft configuration, or unknown.</param>
 /// <param name="Health">
@@ -11,7 +11,7 @@ namespace RaftSim.Cli.Commands.Status;
 /// </param>
 internal sealed record StatusServer(ServerLabel Label, string Role, string Health)
 {
-    /// <summary>Its name, or its address if it has no name of its own. Commands accept both.</summary>
+    /// <summary>Its name, or its address if it has no unique name. Commands accept both.</summary>
     public string Name { get; init; } = "";
 
     /// <summary>Its version; empty if it is not known.</summary>
@@ -20,7 +20,7 @@ internal sealed record StatusServer(ServerLabel Label, string Role, string Healt
     /// <summary>The number of entries by which it trails the leader; null if that is not known.</summary>
     public long? Lag { get; init; }
 
-    /// <summary>The time since it heard the leader; null if that is not known.</summary>
+    /// <summary>The time since it last heard from the leader; null if that is not known.</summary>
     public Duration? Contact { get; init; }
 
     /// <summary>Whether it is in the Raft configuration.</summary>
@@ -29,10 +29,10 @@ internal sealed record StatusServer(ServerLabel Label, string Role, string Healt
     /// <summary>Whether it is known to have a vote.</summary>
     public bool IsVoter => Role is "leader" or "voter";
 
-    /// <summary>Whether it is in the Raft configuration, and silent.</summary>
+    /// <summary>Whether it is in the Raft configuration, but has failed, has left or is unreachable.</summary>
     public bool IsDown => Health is "failed" or "left" or "unreachable";
 
-    /// <summary>Whether it is in the Raft configuration, and something is wrong with it.</summary>
+    /// <summary>Whether it is in the Raft configuration, and has a health problem.</summary>
     public bool IsFailing => IsPeer && Health is not ("healthy" or "alive" or "unknown");
 
     /// <summary>Lists as many names as fit into a width, but at least one, and counts the others.</summary>

@@ -5,7 +5,9 @@ using RaftSim.Server;
 
 namespace RaftSim.Cli.Commands.Status;
 
-/// <summary>Joins what Raft, the membership and the health report say about each server. Any of them may be missing.</summary>
+/// <summary>
+/// Merges each server's data from the Raft configuration, the member list and the health report. Any of them may be missing.
+/// </summary>
 internal sealed class StatusServers(StatusAnswers answers)
 {
     private readonly IReadOnlyList<ClusterMember> _members = answers.Members?.Members ?? [];
@@ -44,7 +46,7 @@ internal sealed class StatusServers(StatusAnswers answers)
             Version = member.Tag("build"),
         };
 
-    // The health report is some seconds old, so it only describes the servers, and lists them as a last resort.
+    // The health report is a few seconds stale, so it only adds details; it supplies the list of servers only as a last resort.
     private IEnumerable<RaftPeer> Peers()
     {
         IEnumerable<RaftPeer> judged = _health.Select(static one => one.Peer);
@@ -84,13 +86,13 @@ internal sealed class StatusServers(StatusAnswers answers)
         };
         server = server with { Health = HealthOf(server, health, member?.Status) };
 
-        // The figures of a silent server are those of its last answer.
+        // The stats of a server that is down date from its last response, so its last contact is stale.
         return server.IsDown ? server with { Contact = null } : server;
     }
 
     private string HealthOf(StatusServer server, PeerHealth? health, string? ownStatus)
     {
-        // The leader's view counts, because the asked server may be the one with the bad connection.
+        // The leader's view takes precedence, because the queried server may be the one with the bad connection.
         string? status = health?.Status ?? ownStatus;
         return (status, health?.IsHealthy) switch
         {

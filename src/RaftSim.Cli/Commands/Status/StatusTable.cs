@@ -10,14 +10,16 @@ internal static class StatusTable
 
     private static readonly string[] _titles = ["Server", "Role", "Version", "Health", "Lag", "Contact"];
 
-    /// <summary>Returns the titles and a row for each server, with nothing left out.</summary>
+    /// <summary>Returns the header and one row for each server, with all columns.</summary>
     public static string[][] Whole(IReadOnlyList<StatusServer> servers) =>
     [
         [.. _titles, "Address", "ID"],
         .. servers.Select(static server => (string[])[server.Name, .. Cells([server]), server.Label.Address, server.Label.Id]),
     ];
 
-    /// <summary>Returns the titles and rows that fit into a space. A shared row has the worst figures of its servers.</summary>
+    /// <summary>
+    /// Returns the header and rows that fit the given size. A shared row shows the worst values of its servers.
+    /// </summary>
     public static string[][] Within(IReadOnlyList<StatusServer> servers, int width, int height)
     {
         StatusServer[][] groups = Group(servers, height - 1);
@@ -64,7 +66,7 @@ internal static class StatusTable
         return new Duration(time.Nanos / unit * unit).ToString();
     }
 
-    // Names of one cluster differ at their beginning or at their end.
+    // Elides the middle, because the names in a cluster differ at the beginning or the end.
     private static string Cut(string text, int width) => PlainText.Cell(text) switch
     {
         var plain when plain.Length > width => $"{plain[..(width / 2)]}…{plain[^((width - 1) / 2)..]}",

@@ -1,17 +1,17 @@
 namespace RaftSim.Cli.Commands.Status;
 
-/// <summary>How a cluster is. The values are the exit codes of <c>raftsim status</c>.</summary>
+/// <summary>The overall health of a cluster. The values are the exit codes of <c>raftsim status</c>.</summary>
 internal enum Verdict
 {
     /// <summary>It has a leader, and all servers of the Raft configuration are healthy.</summary>
     Healthy = 0,
 
-    /// <summary>The server did not answer, or did not say enough.</summary>
+    /// <summary>The server did not respond, or did not report enough to decide.</summary>
     Unknown = 1,
 
     /// <summary>It has a leader, but not all servers are healthy.</summary>
     Degraded = 2,
 
-    /// <summary>The asked server reaches no leader.</summary>
+    /// <summary>The queried server cannot reach a leader.</summary>
     NoLeader = 3,
 }

@@ -2,12 +2,12 @@ using System.CommandLine;
 
 namespace RaftSim.Cli.Commands;
 
-/// <summary><c>raftsim storage</c>: tools for the data folder of a stopped server.</summary>
+/// <summary><c>raftsim storage</c>: tools for the data directory of a stopped server.</summary>
 internal static class StorageCommand
 {
     private static readonly Option<string?> _folder = new("--data-dir")
     {
-        Description = "The folder of one server, such as ./raftsim-data/s1.",
+        Description = "The data directory of one server, such as ./raftsim-data/s1.",
         HelpName = "DIR",
     };
 

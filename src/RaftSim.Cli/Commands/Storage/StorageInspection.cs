@@ -5,7 +5,7 @@ using RaftSim.Storage;
 
 namespace RaftSim.Cli.Commands;
 
-/// <summary><c>raftsim storage inspect</c>: shows the contents of a data folder.</summary>
+/// <summary><c>raftsim storage inspect</c>: shows the contents of a data directory.</summary>
 internal static class StorageInspection
 {
     /// <summary>Runs the command.</summary>
@@ -58,7 +58,7 @@ internal static class StorageInspection
 /// <summary>The parts of a log that are shown.</summary>
 /// <param name="Log">The log.</param>
 /// <param name="Reading">The segments, snapshot and state that were read.</param>
-/// <param name="Contents">The meaning of what was read.</param>
+/// <param name="Contents">The decoded contents of the log.</param>
 /// <param name="Listed">The entries to list, or <see langword="null"/> if none were requested.</param>
 internal sealed record StoredLogView(
     StoredLog Log, LogReading Reading, LogContents Contents, IReadOnlyList<LogEntry>? Listed)

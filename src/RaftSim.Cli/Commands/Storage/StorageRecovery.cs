@@ -19,11 +19,11 @@ internal static class StorageRecovery
     private const string Price = """
         Risks:
           1. Entries that were acknowledged by servers that are gone, and that are not in this log, are lost.
-          2. Entries of this log that were never committed become committed, even if their callers received
+          2. Entries of this log that were never committed become committed, even if their clients received
              an error.
           3. A server that is removed must never be started with its old data folder again: such servers may elect
              a second leader (split brain), or overwrite what the others have written.
-             Empty its folder first: then it joins as a new server.
+             Empty its directory first: then it joins as a new server.
           4. Recover only one server, the one with the longest log: the highest term of the last entry,
              and among servers with that term, the highest index. Compare the "Last entry" lines of
              `raftsim storage inspect --data-dir DIR` on all remaining servers.
@@ -37,11 +37,10 @@ internal static class StorageRecovery
             throw new UsageException("--peers: must be given");
         }
 
-        // For a folder that cannot be recovered, this reports the same error as the other tools.
+        // For a directory that cannot be recovered, this reports the same error as the other tools.
         log.Read();
 
-        // From here on no other process can change the folder, so the recovery is written to the same state that it was
-        // planned for.
+        // From here on no other process can modify the directory, so the recovery applies to the state that it was planned for.
         using DataFolder folder = log.OpenToAppend();
         (LogReading reading, LogContents contents) = log.Read(folder);
         IEnumerable<string> items = peers.Split(',', StringSplitOptions.TrimEntries)
@@ -81,12 +80,12 @@ internal static class StorageRecovery
         }
 
         terminal.Out.WriteLine($"Done: entry {plan.Index} of term {plan.Term} is durable. Start the remaining servers. To add "
-            + "others, empty their folders and list all servers in --peers.");
+            + "others, empty their directories and list all servers in --peers.");
         return 0;
     }
 
-    // Returns NAME=ADDRESS for a name or an id. A log has only the names of servers that joined by request, so the name of the
-    // folder also means its owner, which must be in the list anyway.
+    // Resolves a name or an id to NAME=ADDRESS. The log stores names only for servers that joined by request, so the directory
+    // name is also accepted as an alias for its owner, which must be in the list anyway.
     private static string WithAddress(
         string item, Configuration configuration, ServerId owner, string folder, Func<string, Exception> wrong)
     {
@@ -129,7 +128,7 @@ internal static class StorageRecovery
     private static void Explain(
         MembershipRecovery plan, LogIndex last, IReadOnlyList<ListedPeer> listed, string folder, TextWriter output)
     {
-        output.WriteLine($"The folder {folder} belongs to server {plan.Self.Id} at {plan.Self.Address}.");
+        output.WriteLine($"The directory {folder} belongs to server {plan.Self.Id} at {plan.Self.Address}.");
         if (plan.After.TryFind(plan.Self.Id, out ConfiguredServer self) && self.Address != plan.Self.Address)
         {
             output.WriteLine($"It moves to {self.Address}.");

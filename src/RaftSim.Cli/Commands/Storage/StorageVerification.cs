@@ -5,7 +5,7 @@ using RaftSim.Storage;
 namespace RaftSim.Cli.Commands;
 
 /// <summary>
-/// <c>raftsim storage verify</c>: checks whether a server would start from a folder and could use every entry in it.
+/// <c>raftsim storage verify</c>: checks whether a server would start from a data directory and could use every entry in it.
 /// </summary>
 internal static class StorageVerification
 {
@@ -34,8 +34,7 @@ internal static class StorageVerification
     }
 
     /// <summary>
-    /// Describes everything in a folder that a server repairs automatically at its start, without losing anything, and what
-    /// only the server can check.
+    /// Lists what the server repairs automatically at startup without data loss, and what only the server can check.
     /// </summary>
     public static IEnumerable<string> Notes(StoredLog log, LogReading reading, LogContents contents)
     {

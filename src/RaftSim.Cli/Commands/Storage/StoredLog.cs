@@ -7,7 +7,7 @@ using RaftSim.Storage;
 namespace RaftSim.Cli.Commands;
 
 /// <summary>
-/// The log in the folder that the user gave to a command. Every problem with it is reported in one line.
+/// The log in the data directory that the user passed to a command. Every problem with it is reported as a one-line error.
 /// </summary>
 internal sealed class StoredLog
 {
@@ -18,7 +18,7 @@ internal sealed class StoredLog
     private readonly bool _isDotNext;
     private long _toldAt;
 
-    /// <summary>Takes the path of the folder as the user typed it.</summary>
+    /// <summary>Takes the path of the data directory as the user typed it.</summary>
     public StoredLog(Terminal terminal, string? folder)
     {
         if (string.IsNullOrEmpty(folder))
@@ -40,7 +40,7 @@ internal sealed class StoredLog
         }
     }
 
-    /// <summary>The full path of the folder.</summary>
+    /// <summary>The full path of the data directory.</summary>
     public string Folder { get; }
 
     /// <summary>After a read: DotNext's log; <see langword="null"/> with the built-in engine.</summary>
@@ -55,8 +55,8 @@ internal sealed class StoredLog
     public DataFolder OpenToAppend() => DataFolder.OpenToAppend(ServerFolder);
 
     /// <summary>
-    /// Reads the log and interprets it, without changing anything. Throws <see cref="UsageException"/> if a server
-    /// would refuse the log, or would stop at one of its entries.
+    /// Reads and decodes the log without modifying it. Throws <see cref="UsageException"/> if a server would reject the log, or
+    /// would stop at one of its entries.
     /// </summary>
     public (LogReading Reading, LogContents Contents) Read()
     {
@@ -64,7 +64,7 @@ internal sealed class StoredLog
         return Read(folder);
     }
 
-    /// <summary>Does the same for a folder that is already open.</summary>
+    /// <summary>Reads and decodes the log of a data directory that is already open.</summary>
     public (LogReading Reading, LogContents Contents) Read(DataFolder folder)
     {
         LogReading reading = folder.ReadOutline(TellProgress);
@@ -111,7 +111,7 @@ internal sealed class StoredLog
             .Order(StringComparer.Ordinal)];
         if (servers.Length > 0)
         {
-            return $"must be the folder of one server, such as {Path.Combine(_given, Path.GetFileName(servers[0]))}";
+            return $"must be the directory of one server, such as {Path.Combine(_given, Path.GetFileName(servers[0]))}";
         }
 
         return Directory.EnumerateFileSystemEntries(Folder).Any()

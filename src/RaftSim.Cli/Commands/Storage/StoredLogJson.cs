@@ -8,7 +8,7 @@ using RaftSim.Storage;
 
 namespace RaftSim.Cli.Commands;
 
-/// <summary>Writes a log as JSON: one object in one line, with its members always in the same order.</summary>
+/// <summary>Writes a log as a single-line JSON object with a fixed property order.</summary>
 internal static class StoredLogJson
 {
     /// <summary>Returns the JSON of a log.</summary>

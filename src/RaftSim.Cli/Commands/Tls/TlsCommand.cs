@@ -6,7 +6,7 @@ using RaftSim.Cli.Certificates;
 
 namespace RaftSim.Cli.Commands;
 
-/// <summary><c>raftsim tls</c>: makes certificates, with the options and file names of Nomad's commands.</summary>
+/// <summary><c>raftsim tls</c>: generates certificates, with the options and file names of Nomad's commands.</summary>
 internal static class TlsCommand
 {
     private const int DaysMax = 36_500;
@@ -47,18 +47,18 @@ internal static class TlsCommand
     };
 
     private static readonly Option<string?> _ca = ApiOptions.Value(
-        "ca", "FILE", $"The certificate of the authority. [default: {CertificateFiles.Authority}.pem]");
+        "ca", "FILE", $"The CA certificate. [default: {CertificateFiles.Authority}.pem]");
 
     private static readonly Option<string?> _key = ApiOptions.Value(
-        "key", "FILE", $"The key of the authority. [default: {CertificateFiles.Authority}-key.pem]");
+        "key", "FILE", $"The CA's private key. [default: {CertificateFiles.Authority}-key.pem]");
 
     /// <summary>Creates the command.</summary>
     public static Command Create(Terminal terminal)
     {
-        Command authority = new("create", "Creates a certificate authority: two files in the current folder.\n\n"
+        Command authority = new("create", "Creates a certificate authority: two files in the current directory.\n\n"
             + "Example:\n  raftsim tls ca create") { _commonName, _caDays };
         authority.SetAction(parsed => CreateAuthority(parsed, terminal));
-        Command certificate = new("create", "Creates a certificate signed by the authority: two files in the current folder.\n\n"
+        Command certificate = new("create", "Creates a certificate signed by the CA: two files in the current directory.\n\n"
             + "Examples:\n"
             + "  raftsim tls cert create -server -additional-ipaddress 10.0.0.1\n"
             + "  raftsim tls cert create -cli")
@@ -93,7 +93,7 @@ internal static class TlsCommand
         ? ip
         : throw new UsageException($"{_addresses.Name} {text}: must be an IP address");
 
-    // Only the first word of a name can be a wildcard.
+    // Only the first label of a host name can be a wildcard.
     private static void RequireHost(string option, string value, string host, string rule)
     {
         if (Uri.CheckHostName(host.StartsWith("*.", StringComparison.Ordinal) ? host[2..] : host) != UriHostNameType.Dns)

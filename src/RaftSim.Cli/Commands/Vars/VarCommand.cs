@@ -17,7 +17,7 @@ internal static class VarCommand
     {
         return new Command(
             Name, "Stores, reads, watches and locks variables.\n\n"
-                + "A variable has a path and items, each a key with a text. The servers do not encrypt them on disk.\n\n"
+                + "A variable has a path and items, each a key with a string value. The servers do not encrypt them on disk.\n\n"
                 + "Examples:\n"
                 + "  raftsim var put app/db host=db1 port=5432\n"
                 + "  raftsim var get app/db")
@@ -131,10 +131,10 @@ internal static class VarCommand
             Arity = ArgumentArity.OneOrMore,
         },
         Value("ttl", "DURATION", "How long the lock lasts without a renewal, from 10s to 24h. The default is 15s."),
-        Value("delay", "DURATION", "How long an expired lock stays taken. The default is 15s."),
-        Flag("early-return", "Ends with exit code 0, without running the command, if the lock is taken."),
+        Value("delay", "DURATION", "How long an expired lock stays unavailable. The default is 15s."),
+        Flag("early-return", "Exits with code 0, without running the command, if the lock is held."),
         Value("backoff", "DURATION", "The longest wait between attempts to get the lock. The default is 1.1 times -ttl."),
-        Value("max-retry", "N", "Repeats a failed request at most N times. By default, only time limits the retries."),
+        Value("max-retry", "N", "Retries a failed request at most N times. By default, only time limits the retries."),
         new Option<bool>("--shell")
         {
             Description = "Runs the command with $SHELL, which is the default. -shell=false passes the arguments unchanged.",
@@ -152,11 +152,11 @@ internal static class VarCommand
     private static Option<string?> CheckIndex() =>
         Value("check-index", "INDEX", "Acts only if the variable has this index; 0 means that it must not exist.");
 
-    private static Option<bool> Verbose() => Flag("verbose", "Reports each step on the error output.");
+    private static Option<bool> Verbose() => Flag("verbose", "Reports each step on standard error.");
 }
 
-/// <summary>What one run of a <c>var</c> command works with.</summary>
+/// <summary>The context of one invocation of a <c>var</c> command.</summary>
 /// <param name="Options">Its options and arguments.</param>
 /// <param name="Client">Its connection to the cluster.</param>
-/// <param name="Terminal">Its process.</param>
+/// <param name="Terminal">Its console and process environment.</param>
 internal sealed record VarRun(VarOptions Options, ClusterClient Client, Terminal Terminal);

@@ -8,7 +8,7 @@ using RaftSim.Http.Access.Policies;
 namespace RaftSim.Cli.Commands.Vars;
 
 /// <summary>Reads a variable from arguments, files and the standard input.</summary>
-/// <param name="terminal">The input and the current folder.</param>
+/// <param name="terminal">Provides standard input and the current directory.</param>
 /// <param name="format">The value of <c>-in</c>, if it was given.</param>
 /// <param name="space">The value of <c>-namespace</c>, if it was given.</param>
 internal sealed class VarInput(Terminal terminal, string? format, string? space)
@@ -28,7 +28,7 @@ internal sealed class VarInput(Terminal terminal, string? format, string? space)
         _ => HclText.Read(text.Replace("\r\n", "\n", StringComparison.Ordinal)).Aggregate(new VarData(), With),
     };
 
-    /// <summary>Reads PATH, a specification, or both from the first arguments, and removes those.</summary>
+    /// <summary>Dequeues PATH, a specification, or both from the front of the arguments.</summary>
     public VarData TakeVariable(Queue<string> arguments)
     {
         string? path = IsReference(arguments.Peek()) ? null : VarData.CleanPath(arguments.Dequeue());
@@ -41,7 +41,7 @@ internal sealed class VarInput(Terminal terminal, string? format, string? space)
                 : throw new UsageException("the specification has no path: add one, or give PATH before it")),
         };
 
-        // The index of a specification is that of the variable which it names.
+        // A specification's index applies only to the path and namespace in that specification.
         bool isSame = (path is null || string.Equals(path, given.Path, StringComparison.Ordinal))
             && string.Equals(variable.Namespace, given.Namespace, StringComparison.Ordinal);
         return isSame ? variable : variable with { ModifyIndex = 0 };
@@ -78,7 +78,7 @@ internal sealed class VarInput(Terminal terminal, string? format, string? space)
         }
         catch (JsonException e)
         {
-            // The message of .NET names its own types, and may quote a secret.
+            // .NET's message mentions internal type names and may quote a secret.
             throw new FormatException(
                 $"line {(e.LineNumber ?? 0) + 1}, column {(e.BytePositionInLine ?? 0) + 1}: expected JSON such as "
                     + (typeof(T) == typeof(VarData) ? """{"Items":{"KEY":"VALUE"}}; HCL needs -in hcl""" : """{"KEY":"VALUE"}"""),
@@ -149,7 +149,7 @@ internal sealed class VarInput(Terminal terminal, string? format, string? space)
         return ReadDocument(reference, text => string.IsNullOrWhiteSpace(text) ? new() : Parse(text, isHcl));
     }
 
-    // Unlike a value, a document may have any encoding that a byte order mark names.
+    // Unlike an item value, a document may be UTF-16 if it starts with a byte order mark.
     private T ReadDocument<T>(string reference, Func<string, T> parse)
     {
         byte[] bytes = ReadBytes(reference);
@@ -184,7 +184,7 @@ internal sealed class VarInput(Terminal terminal, string? format, string? space)
     {
         _hasReadInput = _hasReadInput ? throw new UsageException("\"-\": the standard input can be read only once") : true;
 
-        // A reader would drop a byte order mark, and replace what is not UTF-8.
+        // Read raw bytes: a StreamReader would drop a byte order mark and replace invalid UTF-8.
         return terminal.In is StreamReader piped ? ReadAll(piped.BaseStream) : Encoding.UTF8.GetBytes(terminal.In.ReadToEnd());
     }
 }

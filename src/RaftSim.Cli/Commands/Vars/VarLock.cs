@@ -5,14 +5,14 @@ using RaftSim.Client;
 namespace RaftSim.Cli.Commands.Vars;
 
 /// <summary>
-/// <c>raftsim var lock</c>. The command gets SIGTERM when the lock reports its loss, and SIGKILL before it expires.
+/// <c>raftsim var lock</c>. The command gets SIGTERM when the lock is reported lost, and SIGKILL before the lock expires.
 /// </summary>
 internal static class VarLock
 {
-    /// <summary>The beginning of an error's text.</summary>
+    /// <summary>The prefix of error messages.</summary>
     public const string Failure = "Lock error: ";
 
-    // The part of the TTL after which the command gets SIGKILL.
+    // The fraction of the TTL after which the command gets SIGKILL.
     private const double KillAt = 0.9;
 
     /// <summary>Runs the command under the lock, and returns its exit code.</summary>

@@ -5,7 +5,7 @@ using RaftSim.Client;
 
 namespace RaftSim.Cli.Commands.Vars;
 
-/// <summary>The options and arguments of one run of a <c>var</c> command. An invalid value is an error that names it.</summary>
+/// <summary>The options and arguments of one <c>var</c> invocation. An invalid value causes an error that names it.</summary>
 internal sealed class VarOptions(ParseResult parsed, Terminal terminal)
 {
     /// <summary>All arguments that are not options.</summary>
@@ -18,7 +18,7 @@ internal sealed class VarOptions(ParseResult parsed, Terminal terminal)
     /// <summary>The index of <c>-check-index</c>.</summary>
     public ulong? CheckIndex => Number("check-index", ulong.MaxValue);
 
-    /// <summary>Creates an option whose value is one of some words.</summary>
+    /// <summary>Creates an option with a fixed set of values.</summary>
     public static Option<string?> Choice(string name, string description, params string[] words)
     {
         Option<string?> option = ApiOptions.Value(name, string.Join('|', words), description);
@@ -26,10 +26,10 @@ internal sealed class VarOptions(ParseResult parsed, Terminal terminal)
         return option;
     }
 
-    /// <summary>Creates an option of Nomad's that exists only to be refused by its name.</summary>
+    /// <summary>Creates a hidden placeholder for an unsupported Nomad option, so that the error can name it.</summary>
     public static Option<string?> Refused(string name) => new("--" + name) { Hidden = true };
 
-    /// <summary>Refuses what Nomad's commands have and these lack, and a namespace that the command cannot use.</summary>
+    /// <summary>Rejects unsupported Nomad options, and a wildcard namespace outside <c>var list</c>.</summary>
     public void Check()
     {
         if (Text("template") is not null || Text("out") is "go-template")
@@ -61,10 +61,10 @@ internal sealed class VarOptions(ParseResult parsed, Terminal terminal)
             ? throw new UsageException($"-{name} \"{word}\": must be {string.Join(", ", words[..^1])} or {words[^1]}")
             : word;
 
-    /// <summary>Returns the format of the output. By default, a file or a program gets JSON.</summary>
+    /// <summary>Returns the output format. Redirected output defaults to JSON.</summary>
     public string Format(string onTerminal) => Word("out") ?? (terminal.Display is null ? "json" : onTerminal);
 
-    /// <summary>Returns a whole number.</summary>
+    /// <summary>Returns the value of a non-negative integer option.</summary>
     public ulong? Number(string name, ulong most) => Text(name) switch
     {
         null => null,
@@ -73,7 +73,7 @@ internal sealed class VarOptions(ParseResult parsed, Terminal terminal)
         string text => throw new UsageException($"-{name} \"{text}\": must be a whole number from 0 to {most}"),
     };
 
-    /// <summary>Returns a duration, from the option or else from a fallback text.</summary>
+    /// <summary>Parses a duration from the option, or from the fallback string if the option is missing.</summary>
     public Duration? Span(string name, string? otherwise = null) => (Text(name) ?? otherwise) switch
     {
         null or "" => null,
@@ -85,7 +85,7 @@ internal sealed class VarOptions(ParseResult parsed, Terminal terminal)
     /// <summary>Returns a reader of specifications and items.</summary>
     public VarInput Input() => new(terminal, Word("in"), Text("namespace"));
 
-    /// <summary>Prints a line on the error output if <c>-verbose</c> is given.</summary>
+    /// <summary>Prints a line to standard error if <c>-verbose</c> is set.</summary>
     public void Explain(string line)
     {
         if (Flag("verbose"))

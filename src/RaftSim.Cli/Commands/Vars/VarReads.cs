@@ -66,7 +66,7 @@ internal sealed class VarReads(VarRun run)
         return 0;
     }
 
-    /// <summary>Prints each change until the user interrupts, or the program that reads the output has ended.</summary>
+    /// <summary>Prints each change until the user interrupts or the reader of the output pipe exits.</summary>
     public async Task<int> WatchAsync()
     {
         string format = run.Options.Format(onTerminal: "table");
@@ -90,7 +90,7 @@ internal sealed class VarReads(VarRun run)
 
     private static string Lacks(string key) => $"Variable does not contain \"{key}\" item";
 
-    // What must differ for a variable to be printed again.
+    // The variable is printed again only when this key changes.
     private (string? Item, string? Change) GistOf(VarData? variable) => run.Options.Text("item") is { } key
         ? (variable?.Items?.GetValueOrDefault(key), null)
         : (null, (variable?.ModifyIndex, variable?.ModifyTime).ToString());

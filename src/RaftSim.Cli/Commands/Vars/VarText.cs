@@ -7,19 +7,19 @@ using RaftSim.Server;
 
 namespace RaftSim.Cli.Commands.Vars;
 
-/// <summary>Prints variables in the forms of Nomad's commands.</summary>
+/// <summary>Prints variables in the output formats of Nomad's commands.</summary>
 internal static partial class VarText
 {
     private static readonly Comparer<byte[]> _byBytes = Comparer<byte[]>.Create(static (a, b) => a.AsSpan().SequenceCompareTo(b));
 
-    // Characters that cannot be seen, and a ${ after which HCL would not read escapes, or not find the end of the string.
+    // Invisible characters, and a ${ after which HCL would ignore escapes or miss the end of the string.
     [GeneratedRegex(@"[\p{Z}\p{Cf}-[ ]]|\$(?=\{(?![\w .-]*\}))", RegexOptions.None, matchTimeoutMilliseconds: -1)]
     private static partial Regex SpecialInHcl { get; }
 
     [GeneratedRegex(@"^(?!(true|false)\z)[\p{L}_][\p{L}\d_.-]*\z", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: -1)]
     private static partial Regex HclName { get; }
 
-    /// <summary>Returns the output for values: a file or a program gets them exactly, a terminal with escapes.</summary>
+    /// <summary>Returns the writer for values: verbatim if output is redirected, escaped on a terminal.</summary>
     public static TextWriter Exact(Terminal terminal) =>
         terminal.Display is null ? PlainText.Unguard(terminal.Out) : terminal.Out;
 
@@ -36,11 +36,11 @@ internal static partial class VarText
         }
     }
 
-    /// <summary>Returns a variable as a list shows it: Nomad's command orders the members by their names there.</summary>
+    /// <summary>Returns a variable as a list entry. Nomad's <c>var list</c> sorts the JSON members by name.</summary>
     public static object Listed(VarData variable) => Ordered(MembersOf(variable));
 
     /// <summary>
-    /// Returns a variable, <see cref="Members"/> or an array in Go's layout. That is one line if the indentation is empty.
+    /// Formats a variable, <see cref="Members"/> or an array as JSON in Go's layout; on one line if the indent is empty.
     /// </summary>
     public static string Json(object? value, string indent, string margin = "")
     {
@@ -61,7 +61,7 @@ internal static partial class VarText
             $"{ends[0]}{line}{inner}{string.Join($",{line}{inner}", parts)}{line}{margin}{ends[1]}";
     }
 
-    /// <summary>Returns a variable as a specification that <c>var put</c> reads back exactly.</summary>
+    /// <summary>Formats a variable as an HCL specification that round-trips through <c>var put</c>.</summary>
     public static string Hcl(VarData variable)
     {
         (string Key, string Value)[] items =
@@ -82,7 +82,7 @@ internal static partial class VarText
             """);
     }
 
-    /// <summary>Returns nanoseconds since 1970 as a local time in the form of RFC 3339.</summary>
+    /// <summary>Formats Unix nanoseconds as an RFC 3339 local time.</summary>
     public static string Time(long nanos) => DateTime.UnixEpoch.AddTicks(nanos / TimeSpan.NanosecondsPerTick).ToLocalTime()
         .ToString("yyyy-MM-dd'T'HH:mm:sszzz", CultureInfo.InvariantCulture).Replace("+00:00", "Z", StringComparison.Ordinal);
 

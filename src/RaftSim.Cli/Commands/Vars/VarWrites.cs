@@ -23,7 +23,7 @@ internal sealed class VarWrites(VarRun run)
         }
         catch (ClusterException e) when (e.Kind is ClusterErrorKind.OutcomeUnknown && VarData.HaveSameItems(e.Met, wanted))
         {
-            // A repeated write conflicts with its own first attempt, if that was carried out.
+            // A retried write conflicts with its own first attempt if that attempt was applied.
             stored = e.Met!;
         }
         catch (ClusterException e) when (e.Kind is ClusterErrorKind.Conflict && index is not null)

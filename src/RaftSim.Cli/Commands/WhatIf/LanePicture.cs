@@ -7,17 +7,18 @@ using static System.FormattableString;
 namespace RaftSim.Cli.Commands.WhatIf;
 
 /// <summary>
-/// Draws a run in HTML: one lane for writes, one for the reported health, and one for each server. lanes.css styles it.
+/// Renders a run as an HTML swimlane chart: one lane for writes, one for the reported health, and one per server. Styled by
+/// lanes.css.
 /// </summary>
 /// <param name="story">The run.</param>
-/// <param name="cluster">Has the names of the servers.</param>
+/// <param name="cluster">Provides the server names.</param>
 internal sealed class LanePicture(RunStory story, ScenarioCluster cluster)
 {
     private const int TicksMax = 6;
 
     private readonly Duration _end = new(Math.Max(1, story.Lines[^1].At.Nanos));
 
-    /// <summary>Returns the picture with its caption.</summary>
+    /// <summary>Returns the chart with its caption.</summary>
     public string Draw(string caption)
     {
         string[] lanes =
@@ -30,7 +31,7 @@ internal sealed class LanePicture(RunStory story, ScenarioCluster cluster)
         ];
         (string Style, string Text)[] legend =
         [
-            ("lead", "leader"), ("vote", "voter"), ("wait", "no vote"), ("off", "down or cut off"), ("out", "not a member"),
+            ("lead", "leader"), ("vote", "voter"), ("wait", "no vote"), ("off", "down or isolated"), ("out", "not a member"),
             ("vote sick", "reported as unhealthy"), ("stop", "no writes or no leader"),
         ];
         return $"<figure class=\"lanes\"><div role=\"img\" aria-label=\"{WhatIfPage.Encode(story.Lines[^1].Text)}\">\n"

@@ -3,15 +3,15 @@ namespace RaftSim.Cli.Commands.WhatIf;
 /// <summary>Reads <c>--seed</c> and <c>--seeds</c>.</summary>
 internal static class SeedList
 {
-    /// <summary>The default for one question.</summary>
+    /// <summary>The default range for a single scenario.</summary>
     public const string OfQuestion = "1..200";
 
-    /// <summary>The default for each question of a check-up.</summary>
+    /// <summary>The default range for each scenario of a check-up.</summary>
     public const string OfCheckUp = "1..20";
 
     private const int RunsMax = 100_000;
 
-    /// <summary>Returns seeds for runs that what-if adds itself, whatever the command line says.</summary>
+    /// <summary>Returns the seeds for what-if's auxiliary runs, which are independent of the command line.</summary>
     public static ulong[] Own(int count = 100) => [.. Enumerable.Range(1_000_001, count).Select(static seed => (ulong)seed)];
 
     /// <summary>Returns the seeds of a command line.</summary>

@@ -3,10 +3,10 @@ using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
-/// <summary>A story as a table.</summary>
-/// <param name="Heading">Which run it is.</param>
+/// <summary>The report of a run, formatted as a table.</summary>
+/// <param name="Heading">Identifies the run.</param>
 /// <param name="Lines">The lines.</param>
-/// <param name="TimesOf">Returns the times of a line in all runs that have its events; null if the story is of one run.</param>
+/// <param name="TimesOf">Returns a line's time range across all runs that have its events; null for a single-run report.</param>
 internal sealed record ShownStory(string Heading, IReadOnlyList<StoryLine> Lines, Func<StoryLine, TimeRange>? TimesOf)
 {
     /// <summary>The titles of the columns.</summary>
@@ -25,10 +25,10 @@ internal sealed record ShownStory(string Heading, IReadOnlyList<StoryLine> Lines
         line.Text,
     ]);
 
-    /// <summary>Returns a time as stories show it.</summary>
+    /// <summary>Formats a time for a report.</summary>
     public static string TimeOf(Duration time) => RunStory.Round(time).ToString();
 
-    /// <summary>Returns the word for a health.</summary>
+    /// <summary>Returns the label of a health state.</summary>
     public static string WordOf(StoryHealth health) => health switch
     {
         StoryHealth.Healthy => "healthy",

@@ -7,14 +7,14 @@ using RaftSim.Client;
 namespace RaftSim.Cli.Commands.WhatIf;
 
 /// <summary>
-/// A command line of what-if. Remedies and the rows of a check-up are such command lines, too, and run only in this form. So a
-/// printed command asks exactly what was run.
+/// A what-if command line. Remedies and check-up rows are also represented and run only as such command lines, so a printed
+/// command reproduces exactly what was run.
 /// </summary>
 /// <param name="Question">The file or example; null for none.</param>
 /// <param name="Given">The options in their order, each with its value. A flag has no value.</param>
 internal sealed record WhatIfArguments(string? Question, IReadOnlyList<(string Option, string? Value)> Given)
 {
-    /// <summary>Takes a command line without the options that only decide where the answer goes.</summary>
+    /// <summary>Captures a parsed command line, without the options that only select the output destination.</summary>
     public static WhatIfArguments Of(ParseResult parsed) => new WhatIfArguments(
         parsed.GetValue(WhatIfOptions.Question),
         [

@@ -6,7 +6,7 @@ using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
-/// <summary><c>raftsim what-if</c>: asks the simulator what would happen, and prints a verdict, a story and advice.</summary>
+/// <summary><c>raftsim what-if</c>: simulates a scenario, and prints a verdict, a report and advice.</summary>
 internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
 {
     private readonly string? _page = parsed.GetValue(WhatIfOptions.Html);
@@ -15,13 +15,13 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
     private readonly WhatIfReport? _report =
         parsed.GetValue(WhatIfOptions.Json) ? null : new(ApiOptions.ShowInColour(parsed, terminal));
 
-    /// <summary>Makes it.</summary>
+    /// <summary>Creates the command.</summary>
     public static Command Create(Terminal terminal)
     {
         Command command = new("what-if", "Shows what would happen to a cluster if servers failed or settings changed.\n\n"
-            + "Runs the question in the simulator with 200 seeds. Reports whether the cluster survives, the most common outcome "
+            + "Runs the scenario in the simulator with 200 seeds. Reports whether the cluster survives, the most common outcome "
             + "and the worst one. If the cluster is lost or an expectation fails, tries remedies and prints those that work. "
-            + "Ctrl+C prints the answer of the runs so far.\n\n"
+            + "Ctrl+C prints the result of the runs so far.\n\n"
             + "Examples:\n"
             + "  raftsim what-if --servers 5 --stop 2 --cleanup-dead-servers false\n"
             + "  raftsim what-if --kill leader --restart-after 30s\n"
@@ -71,7 +71,7 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
         return error is null ? 0 : throw new UsageException(error);
     }
 
-    // Decides between a question and the check-up, and writes out the default of either.
+    // Chooses between a single scenario and the check-up, and makes that mode's defaults explicit.
     private static (WhatIfArguments, bool IsCheckUp) Complete(WhatIfArguments arguments)
     {
         bool hasEvent = WhatIfOptions.Events.Any(option => arguments.ValueOf(option) is not null);
@@ -86,7 +86,7 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
 
         if (asking is not null)
         {
-            throw new UsageException($"--check-up: asks its own questions, so it cannot be used with {asking.Name}");
+            throw new UsageException($"--check-up: runs its own scenarios, so it cannot be used with {asking.Name}");
         }
 
         bool hasSeeds = (arguments.ValueOf(WhatIfOptions.Seed) ?? arguments.ValueOf(WhatIfOptions.Seeds)) is not null;
@@ -129,7 +129,7 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
         }
     }
 
-    // Returns the error with which the command ends; null for none.
+    // Returns the error message that the command exits with, or null on success.
     private string? Answer(WhatIfSubject subject, AskedQuestion question, WhatIfRuns runs)
     {
         if (WhatIfOutcome.Of(subject, question, runs, "") is not { } outcome)

@@ -6,16 +6,16 @@ using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
-/// <summary>Writes answers as one JSON object. docs/WHAT_IF.md lists the fields.</summary>
+/// <summary>Serializes results as one JSON object. docs/WHAT_IF.md lists the fields.</summary>
 internal static class WhatIfJson
 {
     private static readonly JsonSerializerOptions _indented = new() { WriteIndented = true, NewLine = "\n" };
 
-    /// <summary>Returns the answer to one question.</summary>
+    /// <summary>Serializes the result of one scenario.</summary>
     public static string Of(WhatIfSubject subject, WhatIfOutcome outcome) =>
         Encode(outcome, Begin(subject, outcome.Question)).ToJsonString(_indented);
 
-    /// <summary>Returns a check-up.</summary>
+    /// <summary>Serializes the result of a check-up.</summary>
     public static string Of(WhatIfSubject subject, CheckUp checkUp)
     {
         JsonObject json = Begin(subject, checkUp.Cluster);

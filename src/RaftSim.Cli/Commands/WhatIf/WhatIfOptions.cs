@@ -11,7 +11,7 @@ internal static class WhatIfOptions
 {
     public static Argument<string?> Question { get; } = new("question")
     {
-        Description = "A file with the question, or the name of an example. docs/WHAT_IF.md describes the language.",
+        Description = "A scenario file, or the name of an example. docs/WHAT_IF.md describes the language.",
         HelpName = "FILE|NAME",
         Arity = ArgumentArity.ZeroOrOne,
         CompletionSources = { static _ => WhatIfExamples.Names.Select(static name => new CompletionItem(name)) },
@@ -21,10 +21,10 @@ internal static class WhatIfOptions
 
     public static Option<string?> From { get; } = ApiOptions.Value("from", "URL",
         "Simulates a copy of a running RaftSim or Nomad cluster, which it reads from the HTTP address of any server and does "
-            + "not change. Without a question, runs the check-up.");
+            + "not change. Without a scenario, runs the check-up.");
 
     public static Option<bool> CheckUp { get; } = ApiOptions.Flag("check-up",
-        "Asks the usual questions, and prints a table of verdicts and a runbook. The exit code is 1 if the cluster fails one "
+        "Runs the standard scenarios, and prints a table of verdicts and a runbook. The exit code is 1 if the cluster fails one "
             + "that it should survive.");
 
     public static Option<string?> Product { get; } = Choice("product", "NAME",
@@ -53,13 +53,13 @@ internal static class WhatIfOptions
     public static Option<string?> Kill { get; } = ApiOptions.Value("kill", "WHO", "The servers that die at 10s, as by SIGKILL.");
 
     public static Option<string?> Isolate { get; } = ApiOptions.Value(
-        "isolate", "WHO", "The servers that are cut off from the others at 10s.");
+        "isolate", "WHO", "The servers that are partitioned from the others at 10s.");
 
     public static Option<string?> Delay { get; } = ApiOptions.Value("delay", "[WHO=]TIME",
         "Delays every message to and from these servers from 10s on, as in follower=150ms. Without WHO, all messages.");
 
     public static Option<string?> RestartAfter { get; } = ApiOptions.Value(
-        "restart-after", "TIME", "The time after which the stopped, killed and cut-off servers return.");
+        "restart-after", "TIME", "The time after which the stopped, killed and isolated servers return.");
 
     public static Option<string?> Upgrade { get; } = ApiOptions.Value("upgrade", "WHO",
         "The servers that are upgraded in place one after the other, starting at 10s.");
@@ -73,13 +73,13 @@ internal static class WhatIfOptions
         "The version of upgraded servers, by default a newer one, and of new servers, by default the old one.");
 
     public static Option<string?> Spacing { get; } = ApiOptions.Value("spacing", "TIME",
-        "Postpones each step that takes servers out until this time after the previous step.");
+        "Postpones each step that takes servers down until this time after the previous step.");
 
     public static Option<bool> OneAtATime { get; } = ApiOptions.Flag("one-at-a-time",
         "With --spacing: turns a step that stops several servers into one step for each.");
 
     public static Option<bool> RemoveDead { get; } = ApiOptions.Flag("remove-dead",
-        "The operator removes the servers that are down before each step that takes more out.");
+        "The operator removes the servers that are down before each step that takes more down.");
 
     public static Option<string?> Length { get; } = ApiOptions.Value(
         "duration", "TIME", "How long each run lasts. Default: 60s, and 3m for Nomad.");
@@ -96,12 +96,12 @@ internal static class WhatIfOptions
     public static Option<bool> Json { get; } = ApiOptions.Flag("json", "Prints one JSON object.");
 
     public static Option<string?> Html { get; } = ApiOptions.Value("html", "FILE",
-        "Writes the answer as a page, with a picture of the worst run.");
+        "Writes the result as an HTML page, with a chart of the worst run.");
 
     public static Option<string?> Save { get; } = ApiOptions.Value(
-        "save", "FILE", "Writes the question to a file, with the cluster of --from, so that it can be edited and run again.");
+        "save", "FILE", "Writes the scenario to a file, with the cluster of --from, so that it can be edited and run again.");
 
-    /// <summary>The options that make something happen to the cluster.</summary>
+    /// <summary>The options that add events to the scenario.</summary>
     public static IReadOnlyList<Option> Events => [Stop, Kill, Isolate, Delay, Upgrade, Add, Rolling];
 
     /// <summary>All options except those for access to a cluster, in the order of the help.</summary>

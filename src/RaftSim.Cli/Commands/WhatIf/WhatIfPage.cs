@@ -9,7 +9,7 @@ using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
-/// <summary>An answer as a page that needs no other file and no script.</summary>
+/// <summary>Renders a result as a self-contained HTML page without scripts.</summary>
 internal sealed class WhatIfPage
 {
     private readonly StringBuilder _html = new();
@@ -25,7 +25,7 @@ internal sealed class WhatIfPage
         Add("p", subject.Doubt, "verdict bad");
     }
 
-    /// <summary>Returns the page for one question.</summary>
+    /// <summary>Returns the page for one scenario.</summary>
     public static string Of(WhatIfSubject subject, WhatIfOutcome outcome)
     {
         WhatIfPage page = new(outcome.Question.Title, subject);
@@ -35,7 +35,7 @@ internal sealed class WhatIfPage
         return page.End();
     }
 
-    /// <summary>Returns the page for a check-up: the table, and then the answer to each question.</summary>
+    /// <summary>Returns the page for a check-up: the summary table, then the result of each scenario.</summary>
     public static string Of(WhatIfSubject subject, CheckUp checkUp)
     {
         WhatIfPage page = new(checkUp.Title, subject);
@@ -60,19 +60,19 @@ internal sealed class WhatIfPage
         return page.End();
     }
 
-    /// <summary>Returns the verdict and the picture, to be shown above the timeline of the worst run.</summary>
+    /// <summary>Returns the verdict and the lane chart, shown above the timeline of the worst run.</summary>
     public static string Above(WhatIfSubject subject, WhatIfOutcome outcome, RunStory worst)
     {
         string verdict = Encode(string.Join(' ', [.. subject.Doubt, VerdictOf(outcome)]));
         string picture = new LanePicture(worst, outcome.Question.Scenario.Cluster)
             .Draw($"The worst run. On the timeline below, it starts at {RunStory.Round(worst.StartedAt)}.");
 
-        // The timeline's own "passed" is about bugs, and would contradict the loss of a cluster.
+        // Hide the timeline's own "passed": it only means that no invariant was violated, and would contradict a lost cluster.
         string styles = Style("lanes") + (worst.Result.Violation is null ? "<style>#result { display: none; }</style>" : "");
         return $"{styles}<details open=\"open\"><summary><strong>{verdict}</strong></summary>\n{picture}</details>\n";
     }
 
-    /// <summary>Makes a text safe for HTML.</summary>
+    /// <summary>Escapes a string for HTML.</summary>
     public static string Encode(string text) => WebUtility.HtmlEncode(PlainText.Cell(text));
 
     private static string Style(string name)
@@ -129,7 +129,7 @@ internal sealed class WhatIfPage
         }
     }
 
-    // The cells are HTML. A narrow window shows each cell's title beside it, from the attribute.
+    // The cells are already HTML. In a narrow window, each cell shows its column title from the data-title attribute.
     private void AddTable(string kind, string[] titles, IEnumerable<string[]> rows)
     {
         string head = string.Concat(titles.Select(static title => $"<th>{title}</th>"));

@@ -5,7 +5,7 @@ using Spectre.Console;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
-/// <summary>Prints answers: in colour on a terminal, and in plain lines elsewhere.</summary>
+/// <summary>Prints what-if results: in colour on a terminal, as plain lines otherwise.</summary>
 internal sealed class WhatIfReport(Terminal terminal)
 {
     // A table whose unwrapped columns are wider than the terminal is not drawn at all.
@@ -23,7 +23,7 @@ internal sealed class WhatIfReport(Terminal terminal)
         Print(subject.Lists);
     }
 
-    /// <summary>Prints the question, the verdict, the stories, and what all runs have in common.</summary>
+    /// <summary>Prints the scenario, the verdict, the run reports, and the summary of all runs.</summary>
     public void Print(WhatIfOutcome outcome)
     {
         AskedQuestion question = outcome.Question;
@@ -83,7 +83,7 @@ internal sealed class WhatIfReport(Terminal terminal)
         Print(CheckUp.Titles, [.. rows], coloured: 1);
         Say([$"  {CheckUp.Pace}", ""]);
         Print(checkUp.Lists);
-        Say("The story of each row", "underline");
+        Say("The report for each row", "underline");
         Say(checkUp.Checks.Where(static check => check.Arguments is not null).Select(static check => $"  {check.Arguments}"));
         foreach (Check check in checkUp.Checks.Where(static check => check.Outcome?.Advice is not null))
         {

@@ -9,8 +9,8 @@ using RaftSim.Simulation.Scenarios;
 namespace RaftSim.Cli.Commands.WhatIf;
 
 /// <summary>
-/// What a command is about: a file or an example, and a running cluster. Both are read once. Command lines turn them into
-/// questions.
+/// The input of a what-if command: a scenario file or example, and a running cluster. Both are read once, then combined with
+/// command lines to build scenarios.
 /// </summary>
 /// <param name="Source">The name of the file or example; empty for none.</param>
 /// <param name="Text">Its text.</param>
@@ -25,27 +25,27 @@ internal sealed record WhatIfSubject(string Source, string Text)
     /// <summary>The servers of the running cluster.</summary>
     public IReadOnlyList<ReportedServer> Servers { get; init; } = [];
 
-    /// <summary>What the running cluster has reported, in sentences.</summary>
+    /// <summary>What the running cluster reported, one sentence per finding.</summary>
     public IReadOnlyList<string> Found { get; init; } = [];
 
-    /// <summary>What it has not reported, or what cannot be simulated, in sentences.</summary>
+    /// <summary>Assumptions about what it did not report or what cannot be simulated, one sentence each.</summary>
     public IReadOnlyList<string> Assumed { get; init; } = [];
 
-    /// <summary>Whether a server that has just died would have gone unnoticed.</summary>
+    /// <summary>Whether a server that failed just before the import could have gone undetected.</summary>
     public bool MayHideDeath { get; init; }
 
     /// <summary>
-    /// The sentence about servers in doubt, which comes first in every answer; none if there are no such servers.
+    /// The warning about unresponsive or leaving servers, which comes first in every result; empty if there are none.
     /// </summary>
     public IEnumerable<string> Doubt => new[]
     {
-        ClusterFindings.About(Servers.Where(static one => one.IsSilent), "does not answer", "do not answer"),
+        ClusterFindings.About(Servers.Where(static one => one.IsSilent), "does not respond", "do not respond"),
         ClusterFindings.About(Servers.Where(static one => one.IsLeaving), "is leaving", "are leaving"),
     }.Where(static part => part.Length > 0).ToArray() is [_, ..] parts
         ? [$"In doubt, and treated as down: {string.Join("; ", parts)}."]
         : [];
 
-    /// <summary>Both lists with their headings, unless they are empty.</summary>
+    /// <summary>The findings and assumptions with their headings. Empty lists are omitted.</summary>
     public IEnumerable<(string Heading, IReadOnlyList<string> Sentences)> Lists =>
         new[] { ("Found", Found), ("Assumed", Assumed) }.Where(static list => list.Item2.Count > 0);
 
@@ -73,7 +73,7 @@ internal sealed record WhatIfSubject(string Source, string Text)
         throw new UsageException($"\"{named}\": no such file or example; {hint}");
     }
 
-    /// <summary>Returns the question of a command line. An error names the option, or the place in the file.</summary>
+    /// <summary>Builds the scenario for a command line. An error names the option or the position in the file.</summary>
     public AskedQuestion Ask(WhatIfArguments arguments)
     {
         WhatIfQuestion lines = new(Source, Text);
@@ -164,7 +164,7 @@ internal sealed record WhatIfSubject(string Source, string Text)
         var text => throw new UsageException($"{option.Name} {text}: must be a time above 0, such as 30s"),
     };
 
-    // A number means any of them.
+    // A number N selects any N servers.
     private string Who(string who) => int.TryParse(who, NumberStyles.None, CultureInfo.InvariantCulture, out int count)
         ? string.Create(CultureInfo.InvariantCulture, $"any {count}")
         : string.Join(' ', who.Split(',', ' ').Select(NameInQuestion));

@@ -4,7 +4,7 @@ using RaftSim.Http;
 
 namespace RaftSim.Cli.Settings;
 
-/// <summary>The file of tokens and policies that <c>--acl-file</c> names, for all servers of a process. Thread-safe.</summary>
+/// <summary>The token and policy file from <c>--acl-file</c>, shared by all servers of a process. Thread-safe.</summary>
 internal sealed partial class AccessFile(SettingValues values, Terminal terminal, ILogger logger)
 {
     private static readonly JsonSerializerOptions _json = new()
@@ -39,7 +39,7 @@ internal sealed partial class AccessFile(SettingValues values, Terminal terminal
         }
     }
 
-    /// <summary>Reads the file again. Returns whether all servers use it now; otherwise the log says why not.</summary>
+    /// <summary>Reloads the file. Returns whether all servers now use the new contents; otherwise logs the reason.</summary>
     public bool Reload()
     {
         lock (_changing)
@@ -63,7 +63,7 @@ internal sealed partial class AccessFile(SettingValues values, Terminal terminal
     [LoggerMessage(LogLevel.Error, "Keeping the previous tokens and policies, because the file is not valid: {Problem}")]
     private static partial void LogKept(ILogger logger, string problem);
 
-    // Reads the file as text, in the encoding that its first bytes indicate.
+    // Reads the file as text, so that a byte order mark selects the encoding.
     private Contents Read() => OptionFile.Use(KnownSettings.AclFile.Option, _file!, terminal.Folder, static path =>
     {
         Contents contents = JsonSerializer.Deserialize<Contents>(File.ReadAllText(path), _json) ?? new(null, null);
@@ -106,7 +106,7 @@ internal sealed partial class AccessFile(SettingValues values, Terminal terminal
     private sealed record Token(
         string? Name, string? Secret, string? SecretSha256, string? Type, string[]? Policies, DateTimeOffset? ExpirationTime)
     {
-        // With policies, any other type has always meant a client.
+        // For backward compatibility, a token with policies is a client token unless its type is exactly "management".
         internal string Kind =>
             Policies is { Length: > 0 } && Type is not "management" ? "CLIENT" : Type?.ToUpperInvariant() ?? "";
     }

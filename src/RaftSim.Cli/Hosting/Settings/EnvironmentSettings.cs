@@ -38,15 +38,15 @@ internal static class EnvironmentSettings
 
     private static bool Is(string word, string expected) => string.Equals(word, expected, StringComparison.OrdinalIgnoreCase);
 
-    // The documented name comes first, and a list in numbered variables last.
+    // Precedence: the documented name is highest, a list in indexed variables lowest.
     private static GivenSetting Choose((GivenSetting Given, int? Item)[] spellings, Action<string> warn)
     {
         GivenSetting[] items =
             [.. spellings.Where(static one => one.Item is not null).OrderBy(static one => one.Item)
                 .Select(static one => one.Given)];
 
-        // In .NET, a numbered variable replaces one item of a weaker source. Here it replaces the list, so a gap would lose
-        // items.
+        // In .NET, an indexed variable replaces one item of a lower-priority source. Here the indexed variables replace the whole
+        // list, so a gap would lose items.
         int[] numbers = [.. spellings.Select(static one => one.Item).OfType<int>().Order()];
         if (numbers.Index().Where(static one => one.Index != one.Item).Select(one => items[one.Index])
             .FirstOrDefault() is { } odd)

@@ -4,10 +4,10 @@ using RaftSim.Server;
 
 namespace RaftSim.Cli.Settings;
 
-/// <summary>Warns of settings that are given and valid, but have no effect.</summary>
+/// <summary>Warns about settings that are specified and valid, but have no effect.</summary>
 internal static class IgnoredSettings
 {
-    /// <summary>Warns of those of the other command, and of those that another setting overrides.</summary>
+    /// <summary>Warns about settings that belong to the other command, or that another setting overrides.</summary>
     public static void WarnAtStart(SettingValues values, string command, IReadOnlyList<Setting> known)
     {
         foreach (Setting other in KnownSettings.All.ExceptBy(

@@ -34,9 +34,9 @@ public static class KnownSettings
     public static Setting BasePort { get; } = new("base-port", Cluster, "PORT",
         "Server i (from 0) serves HTTP at PORT+10i and Raft at PORT+1+10i; 0 picks free ports", "4646");
 
-    /// <summary>The folder of a cluster's data.</summary>
+    /// <summary>The data directory of a cluster.</summary>
     public static Setting ClusterDataDir { get; } = new("data-dir", Cluster, "DIR",
-        "Where each server has its folder: DIR/s1, DIR/s2, …", "./raftsim-data");
+        "The parent of the servers' data directories: DIR/s1, DIR/s2, …", "./raftsim-data");
 
     /// <summary>The redundancy zones of a cluster.</summary>
     public static Setting RedundancyZones { get; } = new("redundancy-zones", Cluster, Setting.List,
@@ -49,7 +49,7 @@ public static class KnownSettings
         + "API enables custom upgrades",
         "their build version");
 
-    /// <summary>Whether a cluster makes its own certificates.</summary>
+    /// <summary>Whether a cluster generates its own certificates.</summary>
     public static Setting ClusterTls { get; } = Flag("tls", Cluster,
         "Use TLS on all ports, with certificates generated for this cluster", false);
 
@@ -60,7 +60,7 @@ public static class KnownSettings
     /// <summary>The name of a server.</summary>
     public static Setting Name { get; } = new("name", Server, "NAME", "The server's name, one of those in --peers", null);
 
-    /// <summary>The folder of a server's data.</summary>
+    /// <summary>The data directory of a server.</summary>
     public static Setting DataDir { get; } = new("data-dir", Server, "DIR", "The server's data folder", null);
 
     /// <summary>The address where the API is served.</summary>
@@ -74,10 +74,10 @@ public static class KnownSettings
         "NAME=IP:PORT,… (or IP:PORT,…; host names work, too): the Raft addresses of all servers, including this one",
         "only this server");
 
-    /// <summary>The members that a new server asks to admit it.</summary>
+    /// <summary>The existing members that a new server sends join requests to.</summary>
     public static Setting Join { get; } = new("join", Server, Setting.List,
         "IP:PORT,…: the Raft addresses of any members of a running cluster, which admits this server; with none, it waits for "
-        + "'server join'. With --peers, the listed servers form a cluster if no member answers",
+        + "'server join'. With --peers, the initial peers form a cluster if no member responds",
         "it forms a cluster with --peers");
 
     /// <summary>The address at which other servers reach this one.</summary>
@@ -86,7 +86,7 @@ public static class KnownSettings
 
     /// <summary>The id of a server.</summary>
     public static Setting Id { get; } = new("id", Server, "ID",
-        "The server's id", "the one in its folder, or a new UUID");
+        "The server's id", "the stored one, or a new UUID");
 
     /// <summary>The redundancy zone of a server.</summary>
     public static Setting RedundancyZone { get; } = new("redundancy-zone", Server, "ZONE",
@@ -111,14 +111,14 @@ public static class KnownSettings
         Choices = ["builtin", "dotnext"],
     };
 
-    /// <summary>The level of the log.</summary>
+    /// <summary>The log level.</summary>
     public static Setting LogLevel { get; } = new("log-level", General, "LEVEL",
         "trace, debug, information, warning, error, critical or none; the log goes to standard error", "warning")
     {
         Choices = ["trace", "debug", "information", "warning", "error", "critical", "none"],
     };
 
-    /// <summary>Other origins that may use the API from their web pages.</summary>
+    /// <summary>Additional origins that may call the API from a browser (CORS).</summary>
     public static Setting HttpAllowedOrigins { get; } = new("http-allowed-origins", General, Setting.List,
         "URL,…: other origins that may use the HTTP API from a browser, such as https://ops.example; * for all", "none");
 
@@ -227,8 +227,8 @@ public static class KnownSettings
     internal static Setting? Find(string key) =>
         All.FirstOrDefault(known => string.Equals(known.Key, key, StringComparison.OrdinalIgnoreCase));
 
-    // All servers of a cluster share one machine, which also has other work to do. A healthy server may therefore get
-    // no processor time for a second.
+    // All servers of a local cluster share one machine with other workloads, so a healthy server may get no CPU time for a
+    // second.
     private static Setting ForOneMachine(Setting setting) => setting.Property?.Name switch
     {
         nameof(RaftServerOptions.ElectionTimeout) => setting with { Default = "2s" },
@@ -236,14 +236,14 @@ public static class KnownSettings
         _ => setting,
     };
 
-    // A service manager starts a server with the same command after its disk was lost.
+    // A service manager restarts a server with the same command after disk loss, so it must first listen for its former cluster.
     private static Setting ForOwnProcess(Setting setting) =>
         setting.Property?.Name is nameof(RaftServerOptions.FormationDelay) ? setting with { Default = "3s" } : setting;
 
     private static Setting Flag(string name, string group, string description, bool value) =>
         new(name, group, "", description, TextOf(value));
 
-    // Returns a setting of the library. Its description comes from its declaration in Core.
+    // Creates the setting for a library option. The description comes from the option's declaration in Core.
     private static Setting Of(string property, string group, string? value = null, string? name = null)
     {
         PropertyInfo declared = typeof(RaftOptions).GetProperty(property) ?? typeof(ServerOptions).GetProperty(property)!;

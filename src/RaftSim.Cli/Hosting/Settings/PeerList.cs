@@ -9,7 +9,7 @@ namespace RaftSim.Cli.Settings;
 internal static class PeerList
 {
     /// <summary>
-    /// Reads the list. If it breaks a rule, throws the exception that <paramref name="wrong"/> makes from that rule.
+    /// Parses the list. If it is invalid, throws the exception that <paramref name="wrong"/> creates from the violated rule.
     /// </summary>
     public static IReadOnlyList<ListedPeer> Parse(string text, Func<string, Exception> wrong)
     {
@@ -63,8 +63,8 @@ internal static class PeerList
             : throw wrong($"\"{item}\" must be NAME=IP:PORT or IP:PORT");
     }
 
-    // Returns one spelling for each address, because servers compare addresses as texts. A host name is not resolved,
-    // because its address may change.
+    // Normalizes an address, because servers compare addresses as strings. Host names are not resolved, because their IP
+    // addresses may change.
     private static string? Canonical(string text)
     {
         if (ParseAddress(text) is { } address)

@@ -47,7 +47,7 @@ internal static class ServerSettings
     {
         foreach (Setting setting in (known ?? KnownSettings.Common).Where(one => one.Property?.DeclaringType == target.GetType()))
         {
-            // A default that is set is not always the same as one that is left alone: see SnapshotEntries.
+            // Explicitly setting the default value can differ from leaving the property unset: see SnapshotEntries.
             object value = values.Value(setting);
             if (values.TextOrNull(setting) is not null || !value.Equals(setting.Property!.GetValue(target)))
             {
@@ -68,7 +68,7 @@ internal static class ServerSettings
             Bind = EndPoint(values, KnownSettings.Rpc),
         };
 
-        // A free port was not the address of a former self, so the server has nothing to listen for.
+        // With port 0, no previous incarnation had this address, so there is no former cluster to wait for (no formation delay).
         ApplyCommon(values, options, options.Bind.Port == 0 ? KnownSettings.Common : KnownSettings.OfServer, engine);
         ApplyTags(values, options);
         options.Ephemeral = values.Flag(KnownSettings.Ephemeral);
@@ -85,8 +85,7 @@ internal static class ServerSettings
     }
 
     /// <summary>
-    /// Sets the tags of a server in a cluster. The values of a list are assigned to the servers in turn, and the last
-    /// servers never vote.
+    /// Sets the tags of a server in a cluster. List values are assigned round-robin, and the last servers are the read replicas.
     /// </summary>
     /// <param name="values">The settings.</param>
     /// <param name="position">The position of the server in the cluster, from 0.</param>
@@ -191,9 +190,8 @@ internal static class ServerSettings
         }
     }
 
-    // Finds this server in the list of peers, by name or by address. Its address there may differ from the one it
-    // listens on only if it listens on all interfaces or is listed by a host name. Any other difference is more likely
-    // a typing error.
+    // Finds this server in the peer list, by name or by address. Its peer address may differ from its bind address only if it
+    // binds to all interfaces or is listed by host name. Any other mismatch is probably a typo.
     private static ServerAddress OwnAddress(SettingValues values, RaftServerOptions options)
     {
         ServerAddress bound = new(options.Bind.ToString());

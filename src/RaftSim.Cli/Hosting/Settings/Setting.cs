@@ -13,7 +13,7 @@ namespace RaftSim.Cli.Settings;
 /// <param name="Group">The title under which help shows the setting.</param>
 /// <param name="Value">The placeholder for the value in help; empty for a flag.</param>
 /// <param name="Description">A description in one line.</param>
-/// <param name="Default">The text of the default, or <see langword="null"/> if the setting has no default.</param>
+/// <param name="Default">The default as a string, or <see langword="null"/> if the setting has no default.</param>
 public sealed record Setting(string Name, string Group, string Value, string Description, string? Default)
 {
     /// <summary>The section of appsettings.json that contains the settings.</summary>
@@ -49,8 +49,7 @@ public sealed record Setting(string Name, string Group, string Value, string Des
     public int Max { get; init; } = int.MaxValue;
 
     /// <summary>
-    /// Whether a value of 0 counts as not set, so that the next source counts. Source: Nomad's merging of the agent's
-    /// autopilot block.
+    /// Whether 0 is treated as unset, so that the next source applies. Source: Nomad's merging of the agent's autopilot block.
     /// </summary>
     public bool IsUnsetAtZero { get; init; }
 
@@ -58,7 +57,7 @@ public sealed record Setting(string Name, string Group, string Value, string Des
     public bool IsFlag => Value.Length == 0;
 
     /// <summary>
-    /// Creates the option for a command. All values are texts here, so that every source is read in the same way.
+    /// Creates the command-line option. It is always string-valued, so that all sources are parsed the same way.
     /// </summary>
     public Option<string?> ToOption()
     {

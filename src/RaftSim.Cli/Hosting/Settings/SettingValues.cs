@@ -6,16 +6,16 @@ using RaftSim.Runtime;
 namespace RaftSim.Cli.Settings;
 
 /// <summary>
-/// The values of the settings. The command line overrides environment variables, which override appsettings.json in the
-/// current folder, which overrides the defaults. An error names the setting as its source does. For autopilot's numbers
-/// and durations, a zero overrides nothing: see <see cref="Setting.IsUnsetAtZero"/>.
+/// The resolved settings. Precedence, highest first: command line, environment variables, appsettings.json in the current
+/// directory, defaults. Errors use the setting's name in its source. For autopilot's numbers and durations, zero overrides
+/// nothing: see <see cref="Setting.IsUnsetAtZero"/>.
 /// </summary>
 public sealed class SettingValues
 {
-    // The same converter as configuration binding uses, so that both accept the same texts.
+    // The converter that configuration binding uses, so that both accept the same formats.
     private static readonly TypeConverter _durations = TypeDescriptor.GetConverter(typeof(Duration));
 
-    // The strongest source comes first.
+    // In order of precedence, highest first.
     private readonly List<GivenSetting> _given = [];
     private readonly TextWriter _warnings;
     private readonly SortedSet<string> _warned = new(StringComparer.Ordinal);
@@ -39,10 +39,12 @@ public sealed class SettingValues
         return values;
     }
 
-    /// <summary>Returns the text of a setting, or <see langword="null"/> if no source sets it.</summary>
+    /// <summary>Returns the raw value of a setting, or <see langword="null"/> if no source sets it.</summary>
     public string? TextOrNull(Setting setting) => SourcesOf(setting).FirstOrDefault()?.Text;
 
-    /// <summary>Returns the text of a setting or of its default. Throws <see cref="UsageException"/> if it has neither.</summary>
+    /// <summary>
+    /// Returns the raw value of a setting, or its default. Throws <see cref="UsageException"/> if it has neither.
+    /// </summary>
     public string Text(Setting setting) => TextOrNull(setting) ?? setting.Default
         ?? throw new UsageException($"{setting.Option}: must be given");
 
@@ -61,7 +63,7 @@ public sealed class SettingValues
     public bool Flag(Setting setting) => First(
         setting, "must be true or false", static text => bool.TryParse(text, out bool value) ? value : default(bool?));
 
-    /// <summary>Returns the number of a setting.</summary>
+    /// <summary>Returns the value of a numeric setting.</summary>
     /// <typeparam name="T">The type of the number.</typeparam>
     /// <param name="setting">The setting.</param>
     /// <param name="min">The smallest valid value.</param>
@@ -78,12 +80,10 @@ public sealed class SettingValues
         "must be a duration such as 200ms, 10s or 1m30s",
         static text => _durations.IsValid(text) ? (Duration)_durations.ConvertFromInvariantString(text)! : default(Duration?));
 
-    /// <summary>
-    /// Throws the first problem of a server's options. The error names the setting as its source does.
-    /// </summary>
+    /// <summary>Validates a server's options and throws the first error, using the setting's name in its source.</summary>
     public void Require(RaftServerOptions options) => Require(options.Problems());
 
-    /// <summary>Throws the first of some problems. The error names the setting as its source does.</summary>
+    /// <summary>Throws the first validation error, if any, using the setting's name in its source.</summary>
     public void Require(IReadOnlyList<string> problems)
     {
         if (problems is not [string problem, ..])
@@ -99,7 +99,7 @@ public sealed class SettingValues
         throw setting is null || rule < 0 ? new UsageException(problem) : Wrong(setting, problem[(rule + 2)..]);
     }
 
-    /// <summary>Creates an error that names the setting as its source does, its value, and the rule.</summary>
+    /// <summary>Creates an error with the setting's name in its source, its value, and the violated rule.</summary>
     public UsageException Wrong(Setting setting, string rule) => new($"{Describe(setting)}: {rule}");
 
     /// <summary>Warns that a setting has no effect, if a source sets it.</summary>
@@ -124,8 +124,7 @@ public sealed class SettingValues
     private IEnumerable<GivenSetting> SourcesOf(Setting setting) =>
         _given.Where(given => string.Equals(given.Setting.Key, setting.Key, StringComparison.Ordinal));
 
-    // Returns the value of the strongest source. Where a zero counts as not set, the user gets a warning about it,
-    // unless it makes no difference.
+    // Returns the value from the highest-priority source. If a zero is skipped as unset, warns unless the result is the same.
     private T First<T>(Setting setting, string rule, Func<string, T?> read)
         where T : struct, IEquatable<T>
     {

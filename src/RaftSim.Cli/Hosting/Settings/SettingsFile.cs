@@ -2,12 +2,12 @@ using Microsoft.Extensions.Configuration;
 
 namespace RaftSim.Cli.Settings;
 
-/// <summary>Reads settings from appsettings.json and, as in .NET, from the file of the environment that overrides it.</summary>
+/// <summary>Reads settings from appsettings.json and, as in .NET, from the environment-specific file that overrides it.</summary>
 internal static class SettingsFile
 {
     /// <summary>
-    /// Returns the settings, those of the stronger file first. Throws <see cref="UsageException"/> if a file cannot be read, or
-    /// its section has an unknown key.
+    /// Returns the settings, those of the higher-priority file first. Throws <see cref="UsageException"/> if a file cannot be
+    /// read or its section has an unknown key.
     /// </summary>
     public static IEnumerable<GivenSetting> Read(Terminal terminal, Action<string> warn)
     {
@@ -49,7 +49,7 @@ internal static class SettingsFile
         }
     }
 
-    // A null is not set.
+    // A JSON null is treated as unset.
     private static GivenSetting? Read(IConfigurationSection key, string file, Action<string> warn)
     {
         Setting setting = KnownSettings.Find(key.Key) ?? throw new UsageException(

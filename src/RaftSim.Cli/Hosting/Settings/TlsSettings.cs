@@ -24,11 +24,11 @@ internal static class TlsSettings
         return options.CertFile.Length > 0 ? TlsCertificates.Open(options, region, loggers) : null;
     }
 
-    /// <summary>Does the same for a cluster, which can make its own certificates.</summary>
+    /// <summary>Like <see cref="Open"/>, but for a local cluster, which can generate its own certificates.</summary>
     /// <param name="values">The settings.</param>
     /// <param name="terminal">The terminal.</param>
     /// <param name="loggers">Creates the logger.</param>
-    /// <param name="folder">Returns the folder for these certificates.</param>
+    /// <param name="folder">Returns the directory for generated certificates.</param>
     public static TlsCertificates? OpenForCluster(
         SettingValues values, Terminal terminal, ILoggerFactory loggers, Func<string> folder)
     {

@@ -3,16 +3,16 @@ using System.Text;
 
 namespace RaftSim.Server;
 
-// What could break, and why it does not:
-// 1. Replicas differ while some have no state machine. Until a command has required a version, the state machine gets no command,
-//    is never woken, and has an empty snapshot. Every command that it gets requires a version, which CommandGate guards.
-// 2. Servers disagree on whether it is in use. That follows from the log and the snapshot alone, and is never taken back.
-// 3. A server returns to an old release, ignores the commands, and passes on an empty state. Every release stops at a command or
-//    snapshot that requires a higher version, or cannot read it.
+// The risks, and why each is safe:
+// 1. Replicas diverge while some have no state machine. Until a command has required a version, the state machine gets no
+//    command, is never woken, and has an empty snapshot. Every command that it gets requires a version, which CommandGate guards.
+// 2. Servers disagree on whether it is in use. That follows from the log and the snapshot alone, and is never reverted.
+// 3. A server is downgraded to an old release, ignores the commands, and passes on an empty state. Every release stops at a
+//    command or snapshot that requires a higher version, or cannot read it.
 
 /// <summary>
-/// Makes a state machine that <see cref="IStateMachine.IsAddedLater"/> behave like <see cref="NoStateMachine"/> until the cluster
-/// has used it. No other class asks that property.
+/// Adapts a state machine that was added in an upgrade (<see cref="IStateMachine.IsAddedLater"/>): it behaves like
+/// <see cref="NoStateMachine"/> until the cluster has used it. No other class reads that property.
 /// </summary>
 internal sealed class AddedMachine
 {
@@ -40,10 +40,10 @@ internal sealed class AddedMachine
                 nameof(machine));
     }
 
-    /// <summary>Whether the state machine has got a command or a state.</summary>
+    /// <summary>Whether the state machine has received a command or a state.</summary>
     public bool IsUsed { get; set; }
 
-    /// <summary>Returns the wrapper that a state machine needs; <see langword="null"/> if it was always there.</summary>
+    /// <summary>Returns the adapter for a state machine; <see langword="null"/> if it was not added later.</summary>
     public static AddedMachine? Of(IStateMachine machine) => VersionMin(machine) > 0 ? new(machine) : null;
 
     /// <summary>Returns the state machine that the cluster uses from its first entry on, if there is one.</summary>
@@ -53,7 +53,9 @@ internal sealed class AddedMachine
     /// <summary>Returns the version that every command of a state machine requires.</summary>
     public static int VersionMin(IStateMachine? machine) => machine is { IsAddedLater: true } ? 1 : 0;
 
-    /// <summary>Returns whether an entry is a command from before the state machine, and so of another program.</summary>
+    /// <summary>
+    /// Returns whether an entry is a command that predates the state machine, and so belongs to another program.
+    /// </summary>
     public static bool IsForeign(IStateMachine? machine, in AppliedEntry entry) =>
         !entry.RequiresVersion && VersionMin(machine) > 0 && SessionMachine.IsForMachine(entry, default);
 
@@ -63,7 +65,7 @@ internal sealed class AddedMachine
             || (request is RestoreSnapshotRequest { Step.Verb: RestoreVerb.Begin } begin
                 && begin.Payload.Span.SequenceEqual(Encoding.UTF8.GetBytes(machine!.SnapshotName))));
 
-    /// <summary>Returns the refusal of a request for the state machine, while a server may lack it.</summary>
+    /// <summary>Returns the rejection of a request for the state machine, while a server may lack it.</summary>
     /// <param name="machine">The state machine.</param>
     /// <param name="remedy">What an operator must do.</param>
     public static ErrorReply Refusal(IStateMachine machine, string remedy) => new(

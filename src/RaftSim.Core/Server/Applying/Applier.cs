@@ -5,12 +5,12 @@ using RaftSim.Wire;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Applies committed entries: those for the cluster itself at once, the others through the apply stage. It answers the callers
-/// of these entries, and reports to the consensus how far the state has come.
+/// Applies committed entries: built-in commands immediately, the others through the apply stage. It replies to the clients that
+/// proposed them, and reports the applied index to the consensus module.
 /// </summary>
 internal sealed class Applier
 {
-    // After a restart, the whole log has to be applied, so it is submitted in parts.
+    // After a restart, the whole log has to be applied, so it is submitted in batches.
     private const int SubmittedMax = 1_000;
 
     private readonly ThisServer _self;
@@ -39,12 +39,12 @@ internal sealed class Applier
         Restores = new RestoreProgress(self, events, _replicated);
     }
 
-    /// <summary>The cluster's own state, which includes every entry up to <see cref="Submitted"/>.</summary>
+    /// <summary>The built-in replicated state, which includes every entry up to <see cref="Submitted"/>.</summary>
     public ClusterState State => _replicated.Cluster;
 
     public RestoreProgress Restores { get; }
 
-    /// <summary>The only way to the apply stage.</summary>
+    /// <summary>All access to the apply stage goes through this gate.</summary>
     public SkipGate Gate { get; }
 
     public EventBuffer Events { get; } = new();
@@ -52,7 +52,7 @@ internal sealed class Applier
     /// <summary>The last committed entry that was handled. The state machine may not have applied it yet.</summary>
     public LogIndex Submitted { get; private set; }
 
-    /// <summary><see cref="Submitted"/> as the state machine and its callers count.</summary>
+    /// <summary><see cref="Submitted"/> plus the index shift, as the state machine and its clients see it.</summary>
     public LogIndex SubmittedForCallers => Submitted + State.IndexShift;
 
     /// <summary>The last entry that the state machine has applied, or that was not for it.</summary>
@@ -64,13 +64,16 @@ internal sealed class Applier
     /// <summary>The bytes of the entries since the last snapshot was begun or installed.</summary>
     public long BytesSinceSnapshot { get; private set; }
 
-    /// <summary>The bytes of all entries since the start.</summary>
+    /// <summary>The bytes of all entries since startup.</summary>
     public long BytesCommitted { get; private set; }
 
     /// <summary>Whether a durable snapshot waits for the state machine to reach its index.</summary>
     public bool IsAdopting => _adopting is not null;
 
-    /// <summary>Why the server must stop, if its state machine is too old or foreign. Nothing is applied after that.</summary>
+    /// <summary>
+    /// Why the server must stop, if its state machine is too old, or the log belongs to another program. Nothing is applied after
+    /// that.
+    /// </summary>
     public string? Outdated => State.UsedVersion > 0 && State.UsedVersion > _self.CodeVersion
         ? $"{_self.Options.Name} has version {_self.CodeVersion} of the state machine, but the cluster has used version "
             + $"{State.UsedVersion}: upgrade this server"
@@ -143,7 +146,7 @@ internal sealed class Applier
         AdoptIfApplied(now);
     }
 
-    /// <summary>Returns the cluster's own part of a snapshot that ends at <see cref="Submitted"/>.</summary>
+    /// <summary>Returns the built-in state's part of a snapshot that ends at <see cref="Submitted"/>.</summary>
     public byte[] CapturePrefix(SnapshotHandle handle) =>
         _replicated.CapturePrefix(handle.ConfigurationIndex, handle.Configuration, _self.Skips.Agreed);
 
@@ -156,19 +159,21 @@ internal sealed class Applier
         ? new(_self.Disk, _self.Cluster, handle.Last, CaptureManifest(handle))
         : null;
 
-    /// <summary>Notes when the state machine wanted to be woken after an index, unless a later wish is known.</summary>
+    /// <summary>
+    /// Records the wake-up time that the state machine requested as of an index, unless one from a later index is known.
+    /// </summary>
     public void NoteWakeAt(LogIndex index, TimeSpan? at) => _wake = index >= _wake.Index ? (index, at) : _wake;
 
     public void NoteSnapshotBegun() => BytesSinceSnapshot = 0;
 
-    /// <summary>Reports a durable snapshot to the consensus, as soon as the state machine has reached its index.</summary>
+    /// <summary>Reports a durable snapshot to the consensus module, as soon as the state machine has reached its index.</summary>
     public void Adopt(SnapshotHandle snapshot, MonoTime now)
     {
         _adopting = snapshot;
         AdoptIfApplied(now);
     }
 
-    /// <summary>At the start: continues from a snapshot that the state machine has restored.</summary>
+    /// <summary>At startup: continues from a snapshot that the state machine has restored.</summary>
     public void Recover(SnapshotManifest manifest, LogIndex last)
     {
         State.Restore(manifest);
@@ -209,7 +214,7 @@ internal sealed class Applier
         PendingRequest? proposed = _callers.Pending.FindProposed(entry.Index);
         if (proposed is not null && proposed.Term != entry.Term)
         {
-            // Another entry was committed at this index, so the proposed one was certainly not applied and may be tried again.
+            // Another entry was committed at this index, so the proposed one was certainly not applied and may be retried.
             _callers.Pending.MarkWaiting(proposed);
             proposed = null;
         }
@@ -247,7 +252,7 @@ internal sealed class Applier
 
         if (command.Id.Origin != _self.Id)
         {
-            // Its caller waits for the answer.
+            // A client on the originating server is waiting for the result.
             _self.BuiltIn?.AnnounceCommit(command.Id.Origin);
         }
 
@@ -293,7 +298,7 @@ internal sealed class Applier
         }
     }
 
-    // The folder may be that of another program.
+    // The data directory may belong to another program.
     private void ReportForeign(in AppliedEntry entry)
     {
         string problem = $"the log has commands that are not for {_self.Machine!.SnapshotName}";
@@ -335,7 +340,7 @@ internal sealed class Applier
         _forStateMachine.Clear();
     }
 
-    // Changes of the cluster itself are rare, and operators expect to see them on all servers.
+    // Changes to the built-in state and the configuration are rare, and operators expect to see them on all servers.
     private void AnnounceCommit()
     {
         foreach (ref readonly ConfiguredServer server in _self.Raft.Configuration.Servers)
@@ -354,7 +359,7 @@ internal sealed class Applier
         }
     }
 
-    // Reports new settings. Entries that were in the log at the start are applied again like all others, but they are not news.
+    // Reports new settings. Entries that were in the log at startup are replayed like all others, but raise no event.
     private void ReportSettings(bool isWritten)
     {
         if (isWritten && State.ModifyIndex > _self.RecoveredThrough)

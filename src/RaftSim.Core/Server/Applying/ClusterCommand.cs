@@ -14,10 +14,14 @@ public abstract record ClusterCommand
     /// </summary>
     public const int Level = 1;
 
-    /// <summary>The level from which on a session forgets no command that it has not applied.</summary>
+    /// <summary>
+    /// The lowest level at which a session never evicts the sequence number of a command that it has not applied.
+    /// </summary>
     internal const int SessionGapsLevel = 2;
 
-    /// <summary>The level of this version, from which on commands carry the time for the state machine.</summary>
+    /// <summary>
+    /// The level of this release, and the lowest at which commands carry the cluster time for the state machine.
+    /// </summary>
     internal const int ClockLevel = 3;
 
     private protected ClusterCommand() { }
@@ -35,7 +39,7 @@ public abstract record ClusterCommand
     internal int RequiredVersion { get; init; }
 }
 
-/// <summary>Passes the time to a state machine that waits for it, when no other command does.</summary>
+/// <summary>Advances the cluster time for a state machine with a pending wake-up, when no other command does.</summary>
 internal sealed record TickCommand : ClusterCommand;
 
 /// <summary>A command of the user's state machine.</summary>
@@ -43,11 +47,9 @@ internal sealed record TickCommand : ClusterCommand;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record UserCommand(ReadOnlyMemory<byte> Payload) : ClusterCommand;
 
-/// <summary>Opens, keeps or closes a client session, or applies a command within one.</summary>
+/// <summary>Opens, renews or closes a client session, or applies a command within one.</summary>
 /// <param name="Use">What it does with the session.</param>
-/// <param name="Payload">
-/// The command of the user's state machine; empty if the session is only opened, kept or closed.
-/// </param>
+/// <param name="Payload">The command of the user's state machine; empty if the session is only opened, renewed or closed.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SessionCommand(SessionUse Use, ReadOnlyMemory<byte> Payload) : ClusterCommand;
 
@@ -65,8 +67,7 @@ public sealed record SetAutopilotCommand(AutopilotConfig Config, ulong? Cas) : C
 /// <summary>One step of replacing the replicated state with a saved one.</summary>
 /// <param name="Step">The step.</param>
 /// <param name="Payload">
-/// For a beginning: the <see cref="IStateMachine.SnapshotName"/> of the saved state. For a write: a part of that state.
-/// Otherwise empty.
+/// For Begin: the <see cref="IStateMachine.SnapshotName"/> of the saved state. For Write: a part of that state. Otherwise empty.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RestoreCommand(RestoreStep Step, ReadOnlyMemory<byte> Payload) : ClusterCommand;

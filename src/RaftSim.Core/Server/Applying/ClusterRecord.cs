@@ -1,7 +1,7 @@
 namespace RaftSim.Server;
 
 /// <summary>
-/// A named value that the cluster replicates for its own use, beside the user's state machine, such as a token of the
+/// A named value that the cluster replicates for its own use, beside the user's state machine, such as an ACL token of the
 /// operator API.
 /// </summary>
 /// <param name="Name">Its name.</param>
@@ -13,7 +13,7 @@ public sealed record ClusterRecord(
     string Name, ReadOnlyMemory<byte> Value, LogIndex CreateIndex, LogIndex ModifyIndex)
 {
     /// <summary>
-    /// The name of the record that exists once the first token has been created. Its creator can manage the cluster.
+    /// The name of the record that exists once the bootstrap token has been created. Its creator can manage the cluster.
     /// </summary>
     public const string FirstToken = "acl/bootstrap";
 }

@@ -3,13 +3,13 @@ using RaftSim.Autopilot;
 namespace RaftSim.Server;
 
 /// <summary>
-/// The built-in replicated state: the autopilot configuration, records and both clocks. Every server applies the same
-/// commands in the same order, inside its loop. Source: Nomad's autopilot configuration record and its check-and-set rule.
+/// The built-in replicated state: the autopilot configuration, records and both clocks. Every server applies the same commands in
+/// the same order, inside its event loop. Source: Nomad's autopilot configuration record and its check-and-set rule.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClusterState
 {
-    // Stored values are limited to this, about 146 years, so that nothing overflows when time and indexes go on.
+    // Stored values are limited to this, about 146 years, so that nothing overflows as time and indexes advance.
     private const ulong StoredMax = 1UL << 62;
 
     /// <summary>The autopilot settings; <see langword="null"/> before a leader has written the first ones.</summary>
@@ -22,8 +22,8 @@ public sealed class ClusterState
     public LogIndex ModifyIndex { get; private set; }
 
     /// <summary>
-    /// The time by which sessions expire: how long the cluster has been led, by its leaders' clocks. It advances with the
-    /// commands of client sessions and never decreases.
+    /// The clock for session expiry: how long the cluster has had a leader, by its leaders' clocks. It advances with the commands
+    /// of client sessions and never decreases.
     /// </summary>
     internal Duration SessionTime { get; private set; }
 
@@ -31,12 +31,12 @@ public sealed class ClusterState
     public Duration ClusterTime => SessionTime;
 
     /// <summary>
-    /// The time that the state machine sees as <see cref="AppliedEntry.ClusterTime"/>. It is kept apart from the time of the
-    /// sessions, which must pass alike on servers of older versions, and must not jump in a restore.
+    /// The time that the state machine sees as <see cref="AppliedEntry.ClusterTime"/>. It is separate from the session time,
+    /// which must advance identically on servers of older versions, and must not jump in a restore.
     /// </summary>
     internal Duration Clock { get; private set; }
 
-    /// <summary>What is added to the log's indexes for the state machine and its callers. Only a restore raises it.</summary>
+    /// <summary>The offset added to log indexes for the state machine and its clients. Only a restore raises it.</summary>
     internal ulong IndexShift { get; private set; }
 
     /// <summary>The highest <see cref="IStateMachine.CodeVersion"/> that a command or a restored state has required.</summary>
@@ -94,7 +94,10 @@ public sealed class ClusterState
     /// <summary>Raises <see cref="UsedVersion"/>, if the version is higher.</summary>
     internal void Use(int version) => UsedVersion = Math.Max(UsedVersion, version);
 
-    /// <summary>Lets time and indexes continue above those of a saved state that is committed at an index.</summary>
+    /// <summary>
+    /// Keeps time and indexes monotonic across a restore: they continue above those of the saved state, which is committed at an
+    /// index.
+    /// </summary>
     internal void ContinueAfter(SnapshotManifest saved, LogIndex savedIndex, LogIndex index)
     {
         Advance(saved.Clock);
@@ -116,11 +119,11 @@ public sealed class ClusterState
     }
 
     /// <summary>
-    /// Adopts the settings and the records of a saved state as if they had been written at <paramref name="index"/>. Their old
-    /// indexes, which are from another log or from the past, could pass a check-and-set by accident. The present settings stay
-    /// if there are no others, and so do the present records if the others are from before
-    /// <see cref="ClusterRecord.FirstToken"/>: without it, the next caller could make itself the manager of the cluster. The
-    /// session time continues.
+    /// Imports the settings and the records of a saved state as if they had been written at <paramref name="index"/>. Their old
+    /// indexes, which are from another log or from the past, could pass a check-and-set by accident. The current settings are
+    /// kept if the saved state has none. The current records are kept if the saved ones predate
+    /// <see cref="ClusterRecord.FirstToken"/>: without it, the next client could bootstrap itself a management token. The session
+    /// time continues.
     /// </summary>
     internal void Adopt(SnapshotManifest saved, LogIndex index)
     {

@@ -2,10 +2,10 @@ using System.Text;
 
 namespace RaftSim.Server;
 
-/// <summary>Turns the results of the apply stage into answers for callers.</summary>
+/// <summary>Turns the results of the apply stage into replies for clients.</summary>
 internal static class CommandReplies
 {
-    /// <summary>Returns the answer to a request whose entry has been applied.</summary>
+    /// <summary>Returns the reply to a request whose entry has been applied.</summary>
     public static ServerReply Of(ServerRequest request, in ApplyResult result, ulong shift) => (result.Outcome, request) switch
     {
         (ApplyOutcome.Applied, OpenSessionRequest) => new SessionReply(result.Index),
@@ -29,8 +29,8 @@ internal static class CommandReplies
                 + "before may have been applied"),
         (ApplyOutcome.Forgotten, ProposeRequest { Session: { } command }) => Gone(
             ReasonCode.NumberForgotten,
-            $"session {command.Session} has forgotten number {command.Number}: it was answered or abandoned, or the stored "
-                + "answers exceeded their size limit"),
+            $"session {command.Session} has evicted command {command.Number}: it was completed or abandoned, or the cached "
+                + "results exceeded their size limit"),
         _ => throw new InvariantException($"{request.GetType().Name} cannot end as {result.Outcome}"),
     };
 

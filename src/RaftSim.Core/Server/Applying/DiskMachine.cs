@@ -12,8 +12,8 @@ internal sealed class DiskMachine(IDiskStateMachine machine, SessionTable sessio
     private Action? _syncFolder;
 
     /// <summary>Opens the state, and continues from its checkpoint if it has one.</summary>
-    /// <param name="folder">The state's folder.</param>
-    /// <param name="syncFolder">Makes the names in a folder durable.</param>
+    /// <param name="folder">The state's directory.</param>
+    /// <param name="syncFolder">Syncs a directory (fsync), so that its entries are durable.</param>
     public SnapshotOpResult Open(string folder, Action<string>? syncFolder)
     {
         (_isOpen, _syncFolder) = (true, () => syncFolder?.Invoke(folder));
@@ -22,7 +22,7 @@ internal sealed class DiskMachine(IDiskStateMachine machine, SessionTable sessio
             return new(SnapshotOpKind.Open);
         }
 
-        // A process that was killed may have renamed a file without that.
+        // A process that was killed may have renamed a file without syncing the directory.
         _syncFolder();
         if (StateCheckpoint.TryDecode(stored, out List<Session> open, out string problem) is not { } checkpoint)
         {
@@ -34,10 +34,12 @@ internal sealed class DiskMachine(IDiskStateMachine machine, SessionTable sessio
         return new(SnapshotOpKind.Open) { Checkpoint = checkpoint };
     }
 
-    /// <summary>Notes the skips that an entry obeys. They may have been agreed after a later checkpoint was described.</summary>
+    /// <summary>
+    /// Records the skips that apply to an entry. They may have been agreed after a later checkpoint was described.
+    /// </summary>
     public void NoteSkips(Skip[] skips) => _skips = skips;
 
-    /// <summary>Stores the current state if a checkpoint describes it, and reports how far the state is durable.</summary>
+    /// <summary>Stores the current state if a checkpoint describes it, and reports the durable index.</summary>
     public SnapshotOpResult Persist(StateCheckpoint? checkpoint)
     {
         byte[] bytes = [];
@@ -54,8 +56,8 @@ internal sealed class DiskMachine(IDiskStateMachine machine, SessionTable sessio
     }
 
     /// <summary>Replaces the state and its checkpoint.</summary>
-    /// <param name="sink">Has received the state.</param>
-    /// <param name="checkpoint">Describes it.</param>
+    /// <param name="sink">The sink that has received the state.</param>
+    /// <param name="checkpoint">The checkpoint of that state.</param>
     /// <param name="restored">Its sessions; <see langword="null"/> if the current ones stay.</param>
     public void Commit(IDiskSnapshotSink sink, StateCheckpoint checkpoint, IEnumerable<Session>? restored)
     {

@@ -2,15 +2,15 @@ namespace RaftSim.Server;
 
 /// <summary>One committed command for the user's state machine or its client sessions.</summary>
 /// <param name="Index">
-/// The index of the command. What a state machine sees here only grows, even after a restore into a new cluster, so it can
-/// serve as a fencing number. It is above the index in Raft's log after such a restore.
+/// The index of the command. The indexes that a state machine sees increase monotonically, even after a restore into a new
+/// cluster, so they can serve as fencing tokens. After such a restore, this is higher than the index in Raft's log.
 /// </param>
 /// <param name="Term">The term of its entry.</param>
 /// <param name="Time">
 /// The leader's wall clock when the command was proposed. It can jump both ways; measure leases by <see cref="ClusterTime"/>.
 /// </param>
 /// <param name="Command">Identifies the request that the command comes from.</param>
-/// <param name="Payload">The command; empty if the entry only opens, keeps or closes a session.</param>
+/// <param name="Payload">The command; empty if the entry only opens, renews or closes a session.</param>
 /// <param name="Session">What the command does with a client session; <see langword="null"/> outside of sessions.</param>
 public readonly record struct AppliedEntry(
     LogIndex Index,
@@ -25,29 +25,29 @@ public readonly record struct AppliedEntry(
     public RestoreStep? Restore { get; init; }
 
     /// <summary>
-    /// The cluster's time, for leases. It is the same on all servers, never goes back, and never runs faster than real time. It
-    /// stands still while there is no leader.
+    /// The cluster's time, for leases. It is the same on all servers, is monotonic, and never runs faster than real time. It is
+    /// paused while there is no leader.
     /// </summary>
     public TimeSpan ClusterTime { get; init; }
 
     /// <inheritdoc cref="ClusterState.IndexShift"/>
     internal ulong IndexShift { get; init; }
 
-    /// <summary>Whether the entry only passes the time.</summary>
+    /// <summary>Whether the entry only advances the cluster time.</summary>
     internal bool IsTick { get; init; }
 
     /// <summary>Whether its command has required a <see cref="IStateMachine.CodeVersion"/>.</summary>
     internal bool RequiresVersion { get; init; }
 
-    /// <summary>The calls of the state machine that the cluster leaves out; <see langword="null"/> for none.</summary>
+    /// <summary>The calls of the state machine that the cluster skips; <see langword="null"/> for none.</summary>
     internal Skip[]? Skips { get; init; }
 
-    /// <summary>Receives what the state machine publishes; <see langword="null"/> outside of a server.</summary>
+    /// <summary>Collects the events that the state machine publishes; <see langword="null"/> outside of a server.</summary>
     internal EventCollector? Collector { get; init; }
 
     /// <summary>
-    /// Publishes an event to the watches on this server, from <c>Apply</c> or <c>Wake</c> of a state machine.
-    /// Like an answer, it may depend only on the state and the entry. Does nothing for an entry that a test has created.
+    /// Publishes an event to the watches on this server, from <c>Apply</c> or <c>Wake</c> of a state machine. Like a result, it
+    /// may depend only on the state and the entry. Does nothing for an entry that a test has created.
     /// </summary>
     /// <param name="data">The event, in the state machine's own format. It is copied.</param>
     /// <exception cref="InvalidOperationException">The call that received the entry has ended.</exception>
@@ -62,9 +62,9 @@ public readonly record struct AppliedEntry(
 }
 
 /// <summary>
-/// Applies committed commands to the user's state machine outside the server's loop, with a
-/// <see cref="StateMachineRunner"/>. It reports the results in order, with <see cref="ServerInput.Applied"/>, and never
-/// from within the call that submits the commands.
+/// Applies committed commands to the user's state machine outside the server's event loop, with a
+/// <see cref="StateMachineRunner"/>. It reports the results in order, with <see cref="ServerInput.Applied"/>, and never from
+/// within the call that submits the commands.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface IApplyStage
@@ -73,7 +73,8 @@ public interface IApplyStage
     internal IStateMachine? Machine => null;
 
     /// <summary>
-    /// Queues a call of <see cref="Checksummer.Poll"/>, and returns the result of the latest one that has ended, without waiting.
+    /// Queues a call of <see cref="Checksummer.Poll"/>, and returns the result of the latest one that has completed, without
+    /// blocking.
     /// </summary>
     internal ChecksumReport PollChecksums(ChecksumPoll poll) => ChecksumReport.Empty;
 
@@ -84,19 +85,19 @@ public interface IApplyStage
     void Submit(ReadOnlyMemory<AppliedEntry> entries, LogIndex through);
 
     /// <summary>
-    /// Queues a query to the state machine after everything submitted before. The answer is reported by
+    /// Queues a query to the state machine after everything submitted before. The result is reported by
     /// <see cref="ServerInput.Queried"/> with the same <paramref name="number"/>.
     /// </summary>
     void Query(ulong number, ReadOnlyMemory<byte> query);
 
-    /// <summary>Does the same, but may answer with an error instead if the caller no longer waits.</summary>
+    /// <summary>Queues a query, but may report an error instead of running it if the client is no longer waiting.</summary>
     internal void Query(ulong number, QueryRequest request) => Query(number, request.Query);
 
     /// <summary>
-    /// Carries out a step of taking or restoring a snapshot of the state machine. <see cref="SnapshotOpKind.Capture"/>
-    /// and the steps of restoring are queued after everything submitted before, while reading proceeds in parallel with
-    /// applying. The end of each step is reported by <see cref="ServerInput.SnapshotStep"/>, unless
-    /// <c>SnapshotOpKind</c> says otherwise.
+    /// Executes a step of taking or restoring a snapshot of the state machine. <see cref="SnapshotOpKind.Capture"/> and the steps
+    /// of restoring are queued after everything submitted before, while reading proceeds in parallel with applying. The
+    /// completion of each step is reported by <see cref="ServerInput.SnapshotStep"/>, unless <c>SnapshotOpKind</c> says
+    /// otherwise.
     /// </summary>
     void Submit(in SnapshotOp op);
 }
@@ -117,7 +118,7 @@ public enum SnapshotOpKind : byte
     /// <summary>Releases the captured state. Not reported.</summary>
     Release,
 
-    /// <summary>Begins to restore a state. An earlier restore that was not committed is abandoned.</summary>
+    /// <summary>Begins to restore a state. An earlier restore that was not committed is aborted.</summary>
     BeginRestore,
 
     /// <summary>
@@ -128,24 +129,23 @@ public enum SnapshotOpKind : byte
     /// <summary>Replaces the state with the restored one.</summary>
     CommitRestore,
 
-    /// <summary>Abandons the restore. Not reported.</summary>
+    /// <summary>Aborts the restore. Not reported.</summary>
     AbandonRestore,
 
     /// <summary>
-    /// Like <see cref="Capture"/>, but for a copy that an operator saves. It is kept beside any other captured state
-    /// until its release.
+    /// Like <see cref="Capture"/>, but for an operator's backup. It is kept alongside any other captured state until its release.
     /// </summary>
     CaptureCopy,
 
-    /// <summary>Opens a state on disk. It comes before all other steps.</summary>
+    /// <summary>Opens an on-disk state. It comes before all other steps.</summary>
     Open,
 
-    /// <summary>Persists a state on disk, and reports how far it is durable.</summary>
+    /// <summary>Persists an on-disk state, and reports its durable index.</summary>
     Persist,
 }
 
 /// <summary>One step of taking or restoring a snapshot of the user's state machine.</summary>
-/// <param name="Number">Identifies the snapshot. All its steps have this number, and each report returns it.</param>
+/// <param name="Number">Identifies the snapshot. All its steps have this ID, and each report returns it.</param>
 /// <param name="Kind">What to do.</param>
 /// <param name="Through">For Capture and CommitRestore: the last entry that the state includes.</param>
 /// <param name="Buffer">For Read: the buffer to fill. For Restore: the bytes.</param>
@@ -154,8 +154,8 @@ public readonly record struct SnapshotOp(
     ulong Number, SnapshotOpKind Kind, LogIndex Through = default, Memory<byte> Buffer = default)
 {
     /// <summary>
-    /// For CommitRestore: describes the snapshot. For Persist: describes the state; <see langword="null"/> to ask only how far
-    /// it is durable.
+    /// For CommitRestore: describes the snapshot. For Persist: describes the state; <see langword="null"/> to query only the
+    /// durable index.
     /// </summary>
     internal StateCheckpoint? Checkpoint { get; init; }
 
@@ -203,6 +203,6 @@ public sealed record SnapshotOpResult(SnapshotOpKind Kind, int Length = 0, strin
     /// <summary>For Open: the checkpoint of the state; <see langword="null"/> for a new state.</summary>
     internal StateCheckpoint? Checkpoint { get; init; }
 
-    /// <summary>For Persist: the latest index that is durable, as the state machine counts.</summary>
+    /// <summary>For Persist: the latest index that is durable, including the index shift.</summary>
     internal LogIndex Durable { get; init; }
 }

@@ -14,7 +14,8 @@ public interface IDiskStateMachine : IStateMachine, IDisposable
 {
     /// <summary>
     /// The index of the latest call of <see cref="Persist"/> that is durable, for a store that syncs in the background. The
-    /// server keeps its log until then. Default: <see langword="null"/>, which means that <see cref="Persist"/> has synced.
+    /// server keeps the log entries after that index. Default: <see langword="null"/>, which means that <see cref="Persist"/> has
+    /// synced.
     /// </summary>
     LogIndex? DurableIndex => null;
 
@@ -22,14 +23,14 @@ public interface IDiskStateMachine : IStateMachine, IDisposable
     /// Opens the state, once, before anything else uses it. Returns the checkpoint that is durable with it;
     /// <see langword="null"/> for a new state.
     /// </summary>
-    /// <param name="folder">A folder for this state machine alone, inside the data folder. It exists.</param>
+    /// <param name="folder">A dedicated directory for this state machine, inside the data directory. It exists.</param>
     byte[]? Open(string folder);
 
     /// <summary>
     /// Stores all changes since the last call and the checkpoint in one transaction. It is called between two commands, about
-    /// once a second while they come, and right before <see cref="Capture"/>. An exception stops the server.
+    /// once a second while commands arrive, and right before <see cref="Capture"/>. An exception stops the server.
     /// </summary>
-    /// <param name="index">The last index that the state includes, as <see cref="AppliedEntry.Index"/> counts.</param>
+    /// <param name="index">The last index that the state includes, numbered like <see cref="AppliedEntry.Index"/>.</param>
     /// <param name="checkpoint">Replaces the stored checkpoint.</param>
     void Persist(LogIndex index, byte[] checkpoint);
 
@@ -47,12 +48,12 @@ public interface IDiskStateMachine : IStateMachine, IDisposable
     ISnapshotSink IStateMachine.BeginRestore() => BeginRestore();
 }
 
-/// <summary>Receives a state for an <see cref="IDiskStateMachine"/>, usually into a file beside the current one.</summary>
+/// <summary>Receives a state for an <see cref="IDiskStateMachine"/>, usually into a file next to the current one.</summary>
 public interface IDiskSnapshotSink : ISnapshotSink
 {
     /// <summary>
-    /// Replaces the state and the checkpoint in one step, drops the changes that were not persisted, and syncs. A crash must
-    /// leave both the old ones or both the new ones. The server syncs the folder, so renaming a synced file is enough.
+    /// Replaces the state and the checkpoint atomically, drops the changes that were not persisted, and syncs. A crash must leave
+    /// both the old ones or both the new ones. The server syncs the directory, so renaming a synced file is enough.
     /// </summary>
     /// <param name="checkpoint">Replaces the stored checkpoint, and any that the received state contains.</param>
     void Commit(byte[] checkpoint);

@@ -10,16 +10,16 @@ namespace RaftSim.Server;
 /// </summary>
 public interface IStateMachine
 {
-    /// <summary>Applies one committed command and writes the answer for its caller into <paramref name="result"/>.</summary>
+    /// <summary>Applies one committed command and writes the result for the client into <paramref name="result"/>.</summary>
     /// <remarks>
-    /// A state machine must not call its own server, from here or from any other method, because the server would wait
-    /// for the state machine. Such a request is rejected at once with <see cref="ReasonCode.CalledFromStateMachine"/>.
+    /// A state machine must not call its own server, from here or from any other method, because the server would wait for the
+    /// state machine. Such a request is rejected immediately with <see cref="ReasonCode.CalledFromStateMachine"/>.
     /// </remarks>
     void Apply(in AppliedEntry entry, IBufferWriter<byte> result);
 
     /// <summary>
-    /// Checks a command before it enters the log, and throws if it is malformed. The caller then receives the message, and
-    /// nothing else happens. It must be quick and must not use the state, because it is called on any thread, while other
+    /// Checks a command before it enters the log, and throws if it is malformed. The client then receives the exception message,
+    /// and nothing else happens. It must be quick and must not use the state, because it is called on any thread, while other
     /// commands are applied. Default: accepts every command.
     /// </summary>
     void ValidateCommand(ReadOnlyMemory<byte> command) { }
@@ -31,28 +31,28 @@ public interface IStateMachine
     int CodeVersion => 0;
 
     /// <summary>
-    /// Returns the lowest <see cref="CodeVersion"/> that can apply a valid command. The command is refused until every server has
-    /// that version. The rules of <see cref="ValidateCommand"/> apply. Default: 0, for any version.
+    /// Returns the lowest <see cref="CodeVersion"/> that can apply a valid command. The command is rejected until every server
+    /// has that version. The rules of <see cref="ValidateCommand"/> apply. Default: 0, for any version.
     /// </summary>
     int RequiredVersion(ReadOnlyMemory<byte> command) => 0;
 
     /// <summary>
-    /// Whether earlier versions of the program had no state machine; a constant. Their folders and archives then open with the
-    /// state of a new instance, and every command requires at least <see cref="CodeVersion"/> 1. Until the first one, the
-    /// cluster stays one without a state machine, in which old and new servers can run side by side. Never switch it on for a
-    /// state machine that is in use: its commands in the log would be ignored. Default: no.
+    /// Whether earlier versions of the program had no state machine; a constant. Their data directories and snapshot archives
+    /// then open with the state of a new instance, and every command requires at least <see cref="CodeVersion"/> 1. Until the
+    /// first command, the cluster behaves as if it had no state machine, so old and new servers can run side by side. Never
+    /// enable it for a state machine that is in use: its commands in the log would be ignored. Default: false.
     /// </summary>
     bool IsAddedLater => false;
 
     /// <summary>
-    /// Whether the program's own endpoints decide what a caller may see or change, such as by the paths of variables; a constant.
-    /// Commands, queries and watches over gRPC bypass those rules, so they then need a management token. Default: no.
+    /// Whether the program's custom endpoints enforce their own access control, such as by variable path; a constant. Commands,
+    /// queries and watches over gRPC bypass those rules, so they then need a management token. Default: false.
     /// </summary>
     bool HasOwnAccessRules => false;
 
     /// <summary>
-    /// Whether the actions that <see cref="BeginQuery"/> returns have nothing to release; a constant. The server then leaves out
-    /// those whose callers no longer wait. Default: no.
+    /// Whether the actions that <see cref="BeginQuery"/> returns have nothing to release; a constant. The server then skips those
+    /// whose clients are no longer waiting. Default: false.
     /// </summary>
     bool CanAbandonQueries => false;
 
@@ -64,30 +64,30 @@ public interface IStateMachine
 
     /// <summary>
     /// Called when the cluster's time has reached <see cref="WakeAt"/>: on every server at the same index, and before any command
-    /// of that time or later. It may change the state as <see cref="Apply"/> does, and must move <see cref="WakeAt"/> on.
+    /// of that time or later. It may change the state as <see cref="Apply"/> does, and must advance <see cref="WakeAt"/>.
     /// </summary>
     /// <param name="entry">The index and the time, without a payload. The next command may have the same index.</param>
     void Wake(in AppliedEntry entry) { }
 
     /// <summary>
-    /// Returns a checksum of the state, which servers compare to find one that differs. Equal states must have equal checksums on
-    /// all servers of the same <see cref="CodeVersion"/>. It is called between two commands, about every 10 seconds, and must be
-    /// quick and change nothing. Default: <see langword="null"/>, which means that answers and events are compared instead.
+    /// Returns a checksum of the state, which servers compare to detect divergence. Equal states must have equal checksums on all
+    /// servers of the same <see cref="CodeVersion"/>. It is called between two commands, about every 10 seconds, and must be
+    /// quick and change nothing. Default: <see langword="null"/>, which means that results and events are compared instead.
     /// </summary>
     ulong? GetStateChecksum() => null;
 
     /// <summary>
-    /// Answers a query without changing anything, on the thread that applies commands. If it throws, the caller
-    /// receives the message, and nothing else happens. Default: no queries are answered.
+    /// Executes a query without changing anything, on the thread that applies commands. If it throws, the client receives the
+    /// exception message, and nothing else happens. Default: queries are not supported.
     /// </summary>
     void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) =>
         throw new NotSupportedException($"{GetType().Name} does not support queries");
 
     /// <summary>
-    /// Lets a query run beside commands. It is called between two commands, keeps a reference to the current state, and returns
-    /// a function that writes the answer from that state. The function is called once, on another thread, and must not see later
-    /// commands or restores. If either throws, the caller receives the message. Default: <see langword="null"/>, which leaves
-    /// the query to <see cref="Query"/>. See also <see cref="CanAbandonQueries"/>.
+    /// Lets a query run concurrently with commands. It is called between two commands, keeps a reference to the current state,
+    /// and returns a function that writes the result from that state. The function is called once, on another thread, and must
+    /// not see later commands or restores. If either throws, the client receives the exception message. Default:
+    /// <see langword="null"/>, which leaves the query to <see cref="Query"/>. See also <see cref="CanAbandonQueries"/>.
     /// </summary>
     /// <param name="query">The query. It does not change, so the function may keep it.</param>
     Action<IBufferWriter<byte>>? BeginQuery(ReadOnlyMemory<byte> query) => null;
@@ -115,7 +115,7 @@ public interface IStateMachine
     /// Called right after a restore has replaced the state, for example to rebuild a cache. It must not change the replicated
     /// state, because servers restore at different times. An exception stops the server.
     /// </summary>
-    /// <param name="index">The last index that the new state includes, as <see cref="AppliedEntry.Index"/> counts.</param>
+    /// <param name="index">The last index that the new state includes, numbered like <see cref="AppliedEntry.Index"/>.</param>
     /// <param name="reason">Why the state was replaced.</param>
     void Restored(LogIndex index, RestoreReason reason) { }
 }
@@ -134,7 +134,7 @@ public interface ISnapshotSource : IDisposable
 }
 
 /// <summary>
-/// Receives a state piece by piece, on the thread that applies commands. Without a commit, disposing it changes nothing.
+/// Receives a state as a stream, on the thread that applies commands. Without a commit, disposing it changes nothing.
 /// </summary>
 public interface ISnapshotSink : IDisposable
 {

@@ -4,9 +4,9 @@ using RaftSim.Wire;
 namespace RaftSim.Server;
 
 /// <summary>
-/// A saved state on its way through the log into the replicated state. After the same entry, every server has the same
-/// restore. A restore lasts for one term at most, because only the leader that began it knows that its own state
-/// machine has accepted every part.
+/// An in-progress restore of a saved state, replicated through the log. After the same entry, it is identical on every server. A
+/// restore lasts for one term at most, because only the leader that began it knows that its own state machine has accepted every
+/// part.
 /// </summary>
 /// <param name="name">The index of the entry that began the restore.</param>
 /// <param name="term">The term of that entry.</param>
@@ -22,19 +22,19 @@ internal sealed class LogRestore(LogIndex name, Term term)
     /// <summary>The index of the latest step.</summary>
     public LogIndex LastStep { get; private set; } = name;
 
-    /// <summary>Why the saved state cannot be read; <see langword="null"/> while no problem is known.</summary>
+    /// <summary>Why the saved state cannot be read; <see langword="null"/> while no error is known.</summary>
     public string? Problem { get; private set; }
 
     /// <summary>The cluster's part of the saved state, once it has been written.</summary>
     public SnapshotManifest? Manifest { get; private set; }
 
     /// <summary>
-    /// Takes a step, and removes from its payload what is not for the state machine. Returns false if the step belongs
-    /// to another restore or is out of order.
+    /// Accepts a step, and strips the part of its payload that is not for the state machine. Returns false if the step belongs to
+    /// another restore or is out of order.
     /// </summary>
     public bool TryTake(RestoreStep step, LogIndex index, Term termOfStep, ref ReadOnlyMemory<byte> payload)
     {
-        // A write has the number of the next part. The steps after the last write have the number of all parts.
+        // A write has the number of the next part. The steps after the last write have the total number of parts.
         if (step.Restore != Name || termOfStep != Term || (step.Verb != RestoreVerb.Abandon && step.Number != _written))
         {
             return false;
@@ -50,7 +50,7 @@ internal sealed class LogRestore(LogIndex name, Term term)
             case RestoreVerb.Verify:
                 return Manifest is not null;
             case RestoreVerb.Commit:
-                // The leader has verified the state, so only this server cannot read it.
+                // The leader has verified the state, so a read failure is local to this server.
                 Invariant.Require(Manifest is not null, Problem ?? SnapshotPrefix.Short);
                 return true;
             default:

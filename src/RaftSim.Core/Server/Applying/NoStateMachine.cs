@@ -3,8 +3,8 @@ using System.Buffers;
 namespace RaftSim.Server;
 
 /// <summary>
-/// What a server without a state machine runs: commands change nothing, and snapshots are empty. Name it to simulate the upgrade
-/// to a state machine that <see cref="IStateMachine.IsAddedLater"/>.
+/// The null state machine, used by a server that has none: commands change nothing, and snapshots are empty. Use it to simulate
+/// the upgrade to a state machine with <see cref="IStateMachine.IsAddedLater"/>.
 /// </summary>
 public sealed class NoStateMachine : IStateMachine
 {

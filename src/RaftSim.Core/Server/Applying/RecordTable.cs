@@ -5,7 +5,7 @@ namespace RaftSim.Server;
 /// <summary>The records of a cluster. After the same entry, every server has the same records.</summary>
 internal sealed class RecordTable
 {
-    // Limits the memory for the latest changes: each counts as its name and this many more characters.
+    // Bounds the memory of the change log: each change counts as its name plus this many characters.
     private const int ChangeChars = 32;
 
     private readonly SortedDictionary<string, ClusterRecord> _records = new(StringComparer.Ordinal);
@@ -16,7 +16,7 @@ internal sealed class RecordTable
     private int _changesChars;
     private long _bytes;
 
-    /// <summary>The room for records and their latest changes.</summary>
+    /// <summary>The size limits for the records and the change log.</summary>
     public StateLimits Limits { get; set; } = new();
 
     /// <summary>The index of the entry that last changed any record; 0 for none.</summary>
@@ -25,10 +25,10 @@ internal sealed class RecordTable
     /// <summary>All records, in the order of their names.</summary>
     public IReadOnlyCollection<ClusterRecord> All => _records.Values;
 
-    /// <summary>Answers a request for records. The work for recent changes does not grow with the number of records.</summary>
+    /// <summary>Serves a request for records. The work for recent changes does not grow with the number of records.</summary>
     public RecordsReply Read(GetRecordsRequest request)
     {
-        // A follower's reader may be ahead of it, because it has asked the leader.
+        // A client may be ahead of this follower, because it has read from the leader.
         if (request.Known != LogIndex.Zero && (Index == request.Known || (request.OnlyChanges && Index < request.Known)))
         {
             return new(Index, null);
@@ -54,7 +54,7 @@ internal sealed class RecordTable
     }
 
     /// <summary>
-    /// Carries out all writes of a command. If a check-and-set index does not match, or if there would be more than
+    /// Applies all writes of a command atomically. If a check-and-set index does not match, or if there would be more than
     /// <see cref="StateLimits.RecordBytes"/>, it writes nothing and returns false.
     /// </summary>
     public bool Apply(WriteRecordsCommand command, LogIndex index)

@@ -17,8 +17,8 @@ public enum CommandEffect : byte
     SettingsKept,
 
     /// <summary>
-    /// Nothing: the step belongs to a restore that is no longer under way, because another one or another term has
-    /// begun since, or the step is out of order.
+    /// Nothing: the step belongs to a restore that is no longer in progress, because another restore or another term has begun
+    /// since, or the step is out of order.
     /// </summary>
     RestoreRefused,
 
@@ -28,15 +28,15 @@ public enum CommandEffect : byte
     /// <summary>The records were kept: a check-and-set index did not match, or there would be too many bytes.</summary>
     RecordsKept,
 
-    /// <summary>Nothing here: the servers have agreed to leave out an earlier call of the state machine.</summary>
+    /// <summary>No change to this state: the servers have agreed to skip an earlier call of the state machine.</summary>
     SkipAgreed,
 }
 
 /// <summary>
-/// The state that the log replicates, for any consensus engine. <see cref="Apply"/> takes each committed command in log
-/// order. It applies the commands that concern the cluster itself and returns those for the state machine, which a
-/// <see cref="StateMachineRunner"/> applies now or later. <see cref="Capture"/> and <see cref="BeginRestore"/> write
-/// and read a snapshot of everything as one stream of bytes, which is the same for all engines. Not thread-safe.
+/// The state that the log replicates, for any consensus engine. <see cref="Apply"/> takes each committed command in log order. It
+/// applies the built-in commands and returns those for the state machine, which a <see cref="StateMachineRunner"/> applies now or
+/// later. <see cref="Capture"/> and <see cref="BeginRestore"/> write and read a snapshot of everything as one stream of bytes,
+/// which is the same for all engines. Not thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReplicatedState
@@ -45,11 +45,11 @@ public sealed class ReplicatedState
     public ClusterState Cluster { get; } = new();
 
     /// <summary>
-    /// Whether a restore is under way. No snapshot may be taken then, because it would lack the parts written so far.
+    /// Whether a restore is in progress. No snapshot may be taken then, because it would lack the parts written so far.
     /// </summary>
     public bool IsRestoring => Restoring is not null;
 
-    /// <summary>The restore that is under way.</summary>
+    /// <summary>The restore that is in progress.</summary>
     internal LogRestore? Restoring { get; private set; }
 
     /// <summary>Applies a committed command. Throws <see cref="InvariantException"/> if its type is not known.</summary>
@@ -151,7 +151,8 @@ public sealed class ReplicatedState
         {
             Cluster.Adopt(Restoring.Manifest!, index);
 
-            // A command without the time may be applied by a server of an older version, which would not follow.
+            // A command without a cluster time may also be applied by an older server, which would not shift its time and
+            // indexes.
             if (command.Clock > Duration.Zero)
             {
                 Cluster.ContinueAfter(Restoring.Manifest!, command.Step.SavedIndex, index);

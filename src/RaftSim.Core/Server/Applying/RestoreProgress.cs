@@ -3,36 +3,36 @@ using System.Text;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Follows an operator's restore through the log, and holds the verdict of this server's state machine on the saved state.
+/// Tracks an operator's restore through the log, and holds the verdict of this server's state machine on the saved state.
 /// </summary>
 internal sealed class RestoreProgress(ThisServer self, Reporter events, ReplicatedState replicated)
 {
-    // The verdict of this server's own state machine on a restore, after all its parts are written. A caller on another
-    // server may hear the verdict of that server's state machine first, and then ask for the commit too early.
-    // A verdict is about a number of parts: it says nothing about a state to which more were written.
+    // The verdict of this server's own state machine on a restore, after all its parts are written. A client on another server
+    // may receive the verdict of that server's state machine first, and then request the commit too early. A verdict applies to a
+    // specific part count: it is void if more parts were written since.
     private ((LogIndex Restore, ulong Parts) State, LogIndex Index) _verifying;
     private (LogIndex Restore, ulong Parts) _verified;
     private string? _problem;
 
-    /// <summary>The restore that is under way; <see langword="null"/> for none.</summary>
+    /// <summary>The restore that is in progress; <see langword="null"/> for none.</summary>
     public LogRestore? Current => replicated.Restoring;
 
-    /// <summary>Whether the state machine is checking the saved state.</summary>
+    /// <summary>Whether the state machine is verifying the saved state.</summary>
     public bool IsVerifying => _verifying.Index > LogIndex.Zero;
 
-    /// <summary>How many restores were committed since the start.</summary>
+    /// <summary>How many restores were committed since startup.</summary>
     public int Completed { get; private set; }
 
-    /// <summary>The answer to a step of a restore that is no longer under way.</summary>
+    /// <summary>The reply to a step of a restore that is no longer in progress.</summary>
     public ErrorReply Gone => new(ServerErrorKind.Refused, Current?.Problem
         ?? "the restore was aborted, because leadership changed, another restore began or it paused for too long");
 
-    /// <summary>Whether the named restore is under way.</summary>
+    /// <summary>Whether the given restore is in progress.</summary>
     public bool IsOpen(LogIndex restore) => Current?.Name == restore;
 
     /// <summary>
     /// Whether the state machine has accepted the saved state. If not, <paramref name="refusal"/> is the reason, or
-    /// <see langword="null"/> while the verdict is still to come.
+    /// <see langword="null"/> while the verdict is pending.
     /// </summary>
     public bool IsVerified(LogIndex restore, ulong parts, out ErrorReply? refusal)
     {
@@ -52,7 +52,7 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
         }
         else if (_verifying.State != (restore, parts))
         {
-            // A new leader may not know yet that the check was committed. Its first entry drops the restore anyway.
+            // A new leader may not know yet that the Verify step was committed. Its first entry drops the restore anyway.
             refusal = Current!.Term < self.Raft.Term
                 ? Gone
                 : new ErrorReply(ServerErrorKind.Refused, $"restore {restore} was not verified");
@@ -66,7 +66,7 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
     {
         if (command.Step.Verb == RestoreVerb.Verify)
         {
-            // The state machine may refuse a state that it has accepted before, so only the latest check counts.
+            // The state machine may reject a state that it has accepted before, so only the latest verification counts.
             _verifying = ((command.Step.Restore, command.Step.Number), index);
             _verified = default;
             _problem = null;

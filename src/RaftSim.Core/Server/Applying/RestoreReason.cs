@@ -3,12 +3,12 @@ namespace RaftSim.Server;
 /// <summary>Why a state was replaced. See <see cref="IStateMachine.Restored"/>.</summary>
 public enum RestoreReason : byte
 {
-    /// <summary>The server has started, and has loaded the snapshot in its data folder.</summary>
+    /// <summary>The server has started, and has loaded the snapshot in its data directory.</summary>
     Start,
 
     /// <summary>The server was too far behind, and has fetched a snapshot from the leader.</summary>
     Leader,
 
-    /// <summary>An operator has restored a backup. A restart may repeat this, like any command that it applies again.</summary>
+    /// <summary>An operator has restored a backup. A restart may replay this, like any other command.</summary>
     Operator,
 }

@@ -4,13 +4,13 @@ using RaftSim.Wire;
 
 namespace RaftSim.Server;
 
-// Encodes client sessions as the first part of a snapshot's content. Each session comes after its length, and a length
-// of 0 ends the list.
+// Encodes client sessions as the first part of a snapshot's content. Each session is length-prefixed, and a length of 0 ends the
+// list.
 internal static class SessionContent
 {
     public const int LengthBytes = sizeof(int);
 
-    /// <summary>Encodes a session with its length; null gives only the length 0.</summary>
+    /// <summary>Encodes a session with its length; null yields the zero-length terminator.</summary>
     public static ReadOnlyMemory<byte> Of(Session? session)
     {
         ReadOnlySpan<byte> body = session is null ? default : SessionMap.Encode(session);
@@ -50,14 +50,15 @@ internal sealed class SessionSource(Session[] sessions, ISnapshotSource inner) :
 }
 
 /// <summary>
-/// Restores sessions, then passes the remaining bytes to the state machine. Both change together, at the end.
+/// Restores sessions, then passes the remaining bytes to the state machine. Both are replaced together, on commit.
 /// </summary>
 /// <param name="table">The table to restore; <see langword="null"/> if the sessions are only read.</param>
 /// <param name="inner">Receives the state machine's part.</param>
 /// <param name="committed">Called when the state has been replaced.</param>
 internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner, Action? committed = null) : ISnapshotSink
 {
-    // Sessions that are only read come from an operator's archive. A larger one is passed over, so that it needs no memory.
+    // Sessions that are only read come from an operator's archive. A session above this size is skipped, so that it needs no
+    // memory.
     private const int CheckedBytesMax = 4 << 20;
 
     private readonly List<Session> _sessions = [];
@@ -91,7 +92,7 @@ internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner, Acti
 
     public void Commit() => Commit(null, null);
 
-    /// <summary>Commits the state; one on disk together with its checkpoint.</summary>
+    /// <summary>Commits the state. An on-disk state is committed together with its checkpoint.</summary>
     public void Commit(DiskMachine? disk, StateCheckpoint? checkpoint)
     {
         Verify();

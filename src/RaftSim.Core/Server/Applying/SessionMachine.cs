@@ -4,8 +4,8 @@ using System.Text;
 namespace RaftSim.Server;
 
 /// <summary>
-/// A state machine with client sessions, run by a <see cref="StateMachineRunner"/>. Each command of a session reaches the
-/// state machine only once, however often it is repeated. Used like an <see cref="IStateMachine"/>. Source: dissertation §6.3.
+/// A state machine with client sessions, run by a <see cref="StateMachineRunner"/>. Each command of a session reaches the state
+/// machine only once, however often it is retried. Used like an <see cref="IStateMachine"/>. Source: dissertation §6.3.
 /// </summary>
 /// <param name="machine">The user's state machine.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -32,13 +32,21 @@ public sealed class SessionMachine(IStateMachine machine)
     /// <summary>The number of open sessions.</summary>
     public int SessionCount => _sessions.Count;
 
-    /// <summary>When the state machine wants to be woken. It is asked once after each change: that may be costly.</summary>
+    /// <summary>
+    /// The state machine's wake-up time. It is cached until the next change, because computing it may be expensive.
+    /// </summary>
     internal TimeSpan? WakeAt => (_wakeAt = _wakeAt.IsKnown ? _wakeAt : (true, InUse.WakeAt)).Time;
 
-    /// <summary>The state machine whose snapshots are taken: none, while one that was added has not been used.</summary>
+    /// <summary>
+    /// The state machine whose snapshots are taken: <see cref="NoStateMachine"/> while a state machine that was added later is
+    /// still unused.
+    /// </summary>
     internal IStateMachine InUse => _added is { IsUsed: false } ? new NoStateMachine() : Inner;
 
-    /// <summary>The time for which the last entry called Wake, until that entry has got past the call.</summary>
+    /// <summary>
+    /// The wake-up time for which the last entry called Wake. Cleared before its command is applied, so a failure can be
+    /// attributed to Wake.
+    /// </summary>
     internal TimeSpan? WakingAt { get; private set; }
 
     /// <summary>Whether an entry with this result was passed to the user's state machine.</summary>
@@ -107,7 +115,7 @@ public sealed class SessionMachine(IStateMachine machine)
         return new ApplyResult(entry.Index, result, outcome) { Events = _events.Close(shown.Index) };
     }
 
-    /// <summary>Notes that the state may have changed.</summary>
+    /// <summary>Clears the cached wake-up time, because the state may have changed.</summary>
     private void NoteChange() => _wakeAt = default;
 
     /// <summary>
@@ -131,7 +139,9 @@ public sealed class SessionMachine(IStateMachine machine)
         return new ApplyResult(index, Encoding.UTF8.GetBytes(_restoreProblem), ApplyOutcome.RestoreRefused);
     }
 
-    /// <summary>Gives up what a refused restore has received so far. The caller must dispose the returned object.</summary>
+    /// <summary>
+    /// Detaches the sink of a rejected restore, with the data received so far. The caller must dispose the returned object.
+    /// </summary>
     internal IDisposable? TakeRefusedSink()
     {
         ISnapshotSink? taken = _restoring;
@@ -139,7 +149,7 @@ public sealed class SessionMachine(IStateMachine machine)
         return taken;
     }
 
-    /// <summary>Abandons the restore under way, if any. The caller must dispose the returned object.</summary>
+    /// <summary>Aborts the restore in progress, if any. The caller must dispose the returned object.</summary>
     internal IDisposable? TakeRestore()
     {
         ISnapshotSink? taken = _restoring;
@@ -161,8 +171,8 @@ public sealed class SessionMachine(IStateMachine machine)
         Inner is IDiskStateMachine disk ? disk.BeginRestore() : _added?.BeginRestore() ?? Inner.BeginRestore(),
         NoteChange);
 
-    // Client sessions stay as they are. They refer to entries of the current log, so a repeated command is still not
-    // applied twice.
+    // Client sessions stay as they are. They refer to entries of the current log, so a retried command is still not applied
+    // twice.
     private ApplyResult Restore(in AppliedEntry entry, RestoreVerb verb)
     {
         switch (verb)

@@ -2,19 +2,21 @@ using System.Collections.Immutable;
 
 namespace RaftSim.Server;
 
-/// <summary>The answer to a command of a session.</summary>
+/// <summary>The cached result of a session command, for deduplication.</summary>
 /// <param name="Index">The index at which the command was applied.</param>
-/// <param name="Result">The answer of the state machine.</param>
+/// <param name="Result">The result from the state machine.</param>
 /// <param name="IsSkipped">Whether the command was skipped instead.</param>
 internal readonly record struct SessionAnswer(LogIndex Index, ReadOnlyMemory<byte> Result, bool IsSkipped = false);
 
-/// <summary>A session as it was after some entry. It never changes, so a snapshot may keep it.</summary>
+/// <summary>A session as it was after some entry. It is immutable, so a snapshot may keep it.</summary>
 /// <param name="Id">The index of the entry that opened it.</param>
-/// <param name="Lifetime">How long it may be unused.</param>
+/// <param name="Lifetime">Its idle timeout.</param>
 /// <param name="UsedAt">The session time of its last use.</param>
-/// <param name="OldestOpen">Commands with lower numbers were answered and are no longer applied.</param>
-/// <param name="Answers">The answers to the other commands, as far as these have been applied.</param>
-/// <param name="AnswerBytes">The total length of these answers.</param>
+/// <param name="OldestOpen">
+/// The low watermark: commands with lower sequence numbers have completed and are no longer applied.
+/// </param>
+/// <param name="Answers">The cached results of the other commands that have been applied.</param>
+/// <param name="AnswerBytes">The total length of these results.</param>
 internal sealed record Session(
     LogIndex Id,
     Duration Lifetime,
@@ -23,7 +25,9 @@ internal sealed record Session(
     ImmutableSortedDictionary<ulong, SessionAnswer> Answers,
     long AnswerBytes)
 {
-    /// <summary>The numbers from <see cref="OldestOpen"/> on that were applied, and whose answers are forgotten.</summary>
+    /// <summary>
+    /// The sequence numbers, from <see cref="OldestOpen"/> on, that were applied and whose results were evicted.
+    /// </summary>
     public ImmutableSortedSet<ulong> Forgotten { get; init; } = [];
 
     /// <summary>The last session time at which the session is still open.</summary>
@@ -42,8 +46,8 @@ internal sealed class SessionTable
     public int Count => _sessions.Count;
 
     /// <summary>
-    /// Handles an entry that concerns a session. Returns null if its command must be applied; <see cref="Remember"/>
-    /// must then be called with the answer. Otherwise returns the final result of the entry.
+    /// Handles an entry that concerns a session. Returns null if its command must be applied; <see cref="Remember"/> must
+    /// then be called with the result. Otherwise returns the final result of the entry.
     /// </summary>
     public ApplyResult? Apply(LogIndex index, SessionUse use)
     {
@@ -75,7 +79,7 @@ internal sealed class SessionTable
         }
     }
 
-    /// <summary>Stores the answer to a command that had to be applied.</summary>
+    /// <summary>Caches the result of a command that was not a duplicate.</summary>
     public void Remember(
         LogIndex index, in SessionNumber command, ReadOnlyMemory<byte> result, bool forgetsGaps = false,
         ApplyOutcome outcome = ApplyOutcome.Applied)
@@ -94,7 +98,7 @@ internal sealed class SessionTable
         _sessions[command.Session] = session;
     }
 
-    /// <summary>Returns all open sessions, in the order of their names.</summary>
+    /// <summary>Returns all open sessions, in the order of their IDs.</summary>
     public Session[] Capture() => [.. _sessions.Values];
 
     /// <summary>Replaces the sessions with captured ones.</summary>
@@ -127,7 +131,7 @@ internal sealed class SessionTable
         return new ApplyResult(index, default);
     }
 
-    // The number stays known, so that its command is not applied again. A lower number may still be on its way.
+    // The sequence number is kept, so that its command is not applied again. A lower one may still be in flight.
     private static Session ForgetOldestAnswer(Session session)
     {
         (ulong number, SessionAnswer answer) = session.Answers.MinBy(static known => known.Value.Index);

@@ -1,19 +1,19 @@
 namespace RaftSim.Server;
 
 /// <summary>
-/// What a command in the log does with a client session. The numbers are stored, so they must never change; new ones
-/// may be added.
+/// What a command in the log does with a client session. The values are persisted, so they must never change; new ones may be
+/// added.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum SessionVerb : byte
 {
-    /// <summary>Opens a session, which is named by the index of this entry.</summary>
+    /// <summary>Opens a session, which is identified by the index of this entry.</summary>
     Open = 1,
 
-    /// <summary>Applies a command to the user's state machine, only once even if it is repeated.</summary>
+    /// <summary>Applies a command to the user's state machine, only once even if it is retried.</summary>
     Propose = 2,
 
-    /// <summary>Keeps the session open.</summary>
+    /// <summary>Renews the session (keep-alive).</summary>
     Keep = 3,
 
     /// <summary>Ends the session.</summary>
@@ -22,10 +22,10 @@ public enum SessionVerb : byte
 
 /// <summary>Identifies a command within a session. Source: dissertation §6.3.</summary>
 /// <param name="Session">The session, from <see cref="SessionReply"/>.</param>
-/// <param name="Number">1, 2, 3, … within the session; a repeated command has the same number.</param>
+/// <param name="Number">The sequence number within the session, from 1; a retried command has the same number.</param>
 /// <param name="OldestOpen">
-/// The oldest number that still waits for its answer: 1 to <paramref name="Number"/>, and less than
-/// <see cref="Limits.SessionWindow"/> below it. Older answers are forgotten. Never decreases within a session.
+/// The lowest sequence number that still awaits its reply: 1 to <paramref name="Number"/>, and less than
+/// <see cref="Limits.SessionWindow"/> below it. Older results are evicted. Never decreases within a session.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SessionNumber(LogIndex Session, ulong Number, ulong OldestOpen);
@@ -35,17 +35,18 @@ public readonly record struct SessionNumber(LogIndex Session, ulong Number, ulon
 /// <param name="Target">
 /// The session; for <see cref="SessionVerb.Propose"/> also the command. Not used to open a session.
 /// </param>
-/// <param name="Lifetime">To open a session: how long it may be unused.</param>
+/// <param name="Lifetime">To open a session: its idle timeout.</param>
 /// <param name="ClusterTime">
-/// How long the cluster had been led when this was proposed, by its leaders' clocks. When applied, it never decreases
-/// from entry to entry.
+/// The total time that the cluster had spent with a leader when this was proposed, by its leaders' clocks. When applied, it never
+/// decreases from entry to entry.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SessionUse(SessionVerb Verb, SessionNumber Target, Duration Lifetime, Duration ClusterTime)
 {
     /// <summary>
-    /// Whether the command follows the rule of version 0.1.0: with an answer that is too long to remember, all lower numbers are
-    /// forgotten, even those that were not applied. The entry carries the rule, so that all servers decide alike.
+    /// Whether the command follows the rule of version 0.1.0: when a result is evicted because of the size limit, all lower
+    /// sequence numbers are evicted too, even those that were not applied. The entry carries the rule, so that all servers decide
+    /// identically.
     /// </summary>
     internal bool ForgetsGaps { get; init; }
 

@@ -70,7 +70,7 @@ public abstract class SimpleStateMachine : IStateMachine
 
     /// <summary>
     /// Returns a checksum of what <see cref="Save"/> writes, for <see cref="GetStateChecksum"/>. Equal states must be saved as
-    /// equal bytes, except that the order of members and items in JSON does not count.
+    /// equal bytes, except that the order of members and items in JSON is ignored.
     /// </summary>
     protected ulong GetSavedChecksum() => Digest.OfState(Saved().Span);
 

@@ -6,30 +6,30 @@ using RaftSim.Wire;
 namespace RaftSim.Server;
 
 /// <summary>
-/// What a server needs, besides the client sessions, to continue from a state on disk. The format is in docs/STORAGE.md.
+/// What a server needs, besides the client sessions, to continue from an on-disk state. The format is in docs/STORAGE.md.
 /// </summary>
-/// <param name="Disk">The data folder that the state belongs to.</param>
+/// <param name="Disk">The data directory that the state belongs to.</param>
 /// <param name="Cluster">Its cluster.</param>
 /// <param name="Last">The last entry that the state includes.</param>
-/// <param name="Manifest">The cluster's own state after that entry.</param>
+/// <param name="Manifest">The built-in replicated state after that entry.</param>
 internal sealed record StateCheckpoint(DiskId Disk, ClusterId Cluster, LogPosition Last, SnapshotManifest Manifest)
 {
     private const int HeadBytes = 72;
     private const int BodyChecksumOffset = 64;
     private const uint Version = 1;
 
-    /// <summary>Describes the state to the consensus, for which it is a snapshot.</summary>
+    /// <summary>Describes the state to the consensus module, which treats it as a snapshot.</summary>
     public SnapshotHandle Handle => new(Last, Manifest.ConfigurationIndex, Manifest.Configuration, Length: 0);
 
-    /// <summary>The last index as the state machine counts.</summary>
+    /// <summary>The last index plus the index shift, as the state machine sees it.</summary>
     public LogIndex ShownIndex => Last.Index + Manifest.IndexShift;
 
-    /// <summary>The checksum of the answers that led to the state.</summary>
+    /// <summary>The running checksum of the results that led to the state.</summary>
     public RunningChecksum Checksum => Manifest.Checksum ?? RunningChecksum.NotBegun(Last.Index);
 
     private static ulong Magic => BinaryPrimitives.ReadUInt64LittleEndian("RTSIMCKP"u8);
 
-    /// <summary>Decodes a checkpoint, or returns <see langword="null"/> and the rule that the bytes break.</summary>
+    /// <summary>Decodes a checkpoint, or returns <see langword="null"/> and the validation error.</summary>
     public static StateCheckpoint? TryDecode(ReadOnlyMemory<byte> bytes, out List<Session> sessions, out string problem)
     {
         (sessions, problem) = ([], "");
@@ -39,7 +39,7 @@ internal sealed record StateCheckpoint(DiskId Disk, ClusterId Cluster, LogPositi
         }
         catch (InvariantException e)
         {
-            problem = $"its checkpoint is damaged: {e.Message}";
+            problem = $"its checkpoint is corrupt: {e.Message}";
             return null;
         }
     }

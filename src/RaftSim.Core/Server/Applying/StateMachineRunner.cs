@@ -3,9 +3,9 @@ using System.Buffers;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Runs a state machine for an <see cref="IApplyStage"/>: it applies committed commands, answers queries, and carries
-/// out the steps of taking and restoring snapshots. All engines and the simulator share it, so that an exception in a
-/// state machine has the same consequences everywhere. It is synchronous: the caller chooses the time and the thread.
+/// Runs a state machine for an <see cref="IApplyStage"/>: it applies committed commands, executes queries, and runs the steps of
+/// taking and restoring snapshots. All engines and the simulator share it, so that an exception in a state machine has the same
+/// consequences everywhere. It is synchronous: the caller chooses the time and the thread.
 /// </summary>
 /// <remarks>
 /// Not thread-safe, with one exception: <see cref="SnapshotOpKind.Read"/> may run on another thread, in parallel with
@@ -13,8 +13,8 @@ namespace RaftSim.Server;
 /// </remarks>
 /// <param name="machine">The state machine with its client sessions.</param>
 /// <param name="isSignal">
-/// Selects exceptions that the state machine uses to signal to the caller. They are passed on unchanged.
-/// <see langword="null"/> for none.
+/// Selects exceptions that the state machine uses to signal to the caller. They are rethrown unchanged. <see langword="null"/>
+/// for none.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, bool>? isSignal = null)
@@ -27,10 +27,10 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
     /// <inheritdoc cref="ServerOptions.SkipSetting"/>
     internal string SkipSetting { get; set; } = nameof(ServerOptions.SkipCommands);
 
-    /// <summary>The folder of a state on disk.</summary>
+    /// <summary>The directory of an on-disk state.</summary>
     internal string Folder { get; set; } = "";
 
-    /// <summary>Makes the names in that folder durable.</summary>
+    /// <summary>Syncs that directory (fsync), so that its entries are durable.</summary>
     internal Action<string>? SyncFolder { get; set; }
 
     /// <summary>
@@ -54,7 +54,7 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
         }
     }
 
-    /// <summary>Refuses the restore under way. Its sink is released at once, because memory may have run out.</summary>
+    /// <summary>Rejects the restore in progress. Its sink is released immediately, because memory may have run out.</summary>
     internal ApplyResult RefuseRestore(LogIndex index, string problem)
     {
         Release(machine.TakeRefusedSink());
@@ -62,8 +62,8 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
     }
 
     /// <summary>
-    /// After <see cref="Apply"/> has failed: the <see cref="ServerOptions.SkipCommands"/> that get past the entry;
-    /// <see langword="null"/> if there are none. Earlier skips are included, because a server may not have stored them yet.
+    /// After <see cref="Apply"/> has failed: the <see cref="ServerOptions.SkipCommands"/> value that skips the failing call;
+    /// <see langword="null"/> if it cannot be skipped. Earlier skips are included, because a server may not have stored them yet.
     /// </summary>
     internal string? WayPast(in AppliedEntry entry)
     {
@@ -73,12 +73,12 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
             : null;
     }
 
-    /// <summary>Answers a query. A query changes nothing, so a failure affects only its caller.</summary>
+    /// <summary>Executes a query. A query changes nothing, so a failure affects only its client.</summary>
     public QueryResult Query(ReadOnlyMemory<byte> query) => BeginQuery(query, out Func<QueryResult>? rest) ?? rest!();
 
     /// <summary>
-    /// Answers a query, or returns <see langword="null"/> if it may run beside commands. <paramref name="rest"/> must then be
-    /// called once, on any thread.
+    /// Executes a query, or returns <see langword="null"/> if it may run concurrently with commands. <paramref name="rest"/> must
+    /// then be called once, on any thread.
     /// </summary>
     internal QueryResult? BeginQuery(ReadOnlyMemory<byte> query, out Func<QueryResult>? rest)
     {
@@ -105,10 +105,10 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
     internal ChecksumReport PollChecksums(ChecksumPoll poll) => machine.Checksums.Poll(poll);
 
     /// <summary>
-    /// Carries out a step of taking or restoring a snapshot. Returns the result to report with
-    /// <see cref="ServerInput.SnapshotStep"/>, including errors of the state machine; <see langword="null"/> for the
-    /// steps that are not reported. Throws <see cref="InvariantException"/> if the state machine fails in one of those, or
-    /// while it changes a state on disk; the server must then stop.
+    /// Executes a step of taking or restoring a snapshot. Returns the result to report with
+    /// <see cref="ServerInput.SnapshotStep"/>, including errors of the state machine; <see langword="null"/> for the steps that
+    /// are not reported. Throws <see cref="InvariantException"/> if the state machine fails in one of those, or while it changes
+    /// an on-disk state; the server must then stop.
     /// </summary>
     public SnapshotOpResult? CarryOut(in SnapshotOp op)
     {
@@ -137,7 +137,7 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
         catch (Exception e) when (IsFailure(e) && machine.Disk is not null
             && op.Kind is SnapshotOpKind.Persist or SnapshotOpKind.CommitRestore)
         {
-            // Nothing that is queued may follow, because it could store the state that is left.
+            // No queued operation may run after this, because it could persist the state that the failure left behind.
             throw new InvariantException($"the state machine failed to store its state of index {op.Through}: {e.Message}", e);
         }
         catch (Exception e) when (IsFailure(e))
@@ -150,7 +150,9 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
     internal ISnapshotSource? SourceOf(ulong number) =>
         _captured?.Number == number ? _captured.Value.Source : _copies.GetValueOrDefault(number);
 
-    /// <summary>Carries out a Read from <see cref="SourceOf"/>, beside anything but the release of that source.</summary>
+    /// <summary>
+    /// Executes a Read from <see cref="SourceOf"/>. It may run concurrently with anything except the release of that source.
+    /// </summary>
     internal SnapshotOpResult Read(ISnapshotSource? source, in SnapshotOp op)
     {
         try
@@ -165,7 +167,7 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
     }
 
     /// <summary>
-    /// Releases captured states, abandons a restore and closes a state on disk before the runner is discarded. Throws
+    /// Releases captured states, aborts a restore and closes an on-disk state before the runner is discarded. Throws
     /// <see cref="InvariantException"/> if the state machine fails to do so.
     /// </summary>
     public void Close()
@@ -197,7 +199,7 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
         }
     }
 
-    private static QueryResult NoAnswer(Exception cause) => new(null, $"the state machine did not answer: {cause.Message}");
+    private static QueryResult NoAnswer(Exception cause) => new(null, $"the state machine failed the query: {cause.Message}");
 
     private static SnapshotOpResult Failed(in SnapshotOp op, Exception cause) =>
         new(op.Kind, 0, $"the state machine failed: {cause.Message}");
@@ -267,7 +269,7 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
         return new SnapshotOpResult(op.Kind);
     }
 
-    // A saved state that ends within its sessions breaks an invariant when it is verified, which is no signal either.
+    // A saved state that is truncated within its sessions violates an invariant during verification. That is not a signal either.
     private bool RejectsRestore(Exception exception, RestoreStep? step) =>
         step is { Verb: < RestoreVerb.Commit } && exception is not StateLostException
         && (IsFailure(exception) || (exception is InvariantException && step.Verb == RestoreVerb.Verify));

@@ -1,17 +1,17 @@
 namespace RaftSim.Server;
 
-/// <summary>How the request of a caller enters the <see cref="InputQueue"/>.</summary>
+/// <summary>How a client request enters the <see cref="InputQueue"/>.</summary>
 internal enum CallRoute : byte
 {
-    /// <summary>It is the only one, so its caller may run the round.</summary>
+    /// <summary>The only pending request, so the calling thread may run the event-loop round inline.</summary>
     Alone,
 
-    /// <summary>It starts a round, which it may share with others.</summary>
+    /// <summary>Triggers an event-loop round, which it may share with other inputs.</summary>
     Posted,
 
-    /// <summary>It is a command that waits for its batch.</summary>
+    /// <summary>A command that is buffered until its batch is released.</summary>
     Held,
 
-    /// <summary>It is a query that joins the next round.</summary>
+    /// <summary>A query that joins the next round without triggering one.</summary>
     Deferred,
 }

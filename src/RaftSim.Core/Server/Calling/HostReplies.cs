@@ -1,6 +1,6 @@
 namespace RaftSim.Server;
 
-/// <summary>The replies that callers get if their server does not run.</summary>
+/// <summary>The replies that clients get when their server is not running.</summary>
 internal static class HostReplies
 {
     /// <summary>The reply to a request that was not accepted: nothing was done.</summary>
@@ -8,7 +8,7 @@ internal static class HostReplies
 
     /// <summary>
     /// The reply to a request that was accepted before the server stopped. A read has had no effect, but a write may have been
-    /// carried out, or may still be.
+    /// executed, or may still be.
     /// </summary>
     public static ErrorReply Stopped(ServerRequest request, string reason) => request.IsWrite
         ? new ErrorReply(ServerErrorKind.OutcomeUnknown, $"{reason}: the outcome is unknown")

@@ -1,8 +1,8 @@
 namespace RaftSim.Server;
 
 /// <summary>
-/// The inputs of a server that it has not handled yet. Requests can be held back, so that more of them share a round. They keep
-/// their order with all other requests. A deferred input does not start a round, but joins the next one.
+/// The pending inputs of a server's event loop. Requests can be batched, so that more of them share a round (one loop iteration).
+/// They keep their order with all other requests. A deferred input does not start a round, but joins the next one.
 /// </summary>
 internal sealed class InputQueue
 {
@@ -18,22 +18,24 @@ internal sealed class InputQueue
     private int _deferredCount;
     private MonoTime _deferredUntil;
 
-    /// <summary>The usual time limit for held requests and deferred inputs.</summary>
+    /// <summary>The default maximum delay for batched requests and deferred inputs.</summary>
     public static Duration HoldMax => Duration.Milliseconds(2);
 
-    /// <summary>The number of inputs for the next round. Held requests are not among them.</summary>
+    /// <summary>The number of inputs for the next round. Excludes batched requests.</summary>
     public int Count { get; private set; }
 
-    /// <summary>The number of held requests.</summary>
+    /// <summary>The number of batched requests.</summary>
     public int HeldCount => _held.Count;
 
-    /// <summary>When the held requests are released at the latest.</summary>
+    /// <summary>The deadline for releasing the batched requests.</summary>
     public MonoTime HeldUntil { get; private set; } = MonoTime.Never;
 
-    /// <summary>Whether an input waits that starts a round.</summary>
+    /// <summary>Whether a pending input triggers a round.</summary>
     public bool IsRoundDue => Count > _deferredCount;
 
-    /// <summary>Adds an input to the next round. A request, or the request to stop, comes after those that are held.</summary>
+    /// <summary>
+    /// Adds an input to the next round. A request, or the request to stop, is ordered after the batched requests.
+    /// </summary>
     public void Post(in ServerInput input)
     {
         if (input.Kind is ServerInputKind.Requested or ServerInputKind.StopRequested)
@@ -44,17 +46,17 @@ internal sealed class InputQueue
         Add(input);
     }
 
-    /// <summary>Holds a request back. Returns whether it is the first of a batch; <see cref="LimitHold"/> must follow.</summary>
+    /// <summary>Batches a request. Returns true for the first of a batch; <see cref="LimitHold"/> must follow.</summary>
     public bool Hold(ulong id, ServerRequest request)
     {
         _held.Add((id, request));
         return _held.Count == 1;
     }
 
-    /// <summary>Sets the time limit of a new batch.</summary>
+    /// <summary>Sets the deadline of a new batch.</summary>
     public void LimitHold(MonoTime now, Duration limit) => HeldUntil = now + limit;
 
-    /// <summary>Adds the held requests to the next round.</summary>
+    /// <summary>Adds the batched requests to the next round.</summary>
     public void Release()
     {
         foreach ((ulong id, ServerRequest request) in _held)
@@ -66,7 +68,7 @@ internal sealed class InputQueue
         HeldUntil = MonoTime.Never;
     }
 
-    /// <summary>Posts an input that can wait. Returns whether it is the first; <see cref="LimitDeferral"/> must follow.</summary>
+    /// <summary>Posts a deferred input. Returns true for the first; <see cref="LimitDeferral"/> must follow.</summary>
     public bool Defer(in ServerInput input)
     {
         Post(input);
@@ -74,8 +76,8 @@ internal sealed class InputQueue
     }
 
     /// <summary>
-    /// Sets the time limit of deferred inputs, and returns whether it has changed. A limit is reused until it passes, so that the
-    /// server's thread is notified only once.
+    /// Sets the deadline of deferred inputs, and returns whether it has changed. A deadline is reused until it passes, so that
+    /// the server's thread is notified only once.
     /// </summary>
     public bool LimitDeferral(MonoTime now, Duration limit)
     {
@@ -91,7 +93,7 @@ internal sealed class InputQueue
     /// <summary>Makes deferred inputs ordinary ones.</summary>
     public void EndDeferral() => _deferredCount = 0;
 
-    /// <summary>Ends the waits that have reached their time limit, and returns the next limit.</summary>
+    /// <summary>Releases the batched and deferred inputs whose deadline has passed, and returns the next deadline.</summary>
     public MonoTime Expire(MonoTime now)
     {
         if (now >= HeldUntil)
@@ -124,7 +126,7 @@ internal sealed class InputQueue
     }
 
     /// <summary>
-    /// Drops the inputs that were taken, because entries and replies can be large. It touches nothing that posting does.
+    /// Drops the inputs that were taken, because entries and replies can be large. It shares no state with posting.
     /// </summary>
     public void Forget()
     {

@@ -1,11 +1,13 @@
 namespace RaftSim.Server;
 
-/// <summary>How long a caller waits until its <see cref="ReadRound{TServer}"/> is sent.</summary>
+/// <summary>How long a client waits until its <see cref="ReadRound{TServer}"/> is sent.</summary>
 internal static class ReadLimits
 {
-    /// <summary>A request takes seconds if there is no leader. Later callers wait only this long for its end.</summary>
+    /// <summary>A request takes seconds if there is no leader. Later clients wait at most this long for it to complete.</summary>
     public static Duration Patience => Duration.Milliseconds(100);
 
-    /// <summary>The longest time between two rounds on a busy machine, in which further callers gather.</summary>
+    /// <summary>
+    /// The maximum delay between two rounds on a busy machine, during which further clients join the next round.
+    /// </summary>
     public static Duration GatherMax => Duration.Milliseconds(1);
 }

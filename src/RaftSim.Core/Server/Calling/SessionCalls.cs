@@ -1,16 +1,14 @@
 namespace RaftSim.Server;
 
 /// <summary>
-/// The caller's side of a client session: the numbers of its commands, which server is asked, when a request is repeated, what
-/// its caller learns, and when the session is renewed. Source: dissertation §6.3.
+/// The client side of a session: assigns sequence numbers, selects the server, decides on retries and on the final reply, and
+/// schedules renewals. Source: dissertation §6.3.
 /// </summary>
-/// <remarks>
-/// A call is begun, then attempted and answered until it has a final reply, and then ended. It may be ended at any time.
-/// </remarks>
-/// <param name="servers">Returns the number of servers, which are asked in turn. It may change.</param>
-/// <param name="lifetime">How long the session may stay unused.</param>
-/// <param name="repeatFor">How long a request without a result is repeated.</param>
-/// <param name="window">How many consecutive numbers may be in progress.</param>
+/// <remarks>A call is begun, then attempted until it has a final reply, and then ended. It may be ended at any time.</remarks>
+/// <param name="servers">Returns the number of servers, which are tried round-robin. It may change.</param>
+/// <param name="lifetime">The session's idle timeout.</param>
+/// <param name="repeatFor">How long a request without a result is retried.</param>
+/// <param name="window">How many consecutive sequence numbers may be in flight.</param>
 internal sealed class SessionCalls(Func<int> servers, Duration lifetime, Duration repeatFor, int window = Limits.SessionWindow)
 {
     private static readonly Duration _firstPause = Duration.Milliseconds(20);
@@ -23,29 +21,32 @@ internal sealed class SessionCalls(Func<int> servers, Duration lifetime, Duratio
     private MonoTime _usedAt;
     private MonoTime _keepFrom;
 
-    /// <summary>The name of the session; zero until it is open.</summary>
+    /// <summary>The ID of the session; zero until it is open.</summary>
     public LogIndex Id { get; private set; }
 
     /// <summary>When to renew the session: after a third of its lifetime without use. Never, once it has expired.</summary>
     public MonoTime KeepAt => MonoTime.Max(_usedAt + (lifetime / 3), _keepFrom);
 
-    /// <summary>How long a command waits for its turn; null for no limit. Without a leader, ever more would wait.</summary>
+    /// <summary>
+    /// How long a command waits for a slot in the window; null for no limit. Without a timeout, the queue would grow without
+    /// bound while there is no leader.
+    /// </summary>
     public Duration? Patience => repeatFor > Duration.Zero ? repeatFor : null;
 
-    /// <summary>The reply to a command that has used up its <see cref="Patience"/>.</summary>
-    public ErrorReply NoTurn => new(ServerErrorKind.Busy, $"{window} commands of the session have had no answer for {repeatFor}");
+    /// <summary>The reply to a command that has exceeded its <see cref="Patience"/>.</summary>
+    public ErrorReply NoTurn => new(ServerErrorKind.Busy, $"{window} commands of the session have had no reply for {repeatFor}");
 
     private ulong OldestOpen => _open.Count == 0 ? _last + 1 : _open.Min;
 
     private bool HasRoom => _last + 1 - OldestOpen < (ulong)window;
 
-    /// <summary>Begins to open the session. If the answer to an attempt is lost, that session stays unused and expires.</summary>
+    /// <summary>Begins to open the session. If the reply to an attempt is lost, that session stays unused and expires.</summary>
     public SessionCall Open(MonoTime now) => new(new OpenSessionRequest(lifetime), now);
 
     /// <summary>Begins to renew the session.</summary>
     public SessionCall Keep(MonoTime now) => new(new KeepSessionRequest(Id), now);
 
-    /// <summary>Begins to close the session. Each server is asked at most once.</summary>
+    /// <summary>Begins to close the session. Each server is tried at most once.</summary>
     public SessionCall Close(MonoTime now) => new(new CloseSessionRequest(Id), now) { Server = _server };
 
     /// <summary>Begins a command. If the window is full, it waits until <see cref="End"/> returns it.</summary>
@@ -78,7 +79,7 @@ internal sealed class SessionCalls(Func<int> servers, Duration lifetime, Duratio
     }
 
     /// <summary>
-    /// Handles the reply to an attempt. Returns the reply for the caller, or null if another attempt follows after
+    /// Handles the reply to an attempt. Returns the reply for the client, or null if another attempt follows after
     /// <see cref="SessionCall.Pause"/>.
     /// </summary>
     public ServerReply? Answer(SessionCall call, ServerReply reply, MonoTime now)
@@ -101,7 +102,7 @@ internal sealed class SessionCalls(Func<int> servers, Duration lifetime, Duratio
 
         if (FinalReply(call, error, now) is not { } final)
         {
-            // Calls that fail at the same server move on by one server, not by one each.
+            // Calls that fail at the same server advance the current server once, not once each.
             _server = _server == call.Server ? next : _server;
             Duration doubled = call.Failures == 1 ? _firstPause : call.Pause * 2;
             call.Pause = doubled < _longestPause ? doubled : _longestPause;
@@ -119,8 +120,9 @@ internal sealed class SessionCalls(Func<int> servers, Duration lifetime, Duratio
     }
 
     /// <summary>
-    /// Ends a call that was answered or abandoned, and returns the commands that have their turn now. The number is never used
-    /// again. Once a later command is applied, a late copy of this one no longer is.
+    /// Ends a call that has completed or was abandoned, and returns the commands that are now admitted to the window. The
+    /// sequence number is never reused. Once a later command is applied, a delayed duplicate of this one can no longer be
+    /// applied.
     /// </summary>
     public IReadOnlyList<SessionCall> End(SessionCall call)
     {
@@ -147,7 +149,7 @@ internal sealed class SessionCalls(Func<int> servers, Duration lifetime, Duratio
         _open.Add(call.Number);
     }
 
-    // A reply may say that nothing was done only if that is true of every attempt.
+    // A reply may claim that nothing was done only if that is true of every attempt.
     private ErrorReply? FinalReply(SessionCall call, ErrorReply error, MonoTime now)
     {
         call.Unknown = error.Kind == ServerErrorKind.OutcomeUnknown ? error : call.Unknown;
@@ -165,7 +167,7 @@ internal sealed class SessionCalls(Func<int> servers, Duration lifetime, Duratio
                 : error;
         }
 
-        // One server may not know a new token yet. If all deny the request, it is not repeated.
+        // One server may not know a new token yet. If all deny the request, it is not retried.
         call.Denials += error.Reason == ReasonCode.NotPermitted ? 1 : 0;
         return call.Denials >= servers() || now - call.StartedAt >= repeatFor ? call.Unknown ?? error : null;
     }

@@ -4,8 +4,9 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Compares the samples of all servers on the leader, whose own count like any other. A server is found to differ only when at
-/// least half of the voters contradict it. So a voter that is slow or down never causes a report about another one.
+/// Runs on the leader and compares state checksums across servers. The leader's checksum has no extra weight. A server is
+/// reported as divergent only when at least half of the voters disagree with it. So a voter that is slow or down never causes a
+/// report about another one.
 /// </summary>
 /// <param name="versionOf">Returns the <see cref="IStateMachine.CodeVersion"/> of a server, if it is known.</param>
 internal sealed class ChecksumJury(Func<ConfiguredServer, int?>? versionOf = null)
@@ -15,10 +16,10 @@ internal sealed class ChecksumJury(Func<ConfiguredServer, int?>? versionOf = nul
     /// <summary>Records the latest samples of a server.</summary>
     public void Hear(ServerId server, IReadOnlyList<ChecksumSample> samples) => _samples[server] = samples;
 
-    /// <summary>Forgets all samples, because the term has ended.</summary>
+    /// <summary>Removes all samples, because the term has ended.</summary>
     public void Clear() => _samples.Clear();
 
-    /// <summary>Judges the newest sample of a server that allows a verdict, or returns <see langword="null"/>.</summary>
+    /// <summary>Evaluates the newest sample of a server that allows a verdict, or returns <see langword="null"/>.</summary>
     public ChecksumVerdict? Judge(ServerId server, Configuration configuration)
     {
         if (_samples.Count > configuration.Servers.Length)
@@ -49,7 +50,7 @@ internal sealed class ChecksumJury(Func<ConfiguredServer, int?>? versionOf = nul
     private static bool HasMajority(ChecksumSample sample, List<ChecksumSample> votes, int voters) =>
         votes.Count(vote => vote.AgreesWith(sample) == true) * 2 > voters;
 
-    // Returns the server's version and that of one that contradicts it. They are equal unless no such server has its version.
+    // Returns the server's version and that of one that disagrees with it. They are equal unless no such server has its version.
     private (int Own, int Other) VersionsOf(ServerId server, ChecksumSample sample, Configuration configuration)
     {
         int? own = configuration.TryFind(server, out ConfiguredServer judged) ? versionOf?.Invoke(judged) : null;

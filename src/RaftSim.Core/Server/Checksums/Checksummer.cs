@@ -1,12 +1,13 @@
 namespace RaftSim.Server;
 
-// What could break, and why it does not:
-// 1. Equal states have different running checksums. The sum follows from the log alone, and is replaced whenever the state is. It
-//    begins with the cluster time, when every server keeps it in its snapshots. One that has lost it all the same begins at
-//    another index, and is not compared.
-// 2. Servers never have samples of the same index. While commands come, the times in the log choose the indexes. Otherwise every
-//    server ends at the same one. So no entry is needed, and nothing waits for a checksum.
-// 3. A verdict hits a server that was mended in the meantime. It counts only if the server still has the sample that it quotes.
+// Failure modes, and why they cannot occur:
+// 1. Equal states have different running checksums. The checksum depends only on the log, and is replaced whenever the state is.
+//    It starts together with the cluster time, from which point every server keeps it in its snapshots. A server that has lost it
+//    anyway restarts it at another index, and is not compared.
+// 2. Servers never sample the same index. While commands arrive, the timestamps in the log select the indexes. When idle, every
+//    server ends at the same index. So no extra log entry is needed, and nothing waits for a checksum.
+// 3. A verdict applies to a server that has since been repaired. It is accepted only if the server still has the sample that it
+//    refers to.
 
 /// <summary>Keeps the checksums of a state machine, on the thread that applies commands.</summary>
 internal sealed class Checksummer(IStateMachine machine)
@@ -23,7 +24,7 @@ internal sealed class Checksummer(IStateMachine machine)
 
     public RunningChecksum Running { get; private set; }
 
-    /// <summary>Forgets the samples and the verdict, because the state was replaced.</summary>
+    /// <summary>Discards the samples and the verdict, because the state was replaced.</summary>
     public void Replace(RunningChecksum running) =>
         (Running, _report, _judged, _quiet) = (running, ChecksumReport.Empty, LogIndex.Zero, default);
 
@@ -40,7 +41,7 @@ internal sealed class Checksummer(IStateMachine machine)
         _period = period;
     }
 
-    /// <summary>Adds the answer and the events of an entry.</summary>
+    /// <summary>Adds an entry's result and events to the running checksum.</summary>
     public void AfterApply(in AppliedEntry entry, in ApplyResult result)
     {
         if (entry.Restore is { Verb: RestoreVerb.Commit })
@@ -55,7 +56,7 @@ internal sealed class Checksummer(IStateMachine machine)
         }
     }
 
-    /// <summary>Accepts the leader's verdict, takes a sample if no commands come, and returns what is known now.</summary>
+    /// <summary>Applies the leader's verdict, takes a sample if the log is idle, and returns the current report.</summary>
     public ChecksumReport Poll(ChecksumPoll poll)
     {
         (ChecksumVerdict? verdict, MonoTime now, Duration quiet) = poll;
@@ -71,7 +72,7 @@ internal sealed class Checksummer(IStateMachine machine)
         }
         else if (now - _quiet.Since >= quiet)
         {
-            // The same index is sampled again and again, because a query or a fault may change the state, too.
+            // The same index is resampled, because a query or a fault can also change the state.
             _quiet.Since = now;
             Sample();
         }
@@ -113,7 +114,7 @@ internal sealed class Checksummer(IStateMachine machine)
         }
         catch (Exception e)
         {
-            // Like a query, it changes nothing, so the server can continue.
+            // Like a query, computing the checksum is read-only, so the server can continue.
             problem = $"{e.GetType().Name}: {e.Message}";
         }
 

@@ -4,13 +4,13 @@ using System.Text.Json;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Computes checksums of 64 bits that find accidents, not attacks. They are stored and sent, so the results must never change.
+/// Computes non-cryptographic 64-bit checksums. They are persisted and sent over the wire, so the algorithm must never change.
 /// </summary>
 internal static class Digest
 {
     private const int JsonDepthMax = 256;
 
-    /// <summary>Continues a checksum with some bytes and their length.</summary>
+    /// <summary>Extends a checksum with the given bytes and their length.</summary>
     public static ulong Of(ReadOnlySpan<byte> bytes, ulong before = 0)
     {
         ulong sum = Prng.Hash(before, (ulong)bytes.Length + 1);
@@ -28,8 +28,8 @@ internal static class Digest
     }
 
     /// <summary>
-    /// Returns the checksum of a saved state. In JSON, the order of members and items does not count, because that of a
-    /// dictionary or a set depends on its past.
+    /// Returns the checksum of a serialized state. For JSON, the order of properties and array items is ignored, because the
+    /// enumeration order of a dictionary or set depends on its history.
     /// </summary>
     public static ulong OfState(ReadOnlySpan<byte> state)
     {

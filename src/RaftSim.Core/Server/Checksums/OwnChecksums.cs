@@ -2,14 +2,14 @@ using RaftSim.Autopilot;
 
 namespace RaftSim.Server;
 
-/// <summary>Fetches this server's checksums from the apply stage, and reports what the leader has found.</summary>
+/// <summary>Polls this server's checksums from the apply stage, and raises events for divergence found by the leader.</summary>
 internal sealed class OwnChecksums(ThisServer self, Reporter events, IApplyStage apply)
 {
     private const int QuietRounds = 5;
 
     public ChecksumReport Latest { get; private set; } = ChecksumReport.Empty;
 
-    /// <summary>Passes the leader's verdict on, if there is one, and renews <see cref="Latest"/>.</summary>
+    /// <summary>Forwards the leader's verdict, if any, and refreshes <see cref="Latest"/>.</summary>
     public void Poll(ChecksumVerdict? verdict, MonoTime now)
     {
         ChecksumReport before = Latest;
@@ -24,13 +24,13 @@ internal sealed class OwnChecksums(ThisServer self, Reporter events, IApplyStage
         else if (!divergence.IsFound && before.Divergence.IsFound)
         {
             events.Raise(ServerEventKind.HealthChanged, new(EventAction.CompareState, EventPhase.Done),
-                $"the state of {self.Options.Name} is no longer known to differ");
+                $"the state of {self.Options.Name} no longer shows divergence");
         }
 
         if (Latest.Problem.Length > 0 && before.Problem.Length == 0)
         {
             events.Raise(ServerEventKind.Refused, new(EventAction.CompareState, EventPhase.Failed),
-                $"the state machine gave no checksum, so only its answers are compared: {Latest.Problem}");
+                $"the state machine returned no checksum, so only its results are compared: {Latest.Problem}");
         }
     }
 }

@@ -1,14 +1,14 @@
 namespace RaftSim.Server;
 
 /// <summary>
-/// A checksum of all answers and events of a state machine. It belongs to the state: a snapshot keeps it, and it continues from
-/// there with the log.
+/// A cumulative checksum of all results and events of a state machine. It is part of the state: snapshots store it, and log
+/// replay continues from there.
 /// </summary>
-/// <param name="Since">Its first entry; 0 before it has begun. Sums are compared only if this is equal.</param>
+/// <param name="Since">The first entry covered; 0 if not started. Checksums are comparable only if this is equal.</param>
 /// <param name="Through">The last entry that could have changed the state.</param>
 /// <param name="Sum">The checksum.</param>
 internal readonly record struct RunningChecksum(LogIndex Since, LogIndex Through, ulong Sum)
 {
-    /// <summary>Returns the checksum of a state whose past is not known.</summary>
+    /// <summary>Returns the checksum of a state whose history is unknown.</summary>
     public static RunningChecksum NotBegun(LogIndex through) => new(LogIndex.Zero, through, 0);
 }

@@ -2,10 +2,10 @@ using RaftSim.Raft;
 
 namespace RaftSim.Server;
 
-/// <summary>Writes and sends the announcements of this server.</summary>
+/// <summary>Builds and sends this server's announcements.</summary>
 internal sealed class Announcer(ThisServer self, MemberDirectory members, ServerOutbox outbox, JoinWish wish, Formation formation)
 {
-    /// <summary>Sends the usual announcement.</summary>
+    /// <summary>Sends the default announcement.</summary>
     public void Announce(ServerAddress address, bool wantsAnswer) =>
         Announce(address, Describe(address) with { WantsAnswer = wantsAnswer });
 
@@ -14,7 +14,7 @@ internal sealed class Announcer(ThisServer self, MemberDirectory members, Server
         outbox.Send(default, default, address, Lane.Datagram, ServerMessage.Of(announcement));
 
     /// <summary>
-    /// Asks for admission without giving up the first cluster. The address may be another name of the server that forms it.
+    /// Requests admission without abandoning bootstrap. The address may be an alias of the server that bootstraps the cluster.
     /// </summary>
     public void AskAsFounder(ServerAddress address)
     {
@@ -24,7 +24,7 @@ internal sealed class Announcer(ThisServer self, MemberDirectory members, Server
         }
     }
 
-    /// <summary>Answers an announcement, with the reason for a rejection if there is one.</summary>
+    /// <summary>Responds to an announcement, with the rejection reason if there is one.</summary>
     public void Answer(in Envelope envelope, Announcement question, string rejection = "")
     {
         bool asks = question.Intent == JoinIntent.Asks;
@@ -38,7 +38,7 @@ internal sealed class Announcer(ThisServer self, MemberDirectory members, Server
         });
     }
 
-    /// <summary>Returns the usual announcement for a receiver.</summary>
+    /// <summary>Builds the default announcement for a receiver.</summary>
     public Announcement Describe(ServerAddress receiver) => Describe(receiver, members.OwnEntry);
 
     private Announcement Describe(ServerAddress receiver, in ConfiguredServer own) => new()

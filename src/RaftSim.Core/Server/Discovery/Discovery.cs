@@ -2,25 +2,25 @@ using RaftSim.Raft;
 
 namespace RaftSim.Server;
 
-/// <summary>What remains to be done about an announcement.</summary>
+/// <summary>The follow-up that an announcement requires.</summary>
 internal enum AnnouncementOutcome
 {
     /// <summary>Nothing.</summary>
     None,
 
-    /// <summary>It comes from a server of the configuration, at the address from which that server counts.</summary>
+    /// <summary>The sender is in the configuration and at its effective address (see <see cref="MemberPlaces"/>).</summary>
     FromMember,
 
-    /// <summary>It comes from another server, which a leader may admit.</summary>
+    /// <summary>The sender is any other server, which a leader may admit.</summary>
     FromOutsider,
 
-    /// <summary>This server has begun to write the first configuration.</summary>
+    /// <summary>This server has started writing the initial configuration.</summary>
     FormsCluster,
 }
 
 /// <summary>
-/// Lets servers find each other. It decides when this server announces itself and to which servers, and passes each
-/// announcement that arrives to the parts that it concerns.
+/// Peer discovery. Decides when and to which servers this server announces itself, and dispatches incoming announcements to the
+/// components that handle them.
 /// </summary>
 internal sealed class Discovery
 {
@@ -63,7 +63,7 @@ internal sealed class Discovery
     /// <summary>When <see cref="Tick"/> is due.</summary>
     public MonoTime NextDeadline => MonoTime.Min(_announceAt, _newsAt);
 
-    /// <summary>Begins to look for a cluster. Returns whether this server has begun to form one.</summary>
+    /// <summary>Starts discovery. Returns whether this server has started to bootstrap a cluster.</summary>
     public bool Start(MonoTime now)
     {
         Joining.Start();
@@ -78,7 +78,7 @@ internal sealed class Discovery
         return _formation.TryBegin(Joining.MayForm, now);
     }
 
-    /// <summary>Announces this server. Returns whether it has begun to form a cluster.</summary>
+    /// <summary>Announces this server. Returns whether it has started to bootstrap a cluster.</summary>
     public bool Tick(MonoTime now)
     {
         AnnounceItself(now);
@@ -88,7 +88,7 @@ internal sealed class Discovery
     /// <summary>Handles the announcement of another server.</summary>
     public AnnouncementOutcome Hear(in Envelope envelope, Announcement announcement, MonoTime now)
     {
-        // A server may be asked to join by any name that leads to it. All other announcements are for the server at one address.
+        // A join request may use any host name that resolves to this server. All other announcements target one exact address.
         if (announcement.Intent == JoinIntent.None && !envelope.ToAddress.IsSameAs(_self.Options.Address))
         {
             Strays.ReportWrongRoute(envelope, now);
@@ -112,7 +112,7 @@ internal sealed class Discovery
             Twins.MeetAt(announcement.TwinAt, isFirst: false, now);
         }
 
-        // A server that was away for long may know only followers. Only the leader can add it again at a new address.
+        // A server that was down for a long time may know only followers. Only the leader can re-add it at a new address.
         if (!announcement.LeaderAt.IsNone && !_self.IsEmpty && _self.Raft.Leader.IsNone)
         {
             Joining.AddContact(announcement.LeaderAt);
@@ -135,9 +135,9 @@ internal sealed class Discovery
             return _members.IsInPlace(envelope, now) ? AnnouncementOutcome.FromMember : AnnouncementOutcome.FromOutsider;
         }
 
-        // The server that writes the first configuration must learn soon which servers this one has met, but not in a
-        // separate message for each one. All other servers are informed only at the usual times: among hundreds of
-        // servers, each would otherwise write to all others after every change.
+        // The server that writes the initial configuration must learn quickly which peers this one has discovered, so updates to
+        // it are batched with a short delay. All other servers get only the periodic announcement: with hundreds of servers,
+        // every change would otherwise cause all-to-all traffic.
         _newsAt = isNews ? MonoTime.Min(_newsAt, now + (_self.Options.AnnounceInterval / 50)) : _newsAt;
         if (Joining.MayForm && (announcement.Intent != JoinIntent.Asks || _members.IsListed(envelope.FromAddress)))
         {
@@ -167,19 +167,19 @@ internal sealed class Discovery
             return;
         }
 
-        // If this server is a copy, the original answers there.
+        // If this server is a clone, the original responds at the configured address.
         if (_members.Places.AddressLeft(_members.OwnEntry) is { IsNone: false } configured)
         {
             Announcer.Announce(configured, wantsAnswer: true);
         }
 
-        // Without the leader's roster, this server learns of the others only from their answers.
+        // Without the leader's roster, this server learns about the others only from their responses.
         bool wantsAnswer = _self.IsEmpty || !_hasAnnounced || _wish.Asks || _members.IsLongLeaderless(now)
             || now >= _members.Roster.MissingSince;
         _hasAnnounced = true;
         if (!status.Leader.IsNone && !wantsAnswer && _members.AddressOf(status.Leader) is { IsNone: false } leader)
         {
-            // A leader does not announce itself, and commands that require a version depend on its present release.
+            // A leader does not announce itself, and commands that require a version depend on its current release.
             Announcer.Announce(leader, wantsAnswer: _self.CodeVersion > 0);
             return;
         }

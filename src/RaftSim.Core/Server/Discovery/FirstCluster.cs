@@ -4,10 +4,10 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Decides when a first cluster may form. The listed server with the smallest address writes the first configuration.
-/// It waits until every listed server has reported that it is empty, that it was given the same list, and that it has
-/// met the same identities. So a cluster can form only once: a server that is wiped later meets others that are not
-/// empty. See docs/decisions/0002-forming-a-cluster.md.
+/// Decides when a cluster may be bootstrapped. The initial peer with the smallest address writes the initial configuration. It
+/// waits until every initial peer has reported an empty log, the same peer list and the same set of discovered identities. So a
+/// cluster can be bootstrapped only once: a server that is wiped later finds peers with non-empty logs. See
+/// docs/decisions/0002-forming-a-cluster.md.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class FirstCluster
@@ -19,8 +19,8 @@ public sealed class FirstCluster
     private PeerIdentity[]? _metPeers;
 
     /// <summary>
-    /// Starts with only this server met. <paramref name="listed"/> includes this server, and all listed servers must be
-    /// in its region.
+    /// Starts with only this server discovered. <paramref name="listed"/> holds the initial peers, including this server. All of
+    /// them must be in its region.
     /// </summary>
     public FirstCluster(IReadOnlyList<ListedPeer> listed, in PeerIdentity self, string region)
     {
@@ -32,27 +32,28 @@ public sealed class FirstCluster
         ListHash = HashOf(Listed);
     }
 
-    /// <summary>The listed addresses, in order, each in its normal spelling.</summary>
+    /// <summary>The addresses of the initial peers, normalized and sorted.</summary>
     public IReadOnlyList<ServerAddress> Listed { get; }
 
     /// <summary>A hash of <see cref="Listed"/>.</summary>
     public ulong ListHash { get; }
 
     /// <summary>
-    /// The smallest address, where the first configuration is written. Only this server must know which servers have met.
+    /// The smallest address, whose server writes the initial configuration. Only that server needs to know which peers the others
+    /// have discovered.
     /// </summary>
     public ServerAddress Writer => Listed[0];
 
-    /// <summary>The servers met at the listed addresses, ordered by address. A returned list never changes.</summary>
+    /// <summary>The initial peers discovered so far, ordered by address. A returned list never changes.</summary>
     public IReadOnlyList<PeerIdentity> MetPeers => _metPeers ??= [.. _met.Values.Select(met => met.Identity)];
 
-    /// <summary>Whether an address is listed.</summary>
+    /// <summary>Whether an address belongs to an initial peer.</summary>
     public bool IsListed(ServerAddress address) => _listed.Contains(address);
 
-    /// <summary>Whether a server was met at an address.</summary>
+    /// <summary>Whether a server has been discovered at an address.</summary>
     public bool HasMet(ServerAddress address) => _met.ContainsKey(address.Normalized);
 
-    /// <summary>Records what a listed server has announced. Returns whether its identity is new.</summary>
+    /// <summary>Records an initial peer's announcement. Returns whether its identity is new.</summary>
     public bool Heard(in PeerIdentity identity, Announcement announcement)
     {
         ServerAddress address = identity.Address.Normalized;
@@ -68,8 +69,8 @@ public sealed class FirstCluster
     }
 
     /// <summary>
-    /// Returns the first configuration, in the order of the addresses, if this server has to write it and all servers
-    /// agree. Otherwise returns <see langword="null"/> and the reason.
+    /// Returns the initial configuration, ordered by address, if this server is the one to write it and all peers agree.
+    /// Otherwise returns <see langword="null"/> and the reason.
     /// </summary>
     public Configuration? TryForm(out string why)
     {
@@ -84,7 +85,7 @@ public sealed class FirstCluster
         {
             if (!_met.TryGetValue(address, out Met? met))
             {
-                why = $"the server at {address} has not answered yet";
+                why = $"the server at {address} has not responded yet";
                 return null;
             }
 
@@ -97,7 +98,7 @@ public sealed class FirstCluster
 
         if (mine.Select(peer => peer.Id).Distinct().Count() != mine.Count)
         {
-            why = "two listed servers have the same id";
+            why = "two initial peers have the same id";
             return null;
         }
 
@@ -123,8 +124,8 @@ public sealed class FirstCluster
             return "has a different list of peers";
         }
 
-        // With many servers, each one announces itself many times before all agree. A server that agrees already is not
-        // compared again.
+        // With many servers, each one announces itself many times before all agree. Agreement is cached to avoid comparing the
+        // lists again.
         if (met.AgreesWith == mine || announcement.Met.SequenceEqual(mine))
         {
             met.AgreesWith = mine;
@@ -150,7 +151,7 @@ public sealed class FirstCluster
         return hash;
     }
 
-    // A server that was met. The announcement is null for this server itself.
+    // The announcement is null for the local server.
     private sealed class Met(in PeerIdentity identity, Announcement? announcement)
     {
         public PeerIdentity Identity { get; } = identity;

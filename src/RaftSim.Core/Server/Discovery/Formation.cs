@@ -2,7 +2,7 @@ using RaftSim.Raft;
 
 namespace RaftSim.Server;
 
-/// <summary>Forms a first cluster from the listed servers. See docs/decisions/0002-forming-a-cluster.md.</summary>
+/// <summary>Bootstraps a new cluster from the initial peers. See docs/decisions/0002-forming-a-cluster.md.</summary>
 internal sealed class Formation(
     ThisServer self, Reporter events, Identities identities, MemberDirectory members, DurableLog log, JoinWish wish)
 {
@@ -13,17 +13,22 @@ internal sealed class Formation(
     // Whether the formation delay has passed.
     private bool _hasListened;
 
-    /// <summary>What the listed servers have announced. It needs this server's identity, so it exists after the start.</summary>
+    /// <summary>
+    /// What the initial peers have announced. Created lazily, because it needs this server's identity, which is known only after
+    /// startup.
+    /// </summary>
     public FirstCluster First =>
         _first ??= new(self.Options.Peers, new PeerIdentity(self.Options.Address, self.Id, self.Disk), self.Options.Region);
 
     /// <summary>
-    /// Whether this server would be part of a first cluster. A server that follows a leader belongs to a running cluster,
+    /// Whether this server is willing to take part in a bootstrap. A server that follows a leader belongs to a running cluster,
     /// even if no entry has reached it yet.
     /// </summary>
     public bool AgreesToForm => self.IsEmpty && self.Raft.Leader.IsNone && _hasListened && !wish.Asks;
 
-    /// <summary>Writes the first configuration if it is this server's turn and all agree. Returns whether it did.</summary>
+    /// <summary>
+    /// Writes the initial configuration if this server is the designated writer and all peers agree. Returns whether it did.
+    /// </summary>
     public bool TryBegin(bool mayForm, MonoTime now)
     {
         _hasListened = now - self.StartedAt >= self.Options.FormationDelay;
@@ -46,7 +51,7 @@ internal sealed class Formation(
         return true;
     }
 
-    /// <summary>Reports why no cluster can form with the sender, if that is so.</summary>
+    /// <summary>Reports a region or peer list mismatch with the sender, which blocks the bootstrap.</summary>
     public void ReportObstacle(in Envelope envelope, Announcement announcement)
     {
         if (!string.Equals(announcement.Region, self.Options.Region, StringComparison.Ordinal))

@@ -5,10 +5,10 @@ internal sealed class JoinAttempt
 {
     private readonly SortedDictionary<ServerAddress, Outcome> _outcomes = [];
 
-    // Why the leader, which the request does not name, does not admit this server.
+    // The leader's rejection reason, if the leader is not among the request's addresses.
     private string _rejection = "";
 
-    /// <summary>Starts without any knowledge about the addresses. A repeated address counts once.</summary>
+    /// <summary>Starts with no outcome for any address. Duplicate addresses are merged.</summary>
     public JoinAttempt(IReadOnlyList<ServerAddress> addresses)
     {
         foreach (ServerAddress address in addresses)
@@ -17,17 +17,17 @@ internal sealed class JoinAttempt
         }
     }
 
-    /// <summary>When to contact the addresses again.</summary>
+    /// <summary>When to retry the pending addresses.</summary>
     public MonoTime AskAt { get; set; }
 
     /// <summary>Whether the outcome for every address is final.</summary>
     public bool IsSettled => _outcomes.Values.All(static outcome => outcome.IsSettled);
 
-    /// <summary>The addresses without a final outcome, which are worth another message.</summary>
+    /// <summary>The addresses without a final outcome, which should be retried.</summary>
     public IReadOnlyList<ServerAddress> Open =>
         [.. _outcomes.Where(static pair => !pair.Value.IsSettled).Select(static pair => pair.Key)];
 
-    /// <summary>Records that a server has answered at an address.</summary>
+    /// <summary>Records that a server has responded at an address.</summary>
     public void Met(PeerIdentity identity)
     {
         if (_outcomes.TryGetValue(identity.Address, out Outcome? outcome) && !outcome.IsSettled)
@@ -36,10 +36,10 @@ internal sealed class JoinAttempt
         }
     }
 
-    /// <summary>Whether the request names an address.</summary>
+    /// <summary>Whether the request contains an address.</summary>
     public bool Contains(ServerAddress address) => _outcomes.ContainsKey(address);
 
-    /// <summary>Records why the leader does not admit this server. This counts for all addresses that have no result.</summary>
+    /// <summary>Records the leader's rejection reason. It applies to all addresses that have no outcome yet.</summary>
     public void Rejected(string reason) => _rejection = reason;
 
     /// <summary>Records why an address was not joined. A final reason will not change.</summary>
@@ -52,7 +52,7 @@ internal sealed class JoinAttempt
         }
     }
 
-    /// <summary>Settles the addresses of the servers that are in the cluster now.</summary>
+    /// <summary>Marks the addresses of servers that are now cluster members as joined.</summary>
     public void Settle(Func<ServerId, DiskId, bool> isMember)
     {
         foreach (Outcome outcome in _outcomes.Values)
@@ -65,7 +65,7 @@ internal sealed class JoinAttempt
         }
     }
 
-    /// <summary>Returns the answer, as far as it is known.</summary>
+    /// <summary>Builds the reply from the outcomes so far.</summary>
     public JoinReply Conclude()
     {
         List<string> problems = [];
@@ -74,7 +74,7 @@ internal sealed class JoinAttempt
         {
             if (outcome.Objection.Length > 0 || outcome.Server.IsNone)
             {
-                problems.Add(outcome.Objection.Length > 0 ? outcome.Objection : $"{address} did not answer");
+                problems.Add(outcome.Objection.Length > 0 ? outcome.Objection : $"{address} did not respond");
                 continue;
             }
 
@@ -87,7 +87,7 @@ internal sealed class JoinAttempt
             joined++;
             if (!outcome.IsSettled)
             {
-                problems.Add($"{address} has answered, and admission is in progress");
+                problems.Add($"{address} has responded, and admission is in progress");
             }
         }
 

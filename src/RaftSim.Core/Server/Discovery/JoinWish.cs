@@ -1,38 +1,43 @@
 namespace RaftSim.Server;
 
-/// <summary>Whether this server asks a cluster for admission, and why.</summary>
+/// <summary>Tracks whether this server is requesting admission to a cluster, and why.</summary>
 internal sealed class JoinWish(ThisServer self)
 {
-    // Whether a listed server belongs to a cluster. A server with an empty folder then asks for admission, because the
-    // leader may not list it.
+    // Whether an initial peer already belongs to a cluster. A server with an empty data directory then requests admission,
+    // because it may not be in the leader's peer list.
     private bool _hasMetCluster;
 
-    // Set while an empty server asks to join only because a cluster has written to its former self.
+    // Set while a server with an empty log is joining only because a cluster has sent messages to its predecessor at this
+    // address.
     private MonoTime? _formerClusterHeardAt;
     private MonoTime _checkedAt;
 
     /// <summary>Whether this server has decided to join. This lasts until a leader has it in its configuration.</summary>
     public bool Asks { get; private set; }
 
-    /// <summary>What its announcements say.</summary>
+    /// <summary>The intent to put in announcements.</summary>
     public JoinIntent Intent => Asks || (self.IsEmpty && _hasMetCluster) ? JoinIntent.Asks : JoinIntent.None;
 
-    /// <summary>Asks from now on, because of the settings, an operator's request or an invitation.</summary>
+    /// <summary>Starts requesting admission, because of the settings, an operator's request or an invitation.</summary>
     public void Ask() => Asks = true;
 
-    /// <summary>Asks from now on, because a cluster still writes to the server that had this address, or has answered.</summary>
+    /// <summary>
+    /// Starts requesting admission, because a cluster still sends messages to the previous server at this address, or has
+    /// responded to a probe.
+    /// </summary>
     public void AskFormerCluster(MonoTime now) => (Asks, _formerClusterHeardAt) = (true, now);
 
-    /// <summary>Records a sign of life of that cluster.</summary>
+    /// <summary>Records contact with that former cluster.</summary>
     public void HearFormerCluster(MonoTime now) => _formerClusterHeardAt = _formerClusterHeardAt is null ? null : now;
 
     /// <summary>
-    /// Stops asking if that cluster has fallen silent, and returns whether it did. The cluster may be gone, or unable to admit
-    /// this server. It must not keep the listed servers from forming one forever. Called with every announcement.
+    /// Stops requesting admission if the former cluster has timed out, and returns whether it did. That cluster may no longer
+    /// exist, or be unable to admit this server, and must not block the initial peers' bootstrap forever. Called with every
+    /// announcement.
     /// </summary>
     public bool TryGiveUpFormerCluster(MonoTime now)
     {
-        // A server that was paused has not asked, so it got no answer. Giving up for that would form a second cluster.
+        // A paused server sent no requests, so it got no responses. Timing out for that reason would bootstrap a second cluster.
         if (now - _checkedAt > self.Options.AnnounceInterval + self.Options.FailureTimeout)
         {
             HearFormerCluster(now);
@@ -49,7 +54,7 @@ internal sealed class JoinWish(ThisServer self)
         return isSilent;
     }
 
-    /// <summary>Records that a listed server belongs to a cluster.</summary>
+    /// <summary>Records that an initial peer already belongs to a cluster.</summary>
     public void NoteListedCluster() => _hasMetCluster = true;
 
     public void NoteAdmitted() => Asks = false;

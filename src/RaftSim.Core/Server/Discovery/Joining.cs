@@ -3,7 +3,7 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Joins a cluster that does not list this server, and invites other servers. For the rules, see
+/// Joins a cluster whose initial peers do not include this server, and invites other servers. For the rules, see
 /// docs/decisions/0009-joining-by-request.md.
 /// </summary>
 internal sealed class Joining(
@@ -14,19 +14,19 @@ internal sealed class Joining(
     private readonly SortedSet<ServerAddress> _contacts = [];
     private readonly List<JoinAttempt> _attempts = [];
 
-    // The outcomes for the addresses that the server was started with, until it has joined.
+    // The outcomes for the join addresses given at startup, until this server has joined.
     private JoinAttempt? _firstJoin;
 
-    /// <summary>Whether this server may form a first cluster, because it is not meant to join one.</summary>
+    /// <summary>Whether this server may bootstrap a cluster, because it is not meant to join one.</summary>
     public bool MayForm =>
         !self.Options.WaitToJoin && (self.Options.Join.Count == 0 || IsLooking) && !wish.Asks && _attempts.Count == 0;
 
-    // A founder with addresses to join asks there, and forms a cluster only if no member answers.
+    // An initial peer with join addresses probes them first, and bootstraps a cluster only if no member responds.
     private bool IsLooking => self.Options is { IsFounder: true, Join.Count: > 0 } && self.IsEmpty && !wish.Asks;
 
     private bool IsMember => !self.Raft.Leader.IsNone && self.Raft.Configuration.Contains(self.Id);
 
-    /// <summary>Begins to join the addresses that the server was started with.</summary>
+    /// <summary>Starts joining the addresses given at startup.</summary>
     public void Start()
     {
         if (IsLooking)
@@ -47,8 +47,8 @@ internal sealed class Joining(
     }
 
     /// <summary>
-    /// Stops asking once this server is a member. No caller waits for the join that a server was started with, so this also
-    /// reports why that join does not succeed.
+    /// Stops requesting admission once this server is a member. No client waits for the startup join, so this also logs why that
+    /// join is failing.
     /// </summary>
     public void Tick(MonoTime now)
     {
@@ -75,8 +75,8 @@ internal sealed class Joining(
         !address.IsSameAs(self.Options.Address) && _contacts.Count < Limits.ConfigurationServersMax && _contacts.Add(address);
 
     /// <summary>
-    /// Announces this server to the unlisted servers that it knows. That is how a server that no cluster lists finds its own
-    /// cluster, which may have removed it while it was down.
+    /// Announces this server to known servers outside the initial peer list. That is how a server that is in no peer list finds
+    /// its cluster, which may have removed it while it was down.
     /// </summary>
     public void AnnounceToContacts(bool wantsAnswer)
     {
@@ -99,7 +99,7 @@ internal sealed class Joining(
         }
     }
 
-    /// <summary>Continues an operator's request to join. Returns the answer once it is final.</summary>
+    /// <summary>Advances an operator's join request. Returns the reply once it is final.</summary>
     public JoinReply? Continue(PendingRequest pending, MonoTime now)
     {
         JoinAttempt attempt = pending.Join ??= BeginAttempt((JoinRequest)pending.Request, now);
@@ -118,7 +118,7 @@ internal sealed class Joining(
         return attempt.IsSettled ? Conclude(attempt) : null;
     }
 
-    /// <summary>Ends a request to join, and returns the answer as far as it is known.</summary>
+    /// <summary>Ends a join request, and returns the reply for the outcomes so far.</summary>
     public JoinReply Conclude(JoinAttempt attempt)
     {
         _attempts.Remove(attempt);
@@ -139,12 +139,12 @@ internal sealed class Joining(
         else if (wish.Asks && announcement is { Intent: JoinIntent.Unknown, IsEmpty: false })
         {
             string text = $"{announcement.Name} at {envelope.FromAddress} runs an older release, "
-                + "which admits only listed servers";
+                + "which admits only initial peers";
             NoteObjection(envelope.FromAddress, (ReasonCode.OlderRelease, text), envelope.From, isFinal: false);
         }
     }
 
-    /// <summary>Handles a message from this server to itself: an address to join may be another name for its own one.</summary>
+    /// <summary>Handles a message from this server to itself: a join address may be an alias of its own address.</summary>
     public void HearItself(in Envelope envelope)
     {
         ServerAddress address = envelope.ToAddress;
@@ -153,8 +153,8 @@ internal sealed class Joining(
         ForAllJoins(attempt => attempt.Objected(address, text, isFinal));
     }
 
-    // Decides what a request to join means for this server. A member that has just lost its leader waits for the next
-    // one. A server that was removed would wait in vain, so it asks.
+    // Decides how this server acts on a join request. A member that has just lost its leader waits for the next one. A removed
+    // server would wait forever, so it requests admission.
     private JoinIntent IntentAt(MonoTime now)
     {
         if (IsMember)
@@ -173,7 +173,7 @@ internal sealed class Joining(
         return attempt;
     }
 
-    // Handles the answer to a request for admission, or to an invitation.
+    // Handles the response to an admission request or an invitation.
     private void HandleAnswer(in Envelope envelope, Announcement answer, MonoTime now)
     {
         ServerAddress asked = answer.AskedAt;
@@ -251,7 +251,8 @@ internal sealed class Joining(
         }
     }
 
-    // A name that is the server's own has no better record, and its connections may carry votes.
+    // Never reroutes the responder's advertised address: there is no better DNS record for it, and its connections may carry
+    // votes.
     private bool TryNextRecord(ServerAddress asked, in Envelope answer) =>
         !asked.IsSameAs(answer.FromAddress) && outbox.Reroute(asked);
 

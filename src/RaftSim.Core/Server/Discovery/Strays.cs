@@ -3,8 +3,8 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Handles messages that are meant for another server: one at another address, one of another cluster, or the one that had this
-/// address before. See docs/decisions/0002-forming-a-cluster.md.
+/// Handles messages that are meant for another server: one at another address, one in another cluster, or this server's
+/// predecessor (the server that previously had this address). See docs/decisions/0002-forming-a-cluster.md.
 /// </summary>
 internal sealed class Strays(
     ThisServer self, Reporter events, MemberDirectory members, ServerOutbox outbox, JoinWish wish, Announcer announcer,
@@ -14,10 +14,10 @@ internal sealed class Strays(
 
     private MonoTime? _answeredAt;
 
-    // The latest message of another cluster to this server's former self, as a line for the operator, and its time.
+    // The operator warning about the latest message from a foreign cluster to this server's predecessor, and when it arrived.
     private (string Text, MonoTime At)? _claim;
 
-    /// <summary>Handles a message that names another receiver.</summary>
+    /// <summary>Handles a message that is addressed to another server.</summary>
     public void Handle(in Envelope envelope, MonoTime now)
     {
         bool isForFormerSelf = envelope.ToAddress.IsSameAs(self.Options.Address);
@@ -33,7 +33,7 @@ internal sealed class Strays(
 
         if (self.IsEmpty)
         {
-            // A listed server makes itself known by its announcements. For any other cluster this message is the only sign.
+            // Initial peers are detected by their announcements. For any other cluster, this message is the only evidence.
             if (isForFormerSelf && joining.MayForm && self.Cluster.IsNone && !members.IsListed(envelope.FromAddress))
             {
                 wish.AskFormerCluster(now);
@@ -42,7 +42,7 @@ internal sealed class Strays(
                     envelope.From);
             }
 
-            // This finds the cluster even if the members at its join addresses are gone.
+            // This finds the cluster even if the members at the join addresses no longer exist.
             if (wish.Asks)
             {
                 joining.AddContact(envelope.FromAddress);
@@ -59,9 +59,9 @@ internal sealed class Strays(
     }
 
     /// <summary>
-    /// Whether an announcement comes from another cluster, which is then reported. A server with a log of another cluster
-    /// cannot take any entry of this one. Its announcement is not a sign of life of the server that was at its address
-    /// before, and no server is removed because of it (decision 2). Its folder must be emptied, or put back where it belongs.
+    /// Whether an announcement comes from a foreign cluster, which is then reported. A server with another cluster's log cannot
+    /// accept any entry of this one. Its announcement does not count as contact with the previous server at its address, and
+    /// causes no removal (decision 2). Its data directory must be wiped, or returned to the cluster it belongs to.
     /// </summary>
     public bool IsStranger(in Envelope envelope, Announcement announcement)
     {
@@ -90,21 +90,21 @@ internal sealed class Strays(
     }
 
     /// <summary>
-    /// Notifies the sender that its message has reached the wrong server, which happens when a name has several records. Only
-    /// the receiver can see that.
+    /// Notifies the sender that its message reached the wrong server, which happens when a host name has several DNS records.
+    /// Only the receiver can detect that.
     /// </summary>
     public void ReportWrongRoute(in Envelope envelope, MonoTime now) => Answer(envelope, envelope.ToAddress, now);
 
-    /// <summary>Returns a refusal while another cluster writes to this server's former self.</summary>
+    /// <summary>Returns a refusal while a foreign cluster is sending messages to this server's predecessor.</summary>
     public ErrorReply? ObjectionOfFormerCluster(MonoTime now) =>
         _claim is { } claim && now - claim.At <= self.Options.FailureTimeout
             ? new ErrorReply(ServerErrorKind.Refused, claim.Text) { Reason = ReasonCode.OtherCluster }
             : null;
 
     /// <summary>
-    /// On the leader: writes to members that have been silent. The built-in engine writes to silent servers all the time. The
-    /// messages of other engines carry no identities, so a server that has taken the address of a member would never learn of
-    /// this cluster.
+    /// Leader only: probes members that it has not heard from recently. The built-in engine already sends to them continuously.
+    /// Messages of other engines carry no identities, so a server that has taken over a member's address would otherwise never
+    /// learn of this cluster.
     /// </summary>
     public void CallSilentServers(MonoTime now)
     {

@@ -3,11 +3,11 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Detects copies of a data folder that run beside their original. See docs/decisions/0008-one-identity-one-place.md.
+/// Detects a server running on a cloned data directory alongside the original. See docs/decisions/0008-one-identity-one-place.md.
 /// </summary>
 internal sealed class Twins(ThisServer self, Reporter events, MemberDirectory members, Announcer announcer, Joining joining)
 {
-    /// <summary>Handles a message from another process with this server's id and data folder.</summary>
+    /// <summary>Handles a message from another process with this server's id and data directory.</summary>
     public void Meet(in Envelope envelope, MonoTime now)
     {
         if (envelope.FromDisk != self.Disk || envelope.FromAddress.IsSameAs(self.Options.Address)
@@ -17,7 +17,7 @@ internal sealed class Twins(ThisServer self, Reporter events, MemberDirectory me
             return;
         }
 
-        // The process with the newer configuration entry knows better which of the two counts.
+        // The process with the newer configuration entry is better informed about which of the two is the original.
         Announcement announcement = (Announcement)envelope.Message.Body!;
         ConfiguredServer own = members.OwnEntry;
         MeetAt(envelope.FromAddress, members.Places.AddressLeft(own).IsNone && announcement.AddedAt <= own.AddedAt, now);
@@ -27,7 +27,7 @@ internal sealed class Twins(ThisServer self, Reporter events, MemberDirectory me
         }
     }
 
-    /// <summary>Records that another process with this server's id and data folder runs at an address.</summary>
+    /// <summary>Records that another process with this server's id and data directory runs at an address.</summary>
     public void MeetAt(ServerAddress address, bool isFirst, MonoTime now)
     {
         members.Places.MeetTwin(members.Table.Heard(self.Id, self.Disk, address, now));
@@ -35,7 +35,7 @@ internal sealed class Twins(ThisServer self, Reporter events, MemberDirectory me
         ReportCopy(self.Id, isFirst ? self.Options.Address : address, isFirst ? address : self.Options.Address);
     }
 
-    /// <summary>Reports that a server runs twice, and that the second process is rejected.</summary>
+    /// <summary>Reports that two processes share one identity, and that the duplicate is rejected.</summary>
     public void ReportCopy(ServerId id, ServerAddress first, ServerAddress second) =>
         events.RefuseOnce(EventAction.AddServer, ReasonCode.CopiedFolder,
             $"server {id} runs at two addresses, {first} and {second}, with copies of one data folder: "

@@ -3,7 +3,7 @@ using RaftSim.Raft;
 
 namespace RaftSim.Server;
 
-/// <summary>Admits servers to the cluster, on the leader: listed servers, former members, and others that ask.</summary>
+/// <summary>Leader only: admits initial peers, former members, and servers that request to join.</summary>
 internal sealed class Admission(
     ThisServer self, Reporter events, MemberDirectory members, ServerOutbox outbox, ClusterState state,
     Compatibility compatibility, CommandGate gate, Discovery discovery, ConfigurationChanges changes, Removals removals)
@@ -11,8 +11,8 @@ internal sealed class Admission(
     private const int NameLengthMax = 256;
 
     /// <summary>
-    /// Admits a server that is not in the configuration, as a non-voter. A configured server with its address, id or name is
-    /// its former self and is removed first, unless that one still answers. Returns whether the server was added.
+    /// Adds a server that is not in the configuration as a non-voter. A configured server with the same address, id or name is
+    /// its predecessor and is removed first, unless it still responds. Returns whether the server was added.
     /// </summary>
     public bool TryAdmit(in Envelope envelope, Announcement announcement, bool isReady, MonoTime now)
     {
@@ -33,7 +33,7 @@ internal sealed class Admission(
         if (!(isKnown || asks) || !string.Equals(announcement.Region, self.Options.Region, StringComparison.Ordinal))
         {
             Reject(envelope, announcement, ReasonCode.NotListed,
-                $"{newcomer} in region {announcement.Region} is not one of the listed servers: it is not admitted");
+                $"{newcomer} in region {announcement.Region} is not one of the initial peers: it is not admitted");
             return false;
         }
 
@@ -56,7 +56,7 @@ internal sealed class Admission(
         Member? member = members.SenderOf(envelope);
         if (member is not null && !members.Detector.MayJoin(member, now))
         {
-            // The server's answer lets it join with its next announcement. No round of autopilot has the number 0.
+            // Probe the server: once it responds, its next announcement admits it. No autopilot round has the number 0.
             outbox.Answer(envelope, Lane.Datagram, ServerMessage.Of(new StatsRequest(0)));
             return false;
         }
@@ -81,7 +81,7 @@ internal sealed class Admission(
         return isAdded;
     }
 
-    // Rejects a server that would stop at a command in the log.
+    // Rejects a server that is too old to apply a command in the log, and would halt there.
     private bool HasVersion(in Envelope envelope, Announcement announcement, string newcomer)
     {
         if (state.Clock > Duration.Zero && announcement.CommandLevel < ClusterCommand.ClockLevel
@@ -102,8 +102,8 @@ internal sealed class Admission(
         return false;
     }
 
-    // A leader without support for non-voters gives a vote to every server of the configuration. So a read replica must
-    // stay out, and any other server must have been stable before.
+    // A leader without non-voter support treats every server in the configuration as a voter. So a read replica must not be
+    // added, and any other server must first have been stable for the stabilization time.
     private bool MayJoinAsFutureVoter(
         in Envelope envelope, Announcement announcement, Member? member, string newcomer, MonoTime now)
     {
@@ -118,8 +118,8 @@ internal sealed class Admission(
         return member is null || now - member.SteadySince >= (state.Autopilot?.ServerStabilizationTime ?? Duration.Zero);
     }
 
-    // Refuses an unlisted server while a member runs an older release. Such a member would drop from the configuration
-    // what distinguishes a server that joined by request from a listed one.
+    // Refuses a server outside the initial peer list while any member runs an older release. That member would drop the
+    // configuration field that distinguishes a server that joined by request from an initial peer.
     private bool MayJoinUnlisted(in Envelope envelope, Announcement announcement, string newcomer, MonoTime now)
     {
         if (announcement.Name.Length is 0 or > NameLengthMax)
@@ -145,8 +145,8 @@ internal sealed class Admission(
             if (known.Intent == JoinIntent.Unknown)
             {
                 Reject(envelope, announcement, ReasonCode.OlderRelease,
-                    $"{newcomer} is not listed, and {members.Display(server.Id)} runs an older release, "
-                    + "which admits only listed servers");
+                    $"{newcomer} is not an initial peer, and {members.Display(server.Id)} runs an older release, "
+                    + "which admits only initial peers");
                 return false;
             }
         }
@@ -154,7 +154,7 @@ internal sealed class Admission(
         return true;
     }
 
-    // Whether a server is listed or was in the configuration before. A former member may return at any address.
+    // Whether a server is an initial peer or a former member. A former member may return at any address.
     private bool IsKnown(in Envelope envelope)
     {
         Configuration configuration = self.Raft.Configuration;
@@ -163,7 +163,7 @@ internal sealed class Admission(
             || configuration.FindAbsent(envelope.From)?.Disk == envelope.FromDisk;
     }
 
-    // Rejects a server whose former self still answers.
+    // Rejects a server whose predecessor still responds.
     private void RejectBeside(in ConfiguredServer server, in Envelope envelope, Announcement announcement, string newcomer)
     {
         ReasonCode overlap = Removals.Overlap(server, envelope);
@@ -189,11 +189,11 @@ internal sealed class Admission(
         }
     }
 
-    // Whether the configured server has answered while the other process with its data folder was heard from, too.
+    // Whether the configured server responded while the other process with its data directory was also running.
     private bool HasAnsweredBeside(in ConfiguredServer server, ServerAddress place, in Envelope envelope) =>
         members.Table.Find(server.Id, server.Disk, place)?.AnsweredAt > members.SenderOf(envelope)?.SteadySince;
 
-    // Reports the rejection here, and to the server if it has asked for an answer.
+    // Reports the rejection locally, and to the server if it requested a response.
     private void Reject(in Envelope envelope, Announcement announcement, ReasonCode reason, string text)
     {
         events.RefuseOnce(EventAction.AddServer, reason, text, envelope.From);

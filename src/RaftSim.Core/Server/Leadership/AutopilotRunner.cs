@@ -3,12 +3,12 @@ using RaftSim.Raft;
 
 namespace RaftSim.Server;
 
-/// <summary>Runs the autopilot of a leader: asks for stats, reports its events and carries out its actions.</summary>
+/// <summary>Runs the leader's autopilot: polls server stats, raises its events and executes its actions.</summary>
 internal sealed class AutopilotRunner(
     ThisServer self, Reporter events, MemberDirectory members, ServerOutbox outbox, StatusReports reports,
     LeaderAutopilot autopilot, ConfigurationChanges changes, Removals removals)
 {
-    // The number of the action under way; 0 for none. Its index is 0 for a transfer of leadership.
+    // The id of the action in progress; 0 for none. Its index is 0 for a leadership transfer.
     private ulong _actionId;
     private LogIndex _actionIndex;
     private Term _actionTerm;
@@ -30,7 +30,7 @@ internal sealed class AutopilotRunner(
     /// <summary>Records that the latest configuration admits a server.</summary>
     public void NoteAdmission() => _admission = self.Raft.ConfigurationIndex;
 
-    /// <summary>Does what is due. Returns whether an action was begun.</summary>
+    /// <summary>Runs the work that is due. Returns whether an action was started.</summary>
     public bool Run(MonoTime now)
     {
         if (!autopilot.Driver.IsRunning)
@@ -50,7 +50,7 @@ internal sealed class AutopilotRunner(
             ReportIgnoredSettings();
         }
 
-        // The record of voters for upgrades, which goes with every change, needs the versions in autopilot's state.
+        // The upgrade voter record, which is attached to every change, needs the server versions from autopilot's state.
         if (self.Raft.UnrecordedChange is { } change && autopilot.State is not null)
         {
             acted |= changes.Propose(change, now).IsAccepted;
@@ -120,9 +120,9 @@ internal sealed class AutopilotRunner(
         }
     }
 
-    // An action has ended when the entry at its index is committed. If that entry has the action's term, it is the
-    // action's own, because no other leader writes entries of that term. A transfer has no entry: if it is over and
-    // this server still leads, it has failed.
+    // An action completes when its index is committed. It succeeded if the entry there has the action's term, because no other
+    // leader writes entries in that term. A leadership transfer has no entry: if it has ended and this server is still the
+    // leader, it failed.
     private void SettleAction(MonoTime now)
     {
         if (_actionId != 0 && _actionIndex == LogIndex.Zero)
@@ -155,7 +155,7 @@ internal sealed class AutopilotRunner(
 
     private void ReportIgnoredSettings()
     {
-        // By the time of its first state, a new leader has heard which servers support non-voters.
+        // By the time it computes its first state, a new leader knows which servers support non-voters.
         foreach (string text in autopilot.State is null ? [] : autopilot.IgnoredSettings)
         {
             events.RefuseOnce(EventAction.ChangeSettings, ReasonCode.OlderRelease, text, default);

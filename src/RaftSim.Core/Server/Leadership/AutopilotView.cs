@@ -24,7 +24,7 @@ public sealed class AutopilotView(ServerOptions options, MemberTable members, Fa
     /// <param name="configuration">The latest Raft configuration.</param>
     /// <param name="last">The last entry of the leader's log.</param>
     /// <param name="settings">The replicated autopilot settings; <see langword="null"/> if they do not exist yet.</param>
-    /// <param name="now">The time.</param>
+    /// <param name="now">The current monotonic time.</param>
     /// <param name="wall">The wall clock at that time.</param>
     public AutopilotInputs Gather(
         ServerId self, Configuration configuration, LogPosition last, AutopilotConfig? settings, MonoTime now, WallTime wall)
@@ -65,7 +65,7 @@ public sealed class AutopilotView(ServerOptions options, MemberTable members, Fa
         };
     }
 
-    /// <summary>Returns the servers of a configuration in the terms of autopilot.</summary>
+    /// <summary>Converts the servers of a configuration to autopilot's representation.</summary>
     internal static List<RaftServer> ServersOf(Configuration configuration)
     {
         List<RaftServer> servers = [];

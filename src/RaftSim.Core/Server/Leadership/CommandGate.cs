@@ -2,22 +2,23 @@ using RaftSim.Raft;
 
 namespace RaftSim.Server;
 
-// What could break, and why it does not:
-// 1. Replicas differ, because one applies a command that it does not know. The required version is in the entry, and in every
-//    later snapshot. A server with a lower version stops there (Applier.Outdated), whatever a leader believed about it.
-// 2. Servers stop in an orderly upgrade. A version is first used when all servers of the latest configuration have announced it,
-//    and from then on no older server is admitted. A leader admits servers only after the entries of earlier terms are applied.
-// 3. A command is applied although its caller was told that it is refused. A session's command may arrive twice, but only this
-//    leader can accept the copy, and it gives the same verdict again.
-// 4. A leader of an older release appends a command unchecked. The server that forwards it has checked it, and sends one that
-//    requires a version only to a leader that has announced a newer release (Compatibility).
+// Failure modes, and why they cannot occur:
+// 1. Replicas diverge, because one applies a command that it does not support. The required version is in the entry, and in every
+//    later snapshot. A server with a lower version halts there (Applier.Outdated), regardless of what a leader assumed about it.
+// 2. Servers halt during a rolling upgrade. A version is first used when all servers in the latest configuration have announced
+//    it, and from then on no older server is admitted. A leader admits servers only after the entries of earlier terms are
+//    applied.
+// 3. A command is applied although its client received a refusal. A session command may arrive twice, but only this leader can
+//    accept the duplicate, and it returns the same refusal.
+// 4. A leader on an older release appends a command without validating it. The forwarding server has validated it, and forwards a
+//    command that requires a version only to a leader that has announced a newer release (Compatibility).
 
-/// <summary>Keeps commands out of the leader's log that the state machine of some server could not apply.</summary>
+/// <summary>Rejects commands that some server's state machine could not apply, before they enter the leader's log.</summary>
 internal sealed class CommandGate(ThisServer self, MemberDirectory members, ClusterState state)
 {
     private const int RememberedMax = 256;
 
-    // The latest refusals that an upgrade could reverse while a copy of the request is still on its way.
+    // Recent refusals that an upgrade could reverse while a duplicate of the request is still in flight.
     private readonly Queue<(CommandId Command, ErrorReply Refusal)> _refused = new();
     private (Term Term, int Version) _passed;
 
@@ -25,12 +26,12 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
     public int LowestAdmitted => Math.Max(state.UsedVersion, _passed.Term == self.Raft.Term ? _passed.Version : 0);
 
     /// <summary>
-    /// Returns why a server's own state machine refuses a request. Otherwise returns <see langword="null"/>, and adds the version
-    /// that its command requires. A server that forwards a command does this, too: an older leader may check less, or nothing.
+    /// Returns why the local state machine rejects a request. Otherwise returns <see langword="null"/>, and sets the version that
+    /// its command requires. A forwarding server also runs this, because an older leader may validate less, or nothing.
     /// </summary>
     public static ErrorReply? Check(ThisServer server, ref ServerRequest request)
     {
-        // A command of a later version is refused because of that version.
+        // A command for a later version is rejected by the version check instead.
         if (request is not ProposeRequest propose || server.Machine is not { } machine
             || propose.RequiredVersion > server.CodeVersion)
         {

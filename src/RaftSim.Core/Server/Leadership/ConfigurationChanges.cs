@@ -3,11 +3,13 @@ using RaftSim.Raft;
 
 namespace RaftSim.Server;
 
-/// <summary>Proposes every change of the Raft configuration, because each one must carry the record for upgrades.</summary>
+/// <summary>
+/// The single path for proposing Raft configuration changes, because each one must carry the upgrade voter record.
+/// </summary>
 internal sealed class ConfigurationChanges(ThisServer self, Reporter events, MemberDirectory members, LeaderAutopilot autopilot)
 {
     /// <summary>
-    /// Proposes a change. <paramref name="isWanted"/> says that an operator or the server itself asks for a removal.
+    /// Proposes a change. <paramref name="isWanted"/> is true if an operator or the server itself requested a removal.
     /// </summary>
     public ProposeOutcome Propose(in ConfigurationChange change, MonoTime now, bool isWanted = false)
     {
@@ -15,15 +17,15 @@ internal sealed class ConfigurationChanges(ThisServer self, Reporter events, Mem
             && members.Table.FindLatest(change.Server)?.Announcement is { } announced
             && ServerTraits.IsReadReplica(announced.Meta);
 
-        // The settings may have changed since the latest state, and with them the versions that count.
+        // The settings may have changed since the latest autopilot state, and with them the effective server versions.
         AutopilotState? state = autopilot.StateAt(now);
         return self.Raft.ChangeConfiguration(
             VoterRecord.Into(change, self.Raft.Configuration, state, isWanted, isReplica), now);
     }
 
     /// <summary>
-    /// Proposes a change, and reports it if it is accepted. A change that is refused, for example because another one is
-    /// pending, is tried again with the next announcement.
+    /// Proposes a change, and raises an event if it is accepted. A refused change, for example because another one is pending, is
+    /// retried on the next announcement.
     /// </summary>
     public bool TryPropose(in ConfigurationChange change, ServerId subject, MonoTime now, in EventCode code, string text)
     {

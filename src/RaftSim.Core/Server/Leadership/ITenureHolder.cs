@@ -1,20 +1,20 @@
 namespace RaftSim.Server;
 
 /// <summary>
-/// One run of a job that needs the leadership. It gets at most one tenure. It is called from within
-/// <see cref="ServerNode.Handle"/> and must not call back.
+/// One run of a leader-only job. It gets at most one leadership session. It is called from within <see cref="ServerNode.Handle"/>
+/// and must not re-enter the server.
 /// </summary>
 internal interface ITenureHolder
 {
-    /// <summary>Whether the job still waits for its tenure, or uses it. If not, there are no further calls.</summary>
+    /// <summary>Whether the job is still waiting for its session or using it. If not, there are no further calls.</summary>
     bool IsInterested { get; }
 
-    /// <summary>Begins the tenure, which lasts until the given time unless it is extended or ended.</summary>
+    /// <summary>Starts the session, which expires at the given time unless it is extended or ended.</summary>
     void Begin(ulong fencingNumber, MonoTime until);
 
-    /// <summary>Lets the tenure last longer, because a majority has confirmed the leadership again.</summary>
+    /// <summary>Extends the session, because a majority has reconfirmed the leadership.</summary>
     void Extend(MonoTime until);
 
-    /// <summary>Ends the tenure for good.</summary>
+    /// <summary>Ends the session permanently.</summary>
     void End();
 }

@@ -4,8 +4,8 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Holds the autopilot of a leader: gathers its inputs, and answers questions about its state. <see cref="AutopilotRunner"/>
-/// carries out its actions.
+/// Holds the leader's autopilot: gathers its inputs and serves queries about its state. <see cref="AutopilotRunner"/> executes
+/// its actions.
 /// </summary>
 internal sealed class LeaderAutopilot(
     ThisServer self, Identities identities, MemberDirectory members, StatusReports reports, ClusterState state)
@@ -22,19 +22,21 @@ internal sealed class LeaderAutopilot(
     /// <summary>The latest state; <see langword="null"/> unless this server leads, and before the first one.</summary>
     public AutopilotState? State => Driver.State;
 
-    /// <summary>The leader's latest commits, which the shell adds. Their figures are sent with each explanation.</summary>
+    /// <summary>The leader's recent commits, recorded by the host. Their statistics are sent with each explanation.</summary>
     public RecentCommits Commits { get; } = new();
 
-    /// <summary>Whether autopilot only checks health for now. Only the simulator sets this, before a scenario begins.</summary>
+    /// <summary>
+    /// Whether autopilot is paused and only checks health. Only the simulator sets this, before a scenario begins.
+    /// </summary>
     public bool IsHeld { get; set; }
 
     /// <summary>
-    /// Whether autopilot changes nothing. A leader whose own state differs could remove the servers that are right, and give
-    /// their votes to copies of itself.
+    /// Whether autopilot makes no changes. A leader whose state has diverged could remove the correct servers, and promote
+    /// replicas of its own state instead.
     /// </summary>
     public bool IsPassive => IsHeld || Divergence.IsFound || State?.Find(self.Id) is { Stats.Divergence.IsFound: true };
 
-    /// <summary>Describes each setting that is switched on, but has no effect without non-voters.</summary>
+    /// <summary>Describes each setting that is enabled but has no effect without non-voters.</summary>
     public IReadOnlyList<string> IgnoredSettings
     {
         get
@@ -51,7 +53,7 @@ internal sealed class LeaderAutopilot(
         }
     }
 
-    /// <summary>Describes settings that work against each other.</summary>
+    /// <summary>Describes settings that conflict with each other.</summary>
     public IEnumerable<string> ConflictingSettings =>
         EffectiveSettings is { } settings && State is { } current
             ? SettingConflicts.Of(settings, current, self.HasOtherEngine ? null : self.Options.HeartbeatInterval)
@@ -59,17 +61,17 @@ internal sealed class LeaderAutopilot(
 
     private Divergence Divergence => reports.Checksums.Latest.Divergence;
 
-    // Switches off the settings that need non-voters, until every server supports them.
+    // Disables the settings that need non-voters, until every server supports them.
     private AutopilotConfig? EffectiveSettings => state.Autopilot is { } settings && !self.HasNonVoters
         ? settings with { EnableRedundancyZones = false, DisableUpgradeMigration = true, EnableCustomUpgrades = false }
         : state.Autopilot;
 
-    // An entry may take as long as a request, and then the server has as long as a silent one. The default of 15 s is enough for
-    // the largest command at 1 Mbit/s, which takes 8.4 s. The sum saturates, because neither setting has an upper limit.
+    // An entry gets the request timeout to replicate, and the server then gets the failure timeout. The default of 15 s is enough
+    // for the largest command at 1 Mbit/s, which takes 8.4 s. The sum saturates, because neither setting has an upper limit.
     private Duration StallTimeout =>
         new((long)Int128.Min((Int128)self.Options.RequestTimeout.Nanos + self.Options.FailureTimeout.Nanos, long.MaxValue));
 
-    /// <summary>Stops autopilot and forgets its history, because the term has ended.</summary>
+    /// <summary>Stops autopilot and clears its history, because the term has ended.</summary>
     public void Stop()
     {
         Driver.Stop();
@@ -94,10 +96,10 @@ internal sealed class LeaderAutopilot(
         return IsPassive ? inputs with { ReconciliationEnabled = false, Divergence = Divergence } : inputs;
     }
 
-    /// <summary>Returns what the checksums show about a server's state; <see langword="null"/> for nothing.</summary>
+    /// <summary>Returns the checksum verdict on a server's state; <see langword="null"/> if there is none.</summary>
     public ChecksumVerdict? VerdictOn(ServerId server) => _jury.Judge(server, self.Raft.Configuration);
 
-    /// <summary>Does for this server what a request for stats does for the others.</summary>
+    /// <summary>Includes the leader's own checksums in divergence detection, as a stats request does for followers.</summary>
     public void CompareOwnState(MonoTime now)
     {
         reports.Checksums.Poll(VerdictOn(self.Id), now);
@@ -107,14 +109,14 @@ internal sealed class LeaderAutopilot(
     /// <summary>The state that the leader's autopilot would use at this moment. Reading it changes nothing.</summary>
     public AutopilotState? StateAt(MonoTime now) => Driver.IsRunning ? Driver.StateBy(Gather(now)) : null;
 
-    /// <summary>Handles a server's answer to the request for stats.</summary>
+    /// <summary>Handles a server's response to a stats request.</summary>
     public void HandleStats(in Envelope envelope, StatsReply reply, MonoTime now)
     {
         Member sender = members.SenderOf(envelope)!;
         (sender.IsDiskFull, sender.FreeBytes) = (reply.IsDiskFull, reply.FreeBytes);
 
-        // A report counts only if it comes from the configured data folder and place. The former self of a wiped server
-        // must not look healthy because of what its successor reports, nor an original because of its copy.
+        // Stats are accepted only from the configured data directory and the effective address. A wiped server's old identity
+        // must not look healthy because of its successor's stats, nor an original because of its clone's.
         bool isMember = self.Raft.Configuration.TryFind(envelope.From, out ConfiguredServer server)
             && server.Disk == envelope.FromDisk && members.Places.IsAt(server, envelope.FromAddress);
         if (isMember && Driver.IsRunning)
@@ -126,8 +128,8 @@ internal sealed class LeaderAutopilot(
     }
 
     /// <summary>
-    /// Adds an event to the history. The name is stored now, because the server can no longer be named after it is removed
-    /// and forgotten.
+    /// Adds an event to the history. The server's name is captured now, because it can no longer be resolved once the server has
+    /// been removed and evicted.
     /// </summary>
     public void Remember(AutopilotEvent happened, MonoTime now)
     {
@@ -153,7 +155,7 @@ internal sealed class LeaderAutopilot(
     private string ProblemOf(AutopilotExplanation explanation)
     {
         List<string> problems = explanation.Problem.Length > 0 ? [explanation.Problem] : [];
-        problems.AddRange(Divergence.IsFound ? ["autopilot changes nothing while the leader's own state differs"] : []);
+        problems.AddRange(Divergence.IsFound ? ["autopilot makes no changes while the leader's state diverges"] : []);
         problems.AddRange(IgnoredSettings.Concat(ConflictingSettings));
         return string.Join("; ", problems);
     }

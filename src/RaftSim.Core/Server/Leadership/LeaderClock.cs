@@ -1,25 +1,25 @@
 namespace RaftSim.Server;
 
-// What could break, and why it does not:
-// 1. The time goes back. Servers take the maximum of all stamps, so a stamp that is too low has no effect.
-// 2. It runs faster than real time. A leader continues from a time that was stamped before it began to count, and counts more
-//    slowly than the fastest clock that ClockDriftPpmMax allows. So time minus real time never grows along the log.
-// 3. Replicas see different times. A server of an older version would drop the time from its snapshots, and stop at a tick. So
-//    the clock starts only when every server knows it.
+// Failure modes, and why they cannot occur:
+// 1. The cluster time goes backwards. Servers take the maximum of all timestamps, so one that is too low has no effect.
+// 2. It runs faster than real time. A leader continues from a timestamp written before it started counting, and slows its clock
+//    by the maximum drift that ClockDriftPpmMax allows. So cluster time minus real time never increases along the log.
+// 3. Replicas see different times. A server on an older version would drop the time from its snapshots, and halt at a tick entry.
+//    So the clock starts only when every server supports it.
 
-/// <summary>Keeps <see cref="ClusterState.Clock"/> going while this server leads.</summary>
+/// <summary>Advances <see cref="ClusterState.Clock"/> while this server is the leader.</summary>
 internal sealed class LeaderClock(ThisServer self, ClusterState state, Compatibility compatibility)
 {
     private const long Million = 1_000_000;
 
-    // The first stamp is above zero, which means "not started".
+    // The first timestamp is positive, because zero means "not started".
     private static readonly Duration _first = Duration.Microseconds(1);
 
     private Duration _base;
     private MonoTime _baseAt;
     private Term _term;
 
-    /// <summary>Returns the time for a command; zero if the clock cannot start yet.</summary>
+    /// <summary>Returns the timestamp for a command; zero if the clock cannot start yet.</summary>
     public Duration Read(MonoTime now)
     {
         if (self.Raft.Term != _term || _base == Duration.Zero)
@@ -43,7 +43,7 @@ internal sealed class LeaderClock(ThisServer self, ClusterState state, Compatibi
         return time;
     }
 
-    /// <summary>Returns when the time will have advanced by a span.</summary>
+    /// <summary>Returns the local time at which the cluster time will have advanced by a span.</summary>
     public MonoTime After(Duration span, MonoTime now) => now + new Duration((long)((Int128)span.Nanos * Slowness / Million) + 1);
 
     private long Slowness => Million + self.Options.ClockDriftPpmMax;

@@ -2,7 +2,7 @@ using RaftSim.Raft;
 
 namespace RaftSim.Server;
 
-/// <summary>Begins and ends the terms in which this server leads, and does what only a leader does.</summary>
+/// <summary>Handles gaining and losing leadership, and runs the leader-only components.</summary>
 internal sealed class Leadership
 {
     private readonly ThisServer _self;
@@ -59,7 +59,10 @@ internal sealed class Leadership
     public MonoTime NextDeadline => MonoTime.Min(
         _awaitsSettings ? MonoTime.Never : _runner.NextDeadline, MonoTime.Min(RestoreSteps.NextDeadline, _ticks.NextDeadline));
 
-    /// <summary>Returns whether this server has begun or ceased to lead, or leads another term, and follows that.</summary>
+    /// <summary>
+    /// Detects that this server has gained or lost leadership, or leads a new term, and resets the leader state. Returns whether
+    /// it did.
+    /// </summary>
     public bool TryChangeTerm(MonoTime now)
     {
         Term? leads = _self.Raft.Role == RaftRole.Leader ? _self.Raft.Term : null;
@@ -82,7 +85,9 @@ internal sealed class Leadership
         return true;
     }
 
-    /// <summary>Returns true once in a term: when an entry of it is committed, and everything before that is applied.</summary>
+    /// <summary>
+    /// Returns true once per term: when an entry of this term is committed, and all earlier entries are applied.
+    /// </summary>
     public bool TryBecomeReady(MonoTime now)
     {
         if (_isReady || !(_self.BuiltIn?.HasHandedOutThisTerm ?? _self.Raft.HasCommittedThisTerm))
@@ -92,13 +97,13 @@ internal sealed class Leadership
 
         _isReady = true;
 
-        // Only now is the time that others have led known completely. From here on, this server adds its own.
+        // Only now is the time accumulated by earlier leaders fully known. This leader counts on from there.
         Proposer.SessionTimeAt(now);
         _clock.Read(now);
         return true;
     }
 
-    /// <summary>Does what is due on a leader. Returns whether that may have produced new output of the consensus.</summary>
+    /// <summary>Runs the leader work that is due. Returns whether the consensus engine may have new output.</summary>
     public bool Act(MonoTime now)
     {
         bool acted = false;
@@ -142,8 +147,8 @@ internal sealed class Leadership
         return Proposer.ProposeOwn(first, now) is not null;
     }
 
-    // Corrects the configuration for all moved servers at once. If only the first one were corrected, the others would
-    // no longer be a majority that has moved. The last one has the failure timeout to arrive.
+    // Updates the addresses of all moved servers in one configuration change. If only the first were updated, the remaining moved
+    // servers would no longer be a majority. Stragglers get the failure timeout to appear.
     private bool CorrectAddresses(MonoTime now)
     {
         if (_members.Places.IsAtOwnAddress && !_members.Places.HasMoves)

@@ -2,7 +2,7 @@ using RaftSim.Raft;
 
 namespace RaftSim.Server;
 
-/// <summary>Finds the server that an operator names by id or by address.</summary>
+/// <summary>Finds the server that an operator specifies by id or address.</summary>
 internal static class NamedServer
 {
     /// <summary>Searches by id if there is one, otherwise by address.</summary>
@@ -24,7 +24,7 @@ internal static class NamedServer
         return false;
     }
 
-    /// <summary>Returns the answer for a server that was not found.</summary>
+    /// <summary>Returns the error reply for a server that was not found.</summary>
     public static ErrorReply NotFound(string? id, string? address)
     {
         string what = id is null ? $"address {GoText.Quote(address ?? "")}" : $"id {GoText.Quote(id)}";

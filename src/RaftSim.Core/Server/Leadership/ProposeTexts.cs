@@ -2,13 +2,13 @@ using RaftSim.Raft;
 
 namespace RaftSim.Server;
 
-/// <summary>Says in words why the consensus did not do what it was asked for.</summary>
+/// <summary>Error messages for proposals that the consensus engine did not accept.</summary>
 internal static class ProposeTexts
 {
     /// <summary>The target of a transfer was not elected in time.</summary>
     public const string TransferTimedOut = "leadership transfer timeout";
 
-    /// <summary>Returns the reason for a result.</summary>
+    /// <summary>Returns the error message for a result.</summary>
     public static string Of(ProposeResult result) => result switch
     {
         ProposeResult.NotLeader => "node is not the leader",

@@ -4,29 +4,29 @@ using RaftSim.Wire;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Appends commands to the leader's log. Those of client sessions carry the session time (dissertation §6.3). The sessions
+/// Appends commands to the leader's log. Commands of client sessions carry the session time (dissertation §6.3). The sessions
 /// themselves are in the apply stage: <see cref="SessionMachine"/>.
 /// </summary>
 internal sealed class Proposer(
     ThisServer self, Callers callers, ClusterState state, Compatibility compatibility, LeaderClock clock, CommandGate gate)
 {
-    // The latest session time, when it was determined, and the term that this server leads and for which it is valid.
+    // The latest session time, when it was computed, and the leader term for which it is valid.
     private Duration _sessionTime;
     private MonoTime _sessionTimeAt;
     private Term _sessionTimeIn;
 
-    // Commands that wait, in order of arrival, until the consensus has room for them.
+    // Commands deferred by backpressure, in arrival order, until the consensus engine has capacity.
     private readonly Queue<(PendingRequest Pending, ClusterCommand Command)> _heldBack = new();
 
-    // The proposed entries that may change autopilot's settings, until they are handed out.
+    // Proposed entries that may change autopilot's settings, until they are delivered to the applier.
     private readonly Queue<LogPosition> _settingsAt = new();
 
-    /// <summary>The answer to a command for which there is no room.</summary>
+    /// <summary>The reply to a command that is rejected for lack of capacity.</summary>
     public static ErrorReply Busy => new(ServerErrorKind.Busy, "too many commands are waiting to be committed");
 
     private bool HasRoom => self.Raft.HasRoom;
 
-    /// <summary>Proposes the command of a caller. If the consensus cannot accept it yet, the request waits.</summary>
+    /// <summary>Proposes a client's command, or defers it if the consensus engine has no capacity.</summary>
     public void Propose(PendingRequest pending, ClusterCommand command, MonoTime now)
     {
         if (_heldBack.Count == 0 && HasRoom)
@@ -40,7 +40,7 @@ internal sealed class Proposer(
         }
     }
 
-    /// <summary>Proposes the commands that were held back, as far as there is room. Returns whether there was one.</summary>
+    /// <summary>Proposes deferred commands while there is capacity. Returns whether there were any.</summary>
     public bool ProposeHeldBack(MonoTime now)
     {
         bool acted = false;
@@ -49,7 +49,7 @@ internal sealed class Proposer(
             (PendingRequest pending, ClusterCommand command) = _heldBack.Dequeue();
             pending.IsHeldBack = false;
 
-            // Its time may be up.
+            // The request may have timed out.
             if (callers.Pending.Find(pending.Command) == pending)
             {
                 ProposeNow(pending, command, now);
@@ -60,7 +60,7 @@ internal sealed class Proposer(
         return acted;
     }
 
-    /// <summary>Whether newer settings of autopilot are committed after the last entry that was handed out.</summary>
+    /// <summary>Whether newer autopilot settings are committed after the last entry delivered to the applier.</summary>
     public bool HasSettingsAfter(LogIndex submitted)
     {
         while (_settingsAt.TryPeek(out LogPosition at) && (at.Index <= submitted || at.Term != self.Raft.Term))
@@ -71,7 +71,7 @@ internal sealed class Proposer(
         return _settingsAt.TryPeek(out LogPosition next) && next.Index <= self.Raft.Commit;
     }
 
-    /// <summary>Leaves the commands that were held back to the next leader, because the term has ended.</summary>
+    /// <summary>Releases the deferred commands for the next leader, because the term has ended.</summary>
     public void Stop()
     {
         while (_heldBack.TryDequeue(out (PendingRequest Pending, ClusterCommand) held))
@@ -82,7 +82,7 @@ internal sealed class Proposer(
 
     private void ProposeNow(PendingRequest pending, ClusterCommand command, MonoTime now)
     {
-        // Every command of a caller enters the log here, whatever was checked before.
+        // Every client command enters the log here, so it is validated regardless of earlier checks.
         if (gate.Objection(pending, ref command) is { } refusal)
         {
             callers.Complete(pending, refusal);
@@ -136,7 +136,7 @@ internal sealed class Proposer(
         };
     }
 
-    /// <summary>Proposes a command of this server itself. Returns its index; null if it was not accepted.</summary>
+    /// <summary>Proposes a command that this server originates. Returns its index; null if it was not accepted.</summary>
     public LogIndex? ProposeOwn(ClusterCommand command, MonoTime now) =>
         self.Raft.Propose([new Proposal(WireCodec.EncodeCommand(command)) { Unblocks = command is SkipCommand }], now)
             is { IsAccepted: true } outcome
@@ -151,8 +151,8 @@ internal sealed class Proposer(
     {
         if (self.Raft.Term != _sessionTimeIn)
         {
-            // The server has just become the leader. The time without a leader does not count. The first command may
-            // come in the very step in which this server was elected.
+            // This server has just become the leader. Time without a leader is not counted. The first command may arrive in the
+            // same step in which this server was elected.
             (_sessionTimeIn, _sessionTime, _sessionTimeAt) = (self.Raft.Term, state.SessionTime, now);
         }
 

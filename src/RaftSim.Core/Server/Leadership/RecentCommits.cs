@@ -1,15 +1,15 @@
 namespace RaftSim.Server;
 
-/// <summary>What a leader has committed lately.</summary>
-/// <param name="Span">The time that the figures cover, which ends now.</param>
-/// <param name="Count">The number of entries that it committed in that time.</param>
+/// <summary>Count and latency of a leader's recent commits.</summary>
+/// <param name="Span">The length of the window, which ends now.</param>
+/// <param name="Count">The number of entries committed in the window.</param>
 /// <param name="Total">The sum of their latencies.</param>
-/// <param name="Longest">The longest of their latencies.</param>
+/// <param name="Longest">Their maximum latency.</param>
 internal sealed record CommitFigures(Duration Span, long Count, Duration Total, Duration Longest);
 
 /// <summary>
-/// Sums up a leader's commits of the last ten seconds. The shell measures and adds them, because only it can read the clock at
-/// the end of a round.
+/// Aggregates a leader's commits over a sliding ten-second window. The host measures and records them, because only it can read
+/// the clock at the end of a round.
 /// </summary>
 internal sealed class RecentCommits
 {
@@ -19,7 +19,7 @@ internal sealed class RecentCommits
     private Slot[] _slots = [];
     private MonoTime _began;
 
-    /// <summary>Forgets all commits: the server has become the leader of another term.</summary>
+    /// <summary>Resets the window, because the server has become the leader of a new term.</summary>
     public void Begin(MonoTime now) => (_slots, _began) = (new Slot[Slots], now);
 
     /// <summary>Adds entries with the same latency that were committed now.</summary>
@@ -31,7 +31,7 @@ internal sealed class RecentCommits
         slot = new(number, before.Count + count, before.Total + (count * latency.Nanos), Math.Max(before.Longest, latency.Nanos));
     }
 
-    /// <summary>Returns the figures; <see langword="null"/> if the shell measures nothing.</summary>
+    /// <summary>Returns the statistics; <see langword="null"/> if the host does not measure commits.</summary>
     public CommitFigures? At(MonoTime now)
     {
         long first = Math.Max(0, NumberAt(now) - Slots + 1);

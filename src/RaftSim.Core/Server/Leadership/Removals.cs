@@ -6,19 +6,19 @@ namespace RaftSim.Server;
 
 // A leader removes a server from the Raft configuration for one of four reasons, and only through this class:
 //
-// 1. An operator asks for it, or the server itself leaves (Remove). A voter goes only if a majority of the remaining voters
-//    has answered since the request. With "only if failed", the server must be silent for an election timeout after the
-//    request, or count as failed already.
-// 2. It has failed, and autopilot cleans up (RemoveDead). A server has failed when it has not answered the leader for the
+// 1. An operator requests it, or the server itself leaves (Remove). A voter is removed only if a majority of the remaining voters
+//    has responded since the request. With "only if failed", the server must be unresponsive for an election timeout after the
+//    request, or already be marked as failed.
+// 2. It has failed, and autopilot cleans up (RemoveDead). A server has failed when it has not responded to the leader for the
 //    failure timeout. With CleanupDeadServers, the next round removes failed non-voters, then failed voters while MinQuorum
-//    voters remain, and fewer than half of the voters in one round. Redundancy zones and upgrades may spare a server.
-//    AutopilotEngine.PruneDeadServers does this arithmetic.
-// 3. It has failed, and a server with its id, address or name asks for admission (TryReplace).
-// 4. It has failed, and another member has moved to its address (TryDispossess).
+//    voters remain, and fewer than half of the voters in one round. Redundancy zones and upgrades may exempt a server.
+//    AutopilotEngine.PruneDeadServers computes this.
+// 3. It has failed, and a server with its id, address or name requests admission (TryReplace).
+// 4. It has failed, and another member has moved to its address (TryEvictAddressOwner).
 //
-// After the first, the server is forgotten: it is admitted again only if it asks or the leader lists it. After the others, it is
-// remembered as absent, and is admitted again when it returns. Without a leader, only an operator's recovery of the stopped
-// servers removes any: MembershipRecovery.
+// In case 1, the removal is permanent: the server is readmitted only if it requests to join or is among the leader's initial
+// peers. In the other cases, it is recorded as absent, and is readmitted when it returns. Without a leader, servers can be
+// removed only by an operator's offline recovery: MembershipRecovery.
 
 /// <summary>Decides when a server is removed from the Raft configuration, on the leader.</summary>
 internal sealed class Removals(ThisServer self, MemberDirectory members, Callers callers, ConfigurationChanges changes)
@@ -26,7 +26,9 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, Callers
     // The latest request whose removal was proposed.
     private PendingRequest? _proposed;
 
-    /// <summary>Answers a committed removal whose entry is not handed out yet, because the state machine is behind.</summary>
+    /// <summary>
+    /// Replies to a committed removal whose entry has not reached the applier yet, because the state machine lags.
+    /// </summary>
     public void AnswerIfCommitted()
     {
         if (_proposed is { Stage: PendingStage.Proposed } pending && pending.Term == self.Raft.Term
@@ -36,7 +38,7 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, Callers
         }
     }
 
-    /// <summary>Carries out a request to remove a server, lets it wait, or refuses it.</summary>
+    /// <summary>Executes a request to remove a server, leaves it waiting, or refuses it.</summary>
     public void Remove(PendingRequest pending, RemoveServerRequest request, MonoTime now)
     {
         if (!NamedServer.TryFind(self.Raft.Configuration, request.Id, request.Address, out ConfiguredServer server))
@@ -48,7 +50,7 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, Callers
                 return;
             }
 
-            // An operator gives up a server that autopilot has removed.
+            // An operator permanently removes a server that autopilot has recorded as absent.
             if (request.Id is { Length: > 0 } id && self.Raft.Configuration.FindAbsent(new(id)) is not null)
             {
                 RemoveOnRequest(pending, new ServerId(id), now);
@@ -71,8 +73,8 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, Callers
     public ProposeOutcome RemoveDead(ServerId server, MonoTime now) => changes.Propose(ForNow(server), now);
 
     /// <summary>
-    /// Returns the configured server that has the id, the address or the name of another one. If there are several, one that
-    /// is alive prevents the admission, so the others must not be removed for it.
+    /// Returns a joining server's predecessor: the configured server with the same id, address or name. If there are several, a
+    /// live one is preferred: it blocks the admission, so the others must not be removed.
     /// </summary>
     public ConfiguredServer? FindFormerSelf(in Envelope envelope, Announcement announcement, MonoTime now)
     {
@@ -91,8 +93,8 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, Callers
     }
 
     /// <summary>
-    /// Removes the former self of a server that asks for admission, which <paramref name="newcomer"/> describes. Returns false if
-    /// the former self is alive, and so stays.
+    /// Removes the predecessor of the joining server, which <paramref name="newcomer"/> describes. Returns false if the
+    /// predecessor is alive, and therefore stays.
     /// </summary>
     public bool TryReplace(in ConfiguredServer server, in Envelope envelope, string newcomer, MonoTime now)
     {
@@ -110,7 +112,7 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, Callers
         return true;
     }
 
-    /// <summary>Returns what the sender of a message shares with its former self.</summary>
+    /// <summary>Returns which part of its identity the sender of a message shares with its predecessor.</summary>
     public static ReasonCode Overlap(in ConfiguredServer former, in Envelope envelope)
     {
         if (former.Id == envelope.From)
@@ -122,8 +124,8 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, Callers
     }
 
     /// <summary>
-    /// Removes a server that has not come back if its address now belongs to another one. It would otherwise keep the new
-    /// addresses of all others out of the configuration. When it returns, it is added again.
+    /// Removes a failed server whose address now belongs to another member. It would otherwise block the configuration change
+    /// with the new addresses of all others. If it returns, it is re-added.
     /// </summary>
     public bool TryDispossess(IReadOnlyList<ServerMove> moves, MonoTime now)
     {
@@ -168,8 +170,9 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, Callers
         }
     }
 
-    // The removal of a live voter could not be committed, and nothing after it, if too few of the others answer. One that
-    // answered before the request may have stopped since. Returns null if enough do.
+    // If too few of the other voters respond, neither the removal of a live voter nor any later entry could commit. Only
+    // responses after the request count, because a voter may have stopped since an earlier one. Returns null if a quorum has
+    // responded.
     private string? WhyMajorityIsLost(PendingRequest pending, in ConfiguredServer removed)
     {
         Configuration configuration = self.Raft.Configuration;
@@ -194,8 +197,8 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, Callers
                 + $"{voters} remaining voters would be alive, which is not a majority: start or remove failed servers first");
     }
 
-    // An operator knows earlier than the failure timeout that a server has failed. So the server only has to be silent
-    // from the request on. If the request has waited for an election, it counts from there: servers answer only their leader.
+    // An operator may know of a failure before the failure timeout expires, so the server only has to be unresponsive since the
+    // request. If the request waited for an election, the wait starts there, because servers respond only to their leader.
     private bool HasFailed(PendingRequest pending, in ConfiguredServer server, MonoTime now)
     {
         string name = members.Display(server.Id);

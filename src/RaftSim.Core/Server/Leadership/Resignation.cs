@@ -2,10 +2,12 @@ using RaftSim.Autopilot;
 
 namespace RaftSim.Server;
 
-/// <summary>Transfers leadership away from a server that is unfit for it, although the consensus has no complaint.</summary>
+/// <summary>
+/// Transfers leadership away from a server with a stalled disk or a diverged state, which the consensus engine does not detect.
+/// </summary>
 internal sealed class Resignation(ThisServer self, Reporter events, MemberDirectory members)
 {
-    // In election timeouts. A transfer holds up writes, so one that fails is not repeated at once.
+    // Both in election timeouts. A transfer blocks writes, so a failed one is retried only after a backoff.
     private const int DiskSilenceMax = 5;
     private const int Pause = 10;
 
@@ -14,7 +16,8 @@ internal sealed class Resignation(ThisServer self, Reporter events, MemberDirect
     /// <summary>Begins a transfer if there is a reason and a healthy voter. Returns whether it did.</summary>
     public bool TryBegin(AutopilotState? state, MonoTime now)
     {
-        // The consensus notices only writes that hang. Followers may wait for old entries or a snapshot from an idle leader.
+        // The consensus engine detects only stalled writes. Followers may be waiting for an idle leader to read old entries or a
+        // snapshot.
         bool hangs = self.DiskSilenceAt(now) >= self.Options.ElectionTimeout * DiskSilenceMax;
         if (!(hangs || self.IsOutvoted) || now < _notBefore
             || state?.Servers.Where(IsFit).MaxBy(static server => server.Stats.LastIndex) is not { Server.Id: var successor }
@@ -28,11 +31,11 @@ internal sealed class Resignation(ThisServer self, Reporter events, MemberDirect
             ServerEventKind.Membership,
             new(EventAction.TransferLeadership, EventPhase.Issued, hangs ? ReasonCode.Silent : ReasonCode.StateDiffers),
             $"{self.Options.Name} transfers leadership to {members.Display(successor)}, because "
-                + (hangs ? "its disk hangs" : "its own state differs"),
+                + (hangs ? "its disk hangs" : "its state has diverged"),
             successor);
         return true;
     }
 
-    // A healthy server is not known to differ.
+    // Healthy implies that no divergence was detected.
     private static bool IsFit(AutopilotServerState server) => server is { State: RaftState.Voter, Health.Healthy: true };
 }

@@ -3,32 +3,32 @@ using RaftSim.Wire;
 
 namespace RaftSim.Server;
 
-// Each step of a restore is a command in the log, and the state changes when the last step is applied. So consensus itself
-// works as always: the state changes on every server at the same index, or on none. What could break, and why it does not:
-// 1. State machine safety, if one server committed a restore and another did not. Only the log decides: the steps, and
-//    the term of each (LogRestore). The leader proposes the commit only after its own state machine has accepted the
-//    whole state, so a server that cannot accept it is defective and stops.
-// 2. A restart or a snapshot in the middle. No server takes a snapshot during a restore, so a server that restarts
-//    applies all steps again. If a restore is not continued, its leader drops it, or the first entry of the next leader
-//    does. So snapshots continue, and with them the compaction of the log.
-// 3. Exactly once: client sessions stay as they are, so a repeated command is not applied again.
-// 4. A server of an older version would stop at such a command. So no restore begins while the cluster has one.
+// Each step of a restore is a command in the log, and the state changes when the last step is applied. So consensus itself is
+// unchanged: the state changes on every server at the same index, or on none. Failure modes, and why they cannot occur:
+// 1. State machine safety, if one server committed a restore and another did not. The outcome depends only on the log: the steps,
+//    and the term of each (LogRestore). The leader proposes the commit only after its own state machine has accepted the whole
+//    state, so a server that cannot accept it is faulty and halts.
+// 2. A restart or a snapshot mid-restore. No server takes a snapshot during a restore, so a server that restarts replays all
+//    steps. An idle restore is aborted by its leader, or by the next leader's first entry. So snapshots and log compaction
+//    resume.
+// 3. Exactly-once semantics. Client sessions are left unchanged, so a retried command is not applied again.
+// 4. A server on an older version would halt at such a command. So no restore starts while the cluster has one.
 
 /// <summary>Proposes the steps by which an operator replaces the replicated state with a saved one.</summary>
 internal sealed class RestoreSteps(
     ThisServer self, Identities identities, MemberDirectory members, Callers callers, RestoreProgress restores,
     Compatibility compatibility, Proposer proposer)
 {
-    // Another cluster has gone on after the state was saved. Its callers know those indexes, as fencing numbers and as places in
-    // a watch. So this cluster continues far above them.
+    // The source cluster kept running after the state was saved, and its clients know those indexes as fencing tokens and watch
+    // positions. So this cluster continues far above them.
     private const ulong IndexGap = 1_000_000_000;
 
     private LogIndex _lastStep;
 
-    /// <summary>When an idle restore is dropped.</summary>
+    /// <summary>When an idle restore is aborted.</summary>
     public MonoTime NextDeadline { get; private set; } = MonoTime.Never;
 
-    /// <summary>Proposes a step, lets the request wait, or refuses it.</summary>
+    /// <summary>Proposes a step, leaves the request waiting, or refuses it.</summary>
     public void Propose(PendingRequest pending, RestoreSnapshotRequest request, MonoTime now)
     {
         if (request.Step.Verb == RestoreVerb.Begin && compatibility.IsWaitingForVersions(pending))
@@ -52,7 +52,7 @@ internal sealed class RestoreSteps(
         if (request.Step.Verb == RestoreVerb.Commit
             && !restores.IsVerified(request.Step.Restore, request.Step.Number, out ErrorReply? refusal))
         {
-            // The step that verifies may be among committed entries that wait to be handed out.
+            // The verify step may be among the committed entries that have not reached the applier yet.
             if (refusal is not null && !self.Raft.IsHoldingCommitted)
             {
                 callers.Complete(pending, refusal);
@@ -72,9 +72,7 @@ internal sealed class RestoreSteps(
         proposer.Propose(pending, step, now);
     }
 
-    /// <summary>
-    /// Drops an idle restore, on the leader. A caller that has gone away must not prevent the compaction of the log.
-    /// </summary>
+    /// <summary>Leader only: aborts an idle restore. A client that has disconnected must not block log compaction.</summary>
     public bool AbandonIfIdle(MonoTime now)
     {
         if (restores.Current is not { } restore)
@@ -120,14 +118,15 @@ internal sealed class RestoreSteps(
         }
     }
 
-    // A state on disk cannot be copied during a restore. If the majority came to need such a voter, the restore could never end.
+    // An on-disk state cannot be snapshotted during a restore. If the quorum came to depend on a voter that needs a snapshot, the
+    // restore could never finish.
     private ServerId? VoterWithoutState() => self.HasStateOnDisk
         ? self.Raft.GetProgress()
             .Where(other => other.Match < self.Raft.LogStart.Index && other.Server != self.Id)
             .Select(static other => (ServerId?)other.Server).FirstOrDefault(id => self.Raft.Configuration.IsVoter(id!.Value))
         : null;
 
-    // What a failed server has reported may no longer be true.
+    // The free space reported by a failed server may be stale.
     private string? LackOfSpace(long bytes, MonoTime now)
     {
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)

@@ -2,42 +2,43 @@ using RaftSim.Raft;
 
 namespace RaftSim.Server;
 
-// What could break, and why it does not:
-// 1. A job starts on an old state, or with a number that an earlier one had. Each tenure appends an entry, and begins when that
-//    is applied. Its number is the index of that entry, as callers count.
-// 2. A restore changes the state and the indexes under a job. It ends all tenures, and those that have not begun append again.
-// 3. A tenure outlasts the leadership for long. It counts from when a confirmation was requested, so answers that were delayed,
-//    or that waited during a pause, cannot prolong it.
-// 4. A server of an older version stops at the entry. It is the command that writes the first autopilot settings, which every
-//    version knows, and which has no effect when there are settings.
+// Failure modes, and why they cannot occur:
+// 1. A job starts on stale state, or reuses an earlier fencing token. Each leadership session appends an entry, and starts when
+//    that is applied. Its fencing token is the client-visible index of that entry.
+// 2. A restore changes the state and the indexes while a job runs. It ends all sessions, and those that have not started append a
+//    new entry.
+// 3. A session long outlives the leadership. Its expiry is measured from when a confirmation was requested, so responses that
+//    were delayed, or queued during a process pause, cannot extend it.
+// 4. A server on an older version halts at the entry. The entry is the command that initializes the autopilot settings, which
+//    every version supports, and which is a no-op once settings exist.
 
-/// <summary>Decides when jobs that need the leadership may run.</summary>
+/// <summary>Manages leadership sessions: the periods in which leader-only jobs may run.</summary>
 internal sealed class Tenures(ThisServer self, Identities identities, Applier applier, Proposer proposer)
 {
-    // Several confirmations in a row may be late before a tenure ends.
+    // Several consecutive confirmations may be late before a session expires.
     private const int ConfirmationsPerTimeout = 8;
 
     private readonly List<Claim> _claims = [];
 
-    // The confirmations under way, and when each was requested.
+    // The in-flight reads that confirm leadership, and when each was requested.
     private readonly SortedDictionary<ulong, MonoTime> _asked = [];
 
-    // What all tenures depend on: the term in which this server leads, and the number of restores. Null if there can be none.
+    // The epoch that all sessions belong to: the leader's term and the number of restores. Null if no session is possible.
     private (Term Term, int Restores)? _basis;
     private MonoTime _askAt;
     private MonoTime _confirmedUntil;
     private bool _isStopping;
 
-    /// <summary>When the next confirmation is due, or the last one runs out.</summary>
+    /// <summary>When the next confirmation is due, or the last one expires.</summary>
     public MonoTime NextDeadline { get; private set; } = MonoTime.Never;
 
-    /// <summary>Lets a job wait for a tenure.</summary>
+    /// <summary>Registers a job that waits for a session.</summary>
     public void Add(ITenureHolder holder) => _claims.Add(new Claim(holder));
 
-    /// <summary>Allows no tenure from now on, because the server stops.</summary>
+    /// <summary>Disallows sessions from now on, because the server is stopping.</summary>
     public void Stop() => _isStopping = true;
 
-    /// <summary>Looks for its confirmations among the reads that a majority has confirmed.</summary>
+    /// <summary>Picks this component's leadership confirmations out of the reads that a majority has confirmed.</summary>
     public void Confirm(ReadOnlySpan<ReadReady> reads)
     {
         for (int i = 0; i < reads.Length && _asked.Count > 0; i++)
@@ -49,7 +50,7 @@ internal sealed class Tenures(ThisServer self, Identities identities, Applier ap
         }
     }
 
-    /// <summary>Begins, extends and ends tenures. Returns whether that may have produced new output of the consensus.</summary>
+    /// <summary>Starts, extends and ends sessions. Returns whether the consensus engine may have new output.</summary>
     public bool Advance(MonoTime now)
     {
         NextDeadline = MonoTime.Never;
@@ -125,7 +126,7 @@ internal sealed class Tenures(ThisServer self, Identities identities, Applier ap
         return false;
     }
 
-    // A read that a lease answers would say nothing about when the majority was heard.
+    // Bypasses the read lease: a lease read would not show when the majority was last heard from.
     private bool AskIfDue(MonoTime now)
     {
         if (now < _askAt)
@@ -148,10 +149,10 @@ internal sealed class Tenures(ThisServer self, Identities identities, Applier ap
     {
         public ITenureHolder Holder { get; } = holder;
 
-        /// <summary>The entry that was appended for the tenure, on the present basis.</summary>
+        /// <summary>The entry appended for this session in the current epoch.</summary>
         public LogIndex? Entry { get; set; }
 
-        /// <summary>The end that the holder knows; <see langword="null"/> before the tenure has begun.</summary>
+        /// <summary>The expiry last reported to the holder; <see langword="null"/> before the session has started.</summary>
         public MonoTime? Until { get; set; }
 
         public bool IsOver { get; set; }

@@ -1,27 +1,30 @@
 namespace RaftSim.Server;
 
-/// <summary>Proposes the time as an entry of its own, while a state machine waits for it and no command carries it.</summary>
+/// <summary>
+/// Proposes tick entries that advance the cluster time while a state machine has a timer pending and no command carries the time.
+/// </summary>
 internal sealed class Ticks(ThisServer self, Identities identities, Applier applier, LeaderClock clock, Proposer proposer)
 {
-    // A new leader continues from the last time in the log. So a change of leader adds to a lease at most this, and at most a
-    // part of the term that has ended. Otherwise a lease would never expire while terms are short.
+    // A new leader continues from the last timestamp in the log. So a leader change extends a lease by at most the gap between
+    // ticks, which is capped and is at most a fraction of the ended term. Otherwise a lease would never expire while terms are
+    // short.
     private const int GapsPerTerm = 4;
     private static readonly Duration _gapMax = Duration.Seconds(5);
 
-    // Leases that end close together share an entry, and a state machine that is always due cannot flood the log.
+    // Leases that expire close together share an entry, and a state machine whose timer is always due cannot flood the log.
     private static readonly Duration _gapMin = Duration.Milliseconds(50);
 
     private LogIndex _proposed;
     private MonoTime _earliest;
 
-    // The time in the log when this leader began to count.
+    // The cluster time when this leader started counting.
     private Duration? _termStart;
 
     /// <summary>When the next tick is due.</summary>
     public MonoTime NextDeadline { get; private set; } = MonoTime.Never;
 
     /// <summary>
-    /// Asks the state machine when it wants to be woken, because the apply stage reports that only after a change. Must be called
+    /// Reads the state machine's initial wake-up time, because the apply stage reports it only after a change. Must be called
     /// before that stage has any work.
     /// </summary>
     public void NoteEmptyState()
@@ -33,7 +36,7 @@ internal sealed class Ticks(ThisServer self, Identities identities, Applier appl
         }
         catch (Exception)
         {
-            // The apply stage asks again before the first command, and reports the failure.
+            // The apply stage reads it again before the first command, and reports the failure.
             return;
         }
 

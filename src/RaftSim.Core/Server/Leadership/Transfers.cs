@@ -3,18 +3,18 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Transfers leadership at the request of a caller. Source: Nomad, operator/raft/transfer-leadership: three attempts.
+/// Transfers leadership at a client's request. Source: Nomad, operator/raft/transfer-leadership: three attempts.
 /// </summary>
 internal sealed class Transfers(ThisServer self, MemberDirectory members, Callers callers)
 {
     private const int AttemptsMax = 3;
 
-    // The transfer under way, if any. The Raft engine handles one at a time.
+    // The transfer in progress, if any. The Raft engine handles one at a time.
     private PendingRequest? _transfer;
     private ServerId _target;
     private int _attempts;
 
-    /// <summary>Begins a transfer, lets the request wait, or refuses it.</summary>
+    /// <summary>Starts a transfer, leaves the request waiting, or refuses it.</summary>
     public void Begin(PendingRequest pending, TransferLeadershipRequest request, MonoTime now)
     {
         ServerId? target = null;
@@ -59,8 +59,8 @@ internal sealed class Transfers(ThisServer self, MemberDirectory members, Caller
     }
 
     /// <summary>
-    /// Completes the pending transfer once another server leads. If this server has resumed its work as the leader, the
-    /// transfer is tried again.
+    /// Completes the pending transfer once another server is the leader. If the transfer timed out and this server is still the
+    /// leader, it is retried.
     /// </summary>
     public void Settle(MonoTime now)
     {
@@ -73,7 +73,7 @@ internal sealed class Transfers(ThisServer self, MemberDirectory members, Caller
         bool stillLeads = raft.Role == RaftRole.Leader && raft.Term == pending.Term;
         if (pending.Stage != PendingStage.Transferring)
         {
-            // The caller has already been answered that the outcome is unknown.
+            // The client has already received "outcome unknown".
             _transfer = null;
         }
         else if (stillLeads && raft.TransferTarget.IsNone)

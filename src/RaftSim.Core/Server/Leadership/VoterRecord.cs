@@ -4,8 +4,8 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Carries the record of <see cref="UpgradeVoters"/> from one Raft configuration into the next, because autopilot and Raft
-/// do not see each other. It decides nothing.
+/// Carries the <see cref="UpgradeVoters"/> record from one Raft configuration to the next, because autopilot and Raft do not
+/// reference each other. It contains no policy.
 /// </summary>
 internal static class VoterRecord
 {
@@ -13,7 +13,9 @@ internal static class VoterRecord
     /// <param name="change">The change.</param>
     /// <param name="configuration">The configuration before the change.</param>
     /// <param name="state">The latest state of the leader's autopilot.</param>
-    /// <param name="isWanted">Whether an operator or the server itself wants a removal, and not autopilot.</param>
+    /// <param name="isWanted">
+    /// Whether a removal was requested by an operator or the server itself, rather than by autopilot.
+    /// </param>
     /// <param name="isReplica">Whether a server that is added is a read replica.</param>
     public static ConfigurationChange Into(
         in ConfigurationChange change, Configuration configuration, AutopilotState? state, bool isWanted, bool isReplica = false)

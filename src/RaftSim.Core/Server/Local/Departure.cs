@@ -1,6 +1,6 @@
 namespace RaftSim.Server;
 
-/// <summary>Tracks whether this server leaves its cluster for good.</summary>
+/// <summary>Tracks whether this server is leaving its cluster permanently.</summary>
 internal sealed class Departure(ThisServer self, Reporter events)
 {
     /// <summary>Whether the server is leaving. It must not announce itself then, or the leader would admit it again.</summary>
@@ -9,21 +9,19 @@ internal sealed class Departure(ThisServer self, Reporter events)
     /// <summary>Whether the leader has removed the server, so that it stops.</summary>
     public bool IsDone { get; private set; }
 
-    /// <summary>Begins to leave, and returns the request by which the leader removes this server.</summary>
+    /// <summary>Starts leaving, and returns the removal request to send to the leader.</summary>
     public RemoveServerRequest Begin()
     {
         IsUnderWay = true;
         return new RemoveServerRequest(self.Id.Value, null);
     }
 
-    /// <summary>
-    /// Turns the leader's answer into that for the caller. An earlier request may have removed the server already.
-    /// </summary>
+    /// <summary>Maps the leader's reply to the client's reply. An earlier request may have removed the server already.</summary>
     public ServerReply Settle(ServerReply reply)
     {
         if (reply is not (DoneReply or ErrorReply { Kind: ServerErrorKind.NotFound }))
         {
-            // A server that was removed after all joins again. So it is never left running without a cluster.
+            // If the server was in fact removed, it rejoins. So it is never left running without a cluster.
             IsUnderWay = false;
             return reply;
         }

@@ -2,10 +2,12 @@ using RaftSim.Storage;
 
 namespace RaftSim.Server;
 
-/// <summary>Connects the consensus to the write-ahead log: recovery, writes, reads, compaction and a full disk.</summary>
+/// <summary>
+/// Connects the consensus engine to the write-ahead log: recovery, writes, reads, compaction and disk-full handling.
+/// </summary>
 internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shutdown, Identities identities, IDisk disk)
 {
-    // The batch that forms a cluster comes before all batches of the Raft engine, so their numbers are increased by one.
+    // The bootstrap batch precedes all batches of the Raft engine, so their sequence numbers are offset by one.
     private const ulong FormingSequence = 1;
 
     private readonly WriteAheadLog _wal = new(disk, new WriteAheadLogOptions
@@ -21,24 +23,24 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     private RecoveredState? _forming;
     private LogIndex _released;
 
-    /// <summary>The pause before a full disk is tried again.</summary>
+    /// <summary>The backoff before retrying a write to a full disk.</summary>
     public static Duration SpaceRetry => Duration.Seconds(1);
 
-    /// <summary>Once the log is open: what it held.</summary>
+    /// <summary>The recovered state, available once the log is open.</summary>
     public RecoveredState Recovered => _wal.Recovered;
 
-    /// <summary>Whether the first batch of a new cluster is being written. The server takes no part meanwhile.</summary>
+    /// <summary>Whether a new cluster's bootstrap batch is being written. The server does not participate meanwhile.</summary>
     public bool IsForming => _forming is not null;
 
     public bool IsDiskFull { get; private set; }
 
-    /// <summary>When a full disk is tried again.</summary>
+    /// <summary>When to retry the write to a full disk.</summary>
     public MonoTime NextDeadline { get; private set; } = MonoTime.Never;
 
     /// <summary>Starts to read the log.</summary>
     public void Open() => _wal.Open();
 
-    /// <summary>Writes cluster id, term and first configuration as one batch, so all of them are stored or none.</summary>
+    /// <summary>Writes the cluster id, term and initial configuration atomically, as one batch.</summary>
     public void WriteFirst(RecoveredState first)
     {
         _forming = first;
@@ -47,14 +49,16 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
         _wal.Flush();
     }
 
-    /// <summary>Adds a batch of the consensus to the next group commit.</summary>
+    /// <summary>Adds a batch from the consensus engine to the next group commit.</summary>
     public void Append(in LogBatch batch)
     {
         _wal.Append(batch with { Sequence = batch.Sequence + FormingSequence, Cluster = self.TakeUnsavedCluster() });
         self.Skips.Ahead.Note(batch);
     }
 
-    /// <summary>Starts the group commit. Entries that the consensus has dropped are in a snapshot, so they can go.</summary>
+    /// <summary>
+    /// Starts the group commit. Entries that the consensus engine has compacted are in a snapshot, so they can be deleted.
+    /// </summary>
     /// <param name="waitsForStub">Whether that snapshot is not stored yet. Nothing is written or deleted until it is.</param>
     public void Flush(bool waitsForStub)
     {
@@ -76,7 +80,7 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     /// <inheritdoc cref="WriteAheadLog.MarkIfIdle"/>
     public void MarkIfIdle() => _wal.MarkIfIdle();
 
-    /// <summary>Passes on the end of a disk operation. <see cref="TryReachMilestone"/> must follow.</summary>
+    /// <summary>Handles a disk completion. <see cref="TryReachMilestone"/> must be called next.</summary>
     public void Complete(in DiskCompletion completion)
     {
         _wal.Complete(completion);
@@ -88,7 +92,7 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     }
 
     /// <summary>
-    /// Handles what the log has reported. Stops with true when the server has to take the next step of its start: the log is
+    /// Processes the write-ahead log's events. Returns true as soon as the server must take its next startup step: the log is
     /// open, or the batch of <see cref="WriteFirst"/> is durable, which is then returned in <paramref name="formed"/>.
     /// </summary>
     public bool TryReachMilestone(MonoTime now, out RecoveredState? formed)
@@ -128,7 +132,7 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
         return false;
     }
 
-    /// <summary>Tries a full disk again.</summary>
+    /// <summary>Retries the write to a full disk once the backoff has elapsed.</summary>
     public void RetrySpaceIfDue(MonoTime now)
     {
         if (now >= NextDeadline)
@@ -141,8 +145,8 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     private static bool IsLandmark(EntryKind kind, ReadOnlySpan<byte> payload) =>
         kind == EntryKind.Configuration || SkipsAhead.IsSkip(kind, payload);
 
-    // A server survives a full disk: acknowledged data is safe, and all other writes wait. A leader that cannot write
-    // gives up its leadership, like one with a hanging disk.
+    // A server survives a full disk: acknowledged data is safe, and all other writes wait. A leader that cannot write steps down,
+    // like one with a stalled disk.
     private void WaitForSpace(MonoTime now)
     {
         NextDeadline = now + SpaceRetry;

@@ -1,6 +1,6 @@
 namespace RaftSim.Server;
 
-/// <summary>Creates the identities and numbers that a server needs during one incarnation.</summary>
+/// <summary>Generates the ids and sequence numbers that a server needs during one incarnation.</summary>
 /// <param name="prng">A random stream that nothing else reads.</param>
 internal sealed class Identities(Prng prng)
 {
@@ -8,13 +8,13 @@ internal sealed class Identities(Prng prng)
     private ulong _lastSequence;
     private ulong _lastNumber;
 
-    /// <summary>The start for counters that other servers see, so that those of two incarnations differ.</summary>
+    /// <summary>The initial value for counters that other servers see, so that two incarnations do not reuse values.</summary>
     public ulong FirstRound => _incarnation >> 1;
 
-    /// <summary>Returns the identity of the next request that this server accepts or makes.</summary>
+    /// <summary>Returns the id of the next request that this server accepts or originates.</summary>
     public CommandId NextCommand(ServerId self) => new(self, _incarnation, ++_lastSequence);
 
-    /// <summary>Returns a new number for a read, a query or a step of a snapshot. No two of these share a number.</summary>
+    /// <summary>Returns a correlation id for a read, a query or a snapshot step, unique across all three.</summary>
     public ulong NextNumber() => ++_lastNumber;
 
     /// <summary>Returns a random UUID (RFC 9562, version 4) in lower case.</summary>
@@ -34,6 +34,6 @@ internal sealed class Identities(Prng prng)
 
     public SnapshotId NewSnapshotId() => new(prng.NextUInt64(), prng.NextUInt64() | 1);
 
-    /// <summary>Returns the name of a copy of the state that an operator saves; never 0.</summary>
+    /// <summary>Returns the id of a state copy that an operator saves; never 0.</summary>
     public ulong NewCopyName() => prng.NextUInt64() | 1;
 }

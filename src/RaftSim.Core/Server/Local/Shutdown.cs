@@ -3,15 +3,15 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Ends a server. In a graceful stop, leadership moves to another voter first (dissertation §3.10), and requests under way are
-/// answered. After a fatal error, the server stops at once.
+/// Stops a server. In a graceful stop, leadership is first transferred to another voter (dissertation §3.10), and in-flight
+/// requests are completed. After a fatal error, the server stops immediately.
 /// </summary>
 internal sealed class Shutdown(ThisServer self, Reporter events, Callers callers, Departure departure)
 {
     private MonoTime _stopBy = MonoTime.Never;
     private bool _isFinished;
 
-    // The last term in which this server looked for a successor while it was stopping, and whether it found one.
+    // The last term in which this server attempted a leadership transfer while stopping, and whether it found a successor.
     private Term _handedOverIn;
     private bool _hasSuccessor;
 
@@ -20,12 +20,12 @@ internal sealed class Shutdown(ThisServer self, Reporter events, Callers callers
 
     public bool IsStopping => _stopBy != MonoTime.Never;
 
-    /// <summary>Whether the stop waits for a state on disk to be persisted.</summary>
+    /// <summary>Whether the stop is waiting for an on-disk state to be persisted.</summary>
     public bool IsSaving { get; set; }
 
     public MonoTime NextDeadline => _isFinished ? MonoTime.Never : _stopBy;
 
-    /// <summary>Stops the server at once, because it cannot continue. The text says why.</summary>
+    /// <summary>Stops the server immediately after a fatal error, which the message describes.</summary>
     public void Fail(string text)
     {
         self.MarkFailed();
@@ -42,7 +42,7 @@ internal sealed class Shutdown(ThisServer self, Reporter events, Callers callers
         }
     }
 
-    /// <summary>Looks for a successor, once in each term that this server leads while it stops.</summary>
+    /// <summary>Attempts a leadership transfer, once per term that this server leads while stopping.</summary>
     public void HandOverIfStopping(MonoTime now)
     {
         if (_stopBy == MonoTime.Never || self.Raft.Role != RaftRole.Leader || _handedOverIn == self.Raft.Term)
@@ -76,7 +76,7 @@ internal sealed class Shutdown(ThisServer self, Reporter events, Callers callers
     {
         if (raft.Role == RaftRole.Leader)
         {
-            // A single voter needs no other server to finish what it has begun.
+            // A single voter can complete its pending requests on its own.
             return _hasSuccessor || (raft.Configuration.VoterCount == 1 && callers.Pending.Count > 0);
         }
 

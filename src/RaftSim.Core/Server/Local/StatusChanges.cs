@@ -3,15 +3,17 @@ using RaftSim.Raft;
 
 namespace RaftSim.Server;
 
-/// <summary>Notices changes of role, term, leader and configuration. It reports them, and lets the other parts follow.</summary>
+/// <summary>
+/// Detects changes of role, term, leader and configuration, raises events for them, and notifies the other components.
+/// </summary>
 internal sealed class StatusChanges(ThisServer self, Reporter events, MemberDirectory members, LeaderAutopilot autopilot)
 {
     private Reported _reported;
 
-    /// <summary>Begins to watch a consensus that has just started.</summary>
+    /// <summary>Captures the initial status of a consensus engine that has just started.</summary>
     public void Start() => _reported = Reported.Of(self.Raft);
 
-    /// <summary>Reports what the server has found in its data folder.</summary>
+    /// <summary>Reports the state recovered from the data directory.</summary>
     public void ReportStart(SnapshotHandle? snapshot)
     {
         RaftStatus status = self.Raft.Status;
@@ -84,7 +86,7 @@ internal sealed class StatusChanges(ThisServer self, Reporter events, MemberDire
         return text.Length == 0 ? "no servers" : text.ToString();
     }
 
-    // The status that was last reported. A change of it is reported again.
+    // The last reported status, used to detect changes.
     private readonly record struct Reported(
         RaftRole Role, Term Term, ServerId Leader, LogIndex ConfigurationIndex, Configuration Configuration)
     {

@@ -2,10 +2,12 @@ using RaftSim.Raft;
 
 namespace RaftSim.Server;
 
-/// <summary>What every part of a server needs to know about it: settings, identity, cluster, consensus and wall clock.</summary>
+/// <summary>
+/// The context shared by all components of a server: settings, identity, cluster, consensus engine and wall clock.
+/// </summary>
 /// <param name="options">The settings.</param>
-/// <param name="engine">Creates the consensus; <see langword="null"/> for the built-in one.</param>
-/// <param name="createdAt">The time.</param>
+/// <param name="engine">Creates the consensus engine; <see langword="null"/> for the built-in one.</param>
+/// <param name="createdAt">The creation time.</param>
 internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine, MonoTime createdAt)
 {
     private IConsensus? _raft;
@@ -28,25 +30,28 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
     /// <inheritdoc cref="IStateMachine.CodeVersion"/>
     public int CodeVersion => Math.Max(0, Machine?.CodeVersion ?? 0);
 
-    /// <summary>The calls of the state machine that are left out, or about to be.</summary>
+    /// <summary>The state machine calls that are skipped, or about to be.</summary>
     public SkipState Skips { get; } = new();
 
-    /// <summary>The server's id; none until the data folder has been read.</summary>
+    /// <summary>The server's id; none until the data directory has been read.</summary>
     public ServerId Id { get; private set; }
 
-    /// <summary>The identity of its data folder; none until that has been read.</summary>
+    /// <summary>The identity of its data directory; none until that has been read.</summary>
     public DiskId Disk { get; private set; }
 
     /// <summary>The cluster it belongs to; none before it has joined one.</summary>
     public ClusterId Cluster { get; private set; }
 
-    /// <summary>Whether the consensus has started, so that <see cref="Raft"/> may be used.</summary>
+    /// <summary>Whether the consensus engine has started, so that <see cref="Raft"/> may be used.</summary>
     public bool HasConsensus => _raft is not null;
 
-    /// <summary>The consensus of any engine. It is replaced when this server forms a cluster, so no part may keep it.</summary>
+    /// <summary>
+    /// The consensus engine, built-in or custom. It is replaced when this server bootstraps a cluster, so no component may cache
+    /// it.
+    /// </summary>
     public IConsensus Raft => _raft ?? throw new InvariantException("the consensus has not started yet");
 
-    /// <summary>The built-in consensus; <see langword="null"/> before the start, and with another engine.</summary>
+    /// <summary>The built-in engine; <see langword="null"/> before startup, and with a custom engine.</summary>
     public RaftNode? BuiltIn => _raft as RaftNode;
 
     public bool HasOtherEngine => engine is not null;
@@ -54,25 +59,27 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
     /// <inheritdoc cref="IConsensusEngine.HasNonVoters"/>
     public bool HasNonVoters => engine is null or { HasNonVoters: true };
 
-    /// <summary>Whether a majority is known to have another state. This server's state must then reach no other.</summary>
+    /// <summary>
+    /// Whether this server's state is known to diverge from the majority's. It must then not be sent to any other server.
+    /// </summary>
     public bool IsOutvoted { get; set; }
 
-    /// <summary>Whether the server cannot continue.</summary>
+    /// <summary>Whether the server has had a fatal error.</summary>
     public bool IsFailed { get; private set; }
 
-    /// <summary>Whether the data folder has been read and the server takes part.</summary>
+    /// <summary>Whether the data directory has been read and the server is running.</summary>
     public bool IsStarted => HasConsensus && !IsFailed;
 
     /// <summary>Whether the log has no entry, because the server has never belonged to a cluster.</summary>
     public bool IsEmpty => Raft.LastIndex == LogIndex.Zero;
 
-    /// <summary>When the consensus first started; until then, when the server was created.</summary>
+    /// <summary>When the consensus engine first started; until then, when the server was created.</summary>
     public MonoTime StartedAt { get; private set; } = createdAt;
 
-    /// <summary>The last index that the log had at the start.</summary>
+    /// <summary>The last log index at startup.</summary>
     public LogIndex RecoveredThrough { get; private set; }
 
-    /// <summary>Records the identity that the data folder holds.</summary>
+    /// <summary>Records the identity that the data directory holds.</summary>
     public void Identify(ServerId id, DiskId disk) => (Id, Disk) = (id, disk);
 
     /// <summary>Records the server's cluster, and whether the log has stored it already.</summary>
@@ -86,7 +93,7 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
         return unsaved;
     }
 
-    /// <summary>Begins to use a consensus: after recovery, and again after this server has formed a cluster.</summary>
+    /// <summary>Installs a consensus engine: after recovery, and again after this server has bootstrapped a cluster.</summary>
     public void Start(IConsensus raft, MonoTime now)
     {
         if (_raft is null)

@@ -2,7 +2,7 @@ using RaftSim.Storage;
 
 namespace RaftSim.Server;
 
-/// <summary>Counts the operations of a disk, to notice when it hangs.</summary>
+/// <summary>Tracks in-flight disk operations to detect a stalled disk.</summary>
 internal sealed class WatchedDisk(IDisk disk) : IDisk
 {
     private int _underWay;
@@ -18,6 +18,8 @@ internal sealed class WatchedDisk(IDisk disk) : IDisk
 
     public void NoteCompleted() => (_underWay, _silentSince) = (_underWay - 1, null);
 
-    /// <summary>Returns for how long operations have waited and none has completed. That counts from an earlier call.</summary>
+    /// <summary>
+    /// Returns how long operations have been in flight with none completing, measured from the first call that observed this.
+    /// </summary>
     public Duration SilenceAt(MonoTime now) => _underWay > 0 ? now - (_silentSince ??= now) : Duration.Zero;
 }

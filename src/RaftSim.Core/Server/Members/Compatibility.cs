@@ -3,8 +3,8 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Checks that servers can work together. A server stops at a command that it does not know. So commands of later versions are
-/// proposed only if every server of the cluster knows them.
+/// Checks that servers are compatible. A server halts at a command that it does not support, so commands of later versions are
+/// proposed only if every server in the cluster supports them.
 /// </summary>
 internal sealed class Compatibility(ThisServer self, MemberDirectory members, Callers callers)
 {
@@ -34,8 +34,8 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Ca
     }
 
     /// <summary>
-    /// Refuses a request while a server runs an older version, and lets it wait while the version of a server is not known.
-    /// Returns false if neither is the case.
+    /// Refuses a request if a server runs an older version, and leaves it waiting while a server's version is unknown. Returns
+    /// false if neither is the case.
     /// </summary>
     public bool IsWaitingForVersions(PendingRequest pending)
     {
@@ -61,7 +61,7 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Ca
         return pending.Obstacle is not null;
     }
 
-    /// <summary>Whether every server of the configuration has announced that it knows the commands of a level.</summary>
+    /// <summary>Whether every server in the configuration has announced support for a command level.</summary>
     public bool IsKnownToAll(int level)
     {
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
@@ -75,7 +75,7 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Ca
         return true;
     }
 
-    /// <summary>Refuses a request that an older leader would not answer at all.</summary>
+    /// <summary>Refuses a request that an older leader would never reply to.</summary>
     public ErrorReply? ObjectionForLeader(ServerRequest request)
     {
         bool isForAdded = AddedMachine.IsNeededBy(self.Machine, request);
@@ -84,7 +84,7 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Ca
             return null;
         }
 
-        // A query needs only a read index, if the leader has those.
+        // A query needs only a read index, if the leader supports those.
         if (isForAdded && announcement.CodeVersion == 0
             && (request is not QueryRequest || announcement.CommandLevel < ClusterCommand.ClockLevel))
         {
@@ -95,8 +95,8 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Ca
     }
 
     /// <summary>
-    /// Whether a request must wait until the leader's release is known. An older one would overlook the version that a command
-    /// requires or the size of a restore, and append the command.
+    /// Whether a request must wait until the leader's release is known. An older leader would ignore a command's required version
+    /// or a restore's size, and append the command.
     /// </summary>
     public bool IsWaitingForLeader(ServerRequest request) =>
         (request is ProposeRequest { RequiredVersion: > 0 } or RestoreSnapshotRequest { IsLarge: true }

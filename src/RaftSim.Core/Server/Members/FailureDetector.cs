@@ -3,13 +3,13 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>
-/// A leader's view of which servers are alive. A server of the Raft configuration counts as failed if it has not
-/// answered the leader within the failure timeout, even if its own messages arrive: a server that does not receive the
-/// leader's messages is of no use to the cluster. Works with any consensus engine that records every message and every
-/// answer in the <see cref="MemberTable"/>. Not thread-safe.
+/// A leader's view of which servers are alive. A server in the Raft configuration is failed if it has not responded to the leader
+/// within the failure timeout, even if its own messages arrive: a server that does not receive the leader's messages is of no use
+/// to the cluster. Works with any consensus engine that records every message and every response in the
+/// <see cref="MemberTable"/>. Not thread-safe.
 /// </summary>
 /// <param name="members">The servers heard from, and when.</param>
-/// <param name="timeout">The longest silence of a live server.</param>
+/// <param name="timeout">The failure timeout.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class FailureDetector(MemberTable members, Duration timeout)
 {
@@ -25,8 +25,7 @@ public sealed class FailureDetector(MemberTable members, Duration timeout)
     internal MemberPlaces? Places { get; set; }
 
     /// <summary>
-    /// Begins a term of leadership. Followers do not hear from each other, so every server has one timeout from now on
-    /// to be heard from.
+    /// Starts a term as leader. Followers do not hear from each other, so every server gets a grace period of one timeout.
     /// </summary>
     public void BeginTerm(ServerId self, MonoTime now)
     {
@@ -36,7 +35,7 @@ public sealed class FailureDetector(MemberTable members, Duration timeout)
     }
 
     /// <summary>
-    /// Whether a server of the Raft configuration counts as alive. One that was just admitted has a timeout to answer.
+    /// Whether a server in the Raft configuration is considered alive. A newly admitted one gets one timeout to respond.
     /// </summary>
     public bool IsAlive(in ConfiguredServer server, MonoTime now) =>
         server.Id == _self || now - _leadingSince <= timeout
@@ -44,9 +43,9 @@ public sealed class FailureDetector(MemberTable members, Duration timeout)
             && (now - member.AnsweredAt <= timeout || now - member.AdmittedAt <= timeout));
 
     /// <summary>
-    /// Whether a server outside the Raft configuration may join. A server that has answered before must answer now, and
-    /// one that was admitted but never answered must wait. Otherwise a server that the leader cannot reach would be
-    /// added and removed again and again.
+    /// Whether a server outside the Raft configuration may join. A server that has responded before must have responded recently,
+    /// and one that was admitted but never responded must wait out a backoff. Otherwise a server that the leader cannot reach
+    /// would flap in and out of the configuration.
     /// </summary>
     public bool MayJoin(Member member, MonoTime now)
     {
@@ -56,7 +55,9 @@ public sealed class FailureDetector(MemberTable members, Duration timeout)
             : member.AdmittedAt is not { } admitted || now - admitted > timeout * PauseTimeouts;
     }
 
-    /// <summary>Whether a server was heard from within the timeout, even if it does not answer.</summary>
+    /// <summary>
+    /// Whether any message from a server arrived within the timeout, even if it does not respond to this server.
+    /// </summary>
     public bool IsHeard(Member member, MonoTime now)
     {
         ArgumentNullException.ThrowIfNull(member);
@@ -64,10 +65,10 @@ public sealed class FailureDetector(MemberTable members, Duration timeout)
     }
 
     /// <summary>
-    /// Whether a server of the Raft configuration has failed or returned since the last call in this term;
+    /// Whether a server in the Raft configuration has failed or recovered since the last call in this term;
     /// <see langword="null"/> if neither has happened.
     /// </summary>
-    /// <returns>True if it has returned, false if it has failed.</returns>
+    /// <returns>True if it has recovered, false if it has failed.</returns>
     public bool? TakeChange(in ConfiguredServer server, MonoTime now)
     {
         bool isAlive = IsAlive(server, now);

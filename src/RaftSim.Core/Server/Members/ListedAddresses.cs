@@ -1,11 +1,11 @@
 namespace RaftSim.Server;
 
-/// <summary>The addresses of the servers that this one was started with. The spelling of an address does not matter.</summary>
+/// <summary>The addresses of the initial peers given at startup. Addresses are compared in normalized form.</summary>
 internal sealed class ListedAddresses(IReadOnlyList<ListedPeer> peers)
 {
     private readonly SortedSet<ServerAddress> _addresses = [.. peers.Select(static peer => peer.Address.Normalized)];
 
-    /// <summary>The addresses in order, each in its normal spelling.</summary>
+    /// <summary>The normalized addresses, sorted.</summary>
     public IEnumerable<ServerAddress> All => _addresses;
 
     public bool Contains(ServerAddress address) => _addresses.Contains(address.Normalized);

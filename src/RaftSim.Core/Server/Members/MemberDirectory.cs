@@ -3,15 +3,15 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Knows the other servers: which were heard, at which address each one counts, what it is called, and whether it is alive. For
-/// servers that return at new addresses, see docs/decisions/0008-one-identity-one-place.md.
+/// Tracks the other servers: last contact, effective address, name and liveness. For servers that return at new addresses, see
+/// docs/decisions/0008-one-identity-one-place.md.
 /// </summary>
 internal sealed class MemberDirectory
 {
     private readonly ThisServer _self;
     private readonly Reporter _events;
 
-    // The leader at the address where it was last heard, whatever the configuration says.
+    // The leader at the address it was last heard from, regardless of the configuration.
     private Member? _leaderPlace;
 
     public MemberDirectory(ThisServer self, Reporter events, ulong firstRosterVersion)
@@ -51,7 +51,7 @@ internal sealed class MemberDirectory
             ? own
             : default;
 
-    /// <summary>Begins to follow a consensus that has just started.</summary>
+    /// <summary>Initializes from a consensus engine that has just started.</summary>
     public void Start(MonoTime now)
     {
         Detector.Places = Places = new MemberPlaces(_self.Options, Table, _self.Id);
@@ -66,29 +66,31 @@ internal sealed class MemberDirectory
         Detector.BeginTerm(_self.Id, now);
     }
 
-    /// <summary>Records a sign of life from the sender of a message.</summary>
+    /// <summary>Records contact with the sender of a message.</summary>
     public Member Heard(in Envelope envelope, MonoTime now) =>
         Table.Heard(envelope.From, envelope.FromDisk, envelope.FromAddress, now);
 
     /// <summary>Finds the process that sent a message; <see langword="null"/> if it was never recorded.</summary>
     public Member? SenderOf(in Envelope envelope) => Table.Find(envelope.From, envelope.FromDisk, envelope.FromAddress);
 
-    /// <summary>Finds a configured server, wherever it was last heard; <see langword="null"/> if it never was.</summary>
+    /// <summary>
+    /// Finds a configured server at whichever address it was last heard from; <see langword="null"/> if it never was.
+    /// </summary>
     public Member? Find(in ConfiguredServer server) => Table.Find(server.Id, server.Disk);
 
-    /// <summary>Finds a leader where it was last heard as one.</summary>
+    /// <summary>Finds a leader, preferring the process that last sent a leader's message.</summary>
     public Member? FindLeader(ServerId id) => _leaderPlace?.Id == id ? _leaderPlace : Table.FindLatest(id);
 
-    /// <summary>On the leader: whether a configured server counts as alive.</summary>
+    /// <summary>Leader only: whether a configured server is considered alive.</summary>
     public bool IsAlive(in ConfiguredServer server, MonoTime now) => Detector.IsAlive(server, now);
 
-    /// <summary>Whether the list that this server was started with contains the address.</summary>
+    /// <summary>Whether the address is in this server's initial peer list.</summary>
     public bool IsListed(ServerAddress address) => Places.IsListed(address);
 
-    /// <summary>Returns the address from which a configured server counts.</summary>
+    /// <summary>Returns a configured server's effective address (see <see cref="MemberPlaces"/>).</summary>
     public ServerAddress AddressOf(in ConfiguredServer server) => Places.AddressOf(server);
 
-    /// <summary>Returns the address of any server, configured or only heard; none if it is not known.</summary>
+    /// <summary>Returns the address of any known server, in the configuration or not; none if it is unknown.</summary>
     public ServerAddress AddressOf(ServerId id)
     {
         if (id == _self.Raft.Leader && _leaderPlace?.Id == id)
@@ -112,7 +114,7 @@ internal sealed class MemberDirectory
         return name.Length == 0 ? id.ToString() : name[..(dot < 0 ? name.Length : dot)];
     }
 
-    /// <summary>Whether this server has heard no leader for the failure timeout.</summary>
+    /// <summary>Whether this server has not heard from a leader for the failure timeout.</summary>
     public bool IsLongLeaderless(MonoTime now)
     {
         RaftStatus status = _self.Raft.Status;
@@ -127,10 +129,10 @@ internal sealed class MemberDirectory
         JudgeOwnPlace(now);
     }
 
-    /// <summary>Lets the consensus know whether this server may campaign at its address.</summary>
+    /// <summary>Updates the consensus engine on whether this server may campaign from its current address.</summary>
     public void JudgeOwnPlace(MonoTime now) => _self.Raft.IsDisplaced = !Places.MayCampaign(OwnEntry, now, IsLongLeaderless(now));
 
-    /// <summary>Records that no process listens at an address. If the leader was there, an election can begin at once.</summary>
+    /// <summary>Records a refused connection. If it was to the leader's address, an election can start immediately.</summary>
     public void NoteRefusedConnection(ServerAddress address, MonoTime now)
     {
         if (_self.BuiltIn is { Leader: { IsNone: false } leader } raft && AddressOf(leader) == address)
@@ -139,7 +141,7 @@ internal sealed class MemberDirectory
         }
     }
 
-    /// <summary>Records where the leader is, if the message is from the leader.</summary>
+    /// <summary>Records the leader's address, if the message is from the leader.</summary>
     public void NoteLeaderPlace(in Envelope envelope, in RaftMessage message)
     {
         bool isFromLeader = message.From == _self.Raft.Leader
@@ -151,7 +153,8 @@ internal sealed class MemberDirectory
     }
 
     /// <summary>
-    /// Whether a configured server counts from the address of the announcement, either already or from now on.
+    /// Whether an announcement comes from a configured server's effective address. Accepts a move to that address if the rules
+    /// allow it.
     /// </summary>
     public bool IsInPlace(in Envelope envelope, MonoTime now)
     {

@@ -3,11 +3,12 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Decides from which address each server of the Raft configuration counts. Of several processes with copies of one
-/// data folder, only one may take part. The address is the configured one, unless the list of servers shows that
-/// nothing runs there any more. For the rules and why they are safe, see docs/decisions/0008-one-identity-one-place.md.
+/// Determines each configured server's effective address: the only address from which its votes and responses are accepted. Of
+/// several processes with clones of one data directory, only one may participate. The effective address is the configured one,
+/// unless the initial peer list shows that the server no longer runs there. For the rules and why they are safe, see
+/// docs/decisions/0008-one-identity-one-place.md.
 /// </summary>
-/// <param name="options">The settings of this server: its address and the listed servers.</param>
+/// <param name="options">The settings of this server: its address and the initial peers.</param>
 /// <param name="members">The servers heard from.</param>
 /// <param name="self">This server.</param>
 internal sealed class MemberPlaces(ServerOptions options, MemberTable members, ServerId self)
@@ -21,13 +22,15 @@ internal sealed class MemberPlaces(ServerOptions options, MemberTable members, S
     /// </summary>
     public bool IsAtOwnAddress { get; private set; } = true;
 
-    /// <summary>Whether any server counts from an address other than its configured one.</summary>
+    /// <summary>Whether any server's effective address differs from its configured one.</summary>
     public bool HasMoves => _moves.Count > 0;
 
-    /// <summary>Another process with this server's id and data folder; <see langword="null"/> if none was heard from.</summary>
+    /// <summary>
+    /// Another process with this server's id and data directory; <see langword="null"/> if none was heard from.
+    /// </summary>
     public Member? Twin { get; private set; }
 
-    /// <summary>Adopts a new latest configuration, and forgets the moves of servers that it changes.</summary>
+    /// <summary>Applies a new latest configuration, and discards the moves of servers whose entry it changes.</summary>
     public void Follow(Configuration configuration)
     {
         _configuration = configuration;
@@ -42,11 +45,11 @@ internal sealed class MemberPlaces(ServerOptions options, MemberTable members, S
         IsAtOwnAddress = !configuration.TryFind(self, out ConfiguredServer own) || AddressLeft(own).IsNone;
     }
 
-    /// <summary>Returns the address in this server's entry if it runs at another one; otherwise none.</summary>
+    /// <summary>Returns this server's configured address if it now runs at a different one; otherwise none.</summary>
     public ServerAddress AddressLeft(in ConfiguredServer own) =>
         own.Id.IsNone || own.Address.IsSameAs(options.Address) ? default : own.Address;
 
-    /// <summary>Records another process that announces itself with this server's id and data folder.</summary>
+    /// <summary>Records another process that announces itself with this server's id and data directory.</summary>
     public void MeetTwin(Member twin) => Twin = twin;
 
     /// <summary>
@@ -65,15 +68,16 @@ internal sealed class MemberPlaces(ServerOptions options, MemberTable members, S
     }
 
     /// <summary>
-    /// Handles the announcement of a configured server from an address where it does not count yet. Returns whether
-    /// the server counts from there.
+    /// Handles a configured server's announcement from an address other than its effective one. Returns whether that address is
+    /// now its effective address.
     /// </summary>
     /// <param name="server">The server.</param>
     /// <param name="member">The process that announces itself.</param>
-    /// <param name="now">The time.</param>
+    /// <param name="now">The current time.</param>
     /// <param name="isLeaderless">Whether there has been no leader for the failure timeout.</param>
     /// <param name="settled">
-    /// The latest configuration that other servers must know: the previous one, as long as the current one may not be committed.
+    /// The latest configuration that other servers can be assumed to have: the previous one, while the current one may be
+    /// uncommitted.
     /// </param>
     public bool Announced(
         in ConfiguredServer server, Member member, MonoTime now, bool isLeaderless, Configuration? settled = null)
@@ -83,8 +87,8 @@ internal sealed class MemberPlaces(ServerOptions options, MemberTable members, S
             return known.Member == member;
         }
 
-        // A server whose log has the settled entry for it, or a newer one, is the one that was at the old address. Otherwise it
-        // may be an older copy.
+        // A server whose log has its entry from the stable configuration, or a newer one, is the one that was at the old address.
+        // Otherwise it may be an outdated clone.
         LogIndex oldest = settled is not null && settled.TryFind(server.Id, out ConfiguredServer before)
             && before.Disk == server.Disk ? before.AddedAt : server.AddedAt;
         if (member.Announcement is not { } announcement || announcement.AddedAt < oldest || !IsListed(member.Address))
@@ -92,7 +96,7 @@ internal sealed class MemberPlaces(ServerOptions options, MemberTable members, S
             return false;
         }
 
-        // The server may know an address of its own that this server does not know. It must then have left that one, too.
+        // The server's log may have an address for it that this server has not seen. It must then have left that address, too.
         bool isKnown = announcement.AddedAt == server.AddedAt || announcement.AddedAt == oldest;
         ServerAddress later = isKnown ? default : announcement.ConfiguredAddress;
         if (!later.IsNone && !HasLeft(server with { Address = later }, member, now))
@@ -100,7 +104,7 @@ internal sealed class MemberPlaces(ServerOptions options, MemberTable members, S
             return false;
         }
 
-        // Servers that had taken each other's addresses may have returned before the configuration had the new ones.
+        // Servers that had swapped addresses may have moved back before the configuration was updated.
         if (member.Address.IsSameAs(server.Address))
         {
             return _moves.Remove(server.Id);
@@ -115,16 +119,16 @@ internal sealed class MemberPlaces(ServerOptions options, MemberTable members, S
         return true;
     }
 
-    /// <summary>Whether messages of a configured server count if they come from the given address.</summary>
+    /// <summary>Whether the given address is a configured server's effective address.</summary>
     public bool IsAt(in ConfiguredServer server, ServerAddress address) => AddressOf(server) == address;
 
-    /// <summary>The address from which a configured server counts.</summary>
+    /// <summary>The effective address of a configured server.</summary>
     public ServerAddress AddressOf(in ConfiguredServer server) =>
         _moves.Count > 0 && _moves.TryGetValue(server.Id, out Move? move) ? move.Member.Address : server.Address;
 
     /// <summary>
-    /// Returns the new addresses of the servers that have moved, including this one, for the configuration. Returns
-    /// nothing while another server that has moved may still be on its way, unless <paramref name="isComplete"/> is true.
+    /// Returns the new addresses of the servers that have moved, including this one, for a configuration change. Returns nothing
+    /// while another moved server may still appear, unless <paramref name="isComplete"/> is true.
     /// </summary>
     public IReadOnlyList<ServerMove> Corrections(MonoTime now, bool isComplete)
     {
@@ -145,8 +149,8 @@ internal sealed class MemberPlaces(ServerOptions options, MemberTable members, S
         return corrections;
     }
 
-    // The operator's list is newer than the configuration. However, if it lacks a server, the list may also be out of
-    // date. So the servers at their configured addresses take precedence as long as they are a majority that has a leader.
+    // The operator's peer list is newer than the configuration. However, a list that lacks a server may itself be out of date. So
+    // the servers at their configured addresses take precedence as long as they are a majority that has a leader.
     private bool MayMove(MonoTime now, bool isLeaderless)
     {
         int inPlace = 0;
@@ -164,13 +168,13 @@ internal sealed class MemberPlaces(ServerOptions options, MemberTable members, S
     private bool HasMoved(in ConfiguredServer server, ServerAddress address, MonoTime now) =>
         IsVacated(server, now) || IsListedAs(server, address);
 
-    // Whether nothing runs any more at the server's configured address: the address is not listed, or another server is
-    // there. That other server may not be in a configuration yet, or no longer.
+    // Whether the server no longer runs at its configured address: the address is not in the peer list, or another server is
+    // there. That other server need not be in the configuration.
     private bool IsVacated(in ConfiguredServer server, MonoTime now)
     {
         if (!IsListed(server.Address))
         {
-            // The list may be older than a request to join. It is then too short to contain all servers.
+            // The peer list may predate a join request. It is then too short to contain all servers.
             return server.JoinedAs.Length == 0 || options.Peers.Count >= _configuration.Servers.Length;
         }
 
@@ -182,8 +186,9 @@ internal sealed class MemberPlaces(ServerOptions options, MemberTable members, S
         return members.FindLatest(server.Address) is { } there && there.Id != server.Id && IsRecent(there, now);
     }
 
-    // Whether the list lacks the configured address of a server that joined by request, and has the server's name at the new one.
-    // Then the list is newer than that request, even if it is too short for all servers, because one of them was replaced.
+    // Whether the peer list lacks the configured address of a server that joined by request, and has that server's name at the
+    // new one. The list is then newer than the join request, even if it is too short for all servers because one of them was
+    // replaced.
     private bool IsListedAs(in ConfiguredServer server, ServerAddress address)
     {
         foreach (ListedPeer peer in options.Peers)
@@ -198,11 +203,11 @@ internal sealed class MemberPlaces(ServerOptions options, MemberTable members, S
         return false;
     }
 
-    /// <summary>Whether the list that this server was started with contains the address.</summary>
+    /// <summary>Whether the address is in this server's initial peer list.</summary>
     public bool IsListed(ServerAddress address) => _listed.Contains(address);
 
     private bool IsRecent(Member member, MonoTime now) => now - member.HeardAt <= options.FailureTimeout;
 
-    // Where a server was found, and the configuration entry for which this is valid.
+    // A server at its new address, and the configuration entry for which the move is valid.
     private sealed record Move(Member Member, LogIndex AddedAt);
 }

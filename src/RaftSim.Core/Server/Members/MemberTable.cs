@@ -3,8 +3,8 @@ using RaftSim.Autopilot;
 namespace RaftSim.Server;
 
 /// <summary>
-/// A server as it was heard from. Each data folder makes a member of its own, so a wiped server becomes another member.
-/// So does each address, so a copy of a data folder is another member than the original.
+/// A server process that this server has heard from, keyed by id, data directory and address. So a wiped server is a new member,
+/// and a clone of a data directory at another address is distinct from the original.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Member
@@ -21,13 +21,13 @@ public sealed class Member
     /// <summary>Its id.</summary>
     public ServerId Id { get; }
 
-    /// <summary>The identity of its data folder.</summary>
+    /// <summary>The identity of its data directory.</summary>
     public DiskId Disk { get; }
 
     /// <summary>The address that it sends from.</summary>
     public ServerAddress Address { get; }
 
-    /// <summary>The time since which it has never been silent for longer than <see cref="MemberTable.SilenceMax"/>.</summary>
+    /// <summary>Since when it has been in contact without a gap longer than <see cref="MemberTable.SilenceMax"/>.</summary>
     internal MonoTime SteadySince { get; set; }
 
     /// <summary>When its latest message arrived.</summary>
@@ -40,12 +40,11 @@ public sealed class Member
     internal long? FreeBytes { get; set; }
 
     /// <summary>
-    /// When its latest answer to this server arrived, which proves that messages pass both ways.
-    /// <see langword="null"/>: never.
+    /// When its latest response to this server arrived, which proves two-way connectivity; <see langword="null"/> if never.
     /// </summary>
     public MonoTime? AnsweredAt { get; internal set; }
 
-    /// <summary>When this server last admitted it as the leader; <see langword="null"/>: never.</summary>
+    /// <summary>When this server, as leader, last admitted it; <see langword="null"/> if never.</summary>
     internal MonoTime? AdmittedAt { get; set; }
 
     /// <summary>What it has announced about itself; <see langword="null"/> before its first announcement.</summary>
@@ -56,13 +55,13 @@ public sealed class Member
 }
 
 /// <summary>
-/// Records which servers were heard from, and when, so that silence can be treated as failure. A gossip protocol can
-/// replace this table, because autopilot sees only <see cref="AutopilotServer"/> records.
+/// Records the last contact with each server, for timeout-based failure detection. A gossip protocol can replace this table,
+/// because autopilot sees only <see cref="AutopilotServer"/> records.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MemberTable
 {
-    // Twice the size of the largest configuration, which is enough for every server and its former self.
+    // Twice the size of the largest configuration, which is enough for every server and its predecessor.
     private const int MembersMax = 2 * Limits.ConfigurationServersMax;
 
     private static readonly MemberOrder _order = new();
@@ -70,21 +69,21 @@ public sealed class MemberTable
 
     private readonly SortedSet<Member> _members = new(_order);
 
-    // The same members, for fast lookups: there is one for every message that arrives and every answer that leaves.
+    // Indexes over the same members: there is a lookup for every incoming message and every outgoing response.
     private readonly Lookup<(ServerId Id, DiskId Disk, ServerAddress Address), Member> _known = new(_byDisk);
     private readonly Lookup<ServerId, List<Member>> _byId = new();
     private readonly Lookup<ServerAddress, List<Member>> _byAddress = new();
 
-    // The latest member heard from, which saves most lookups: a follower hears from hardly any server but its leader.
+    // Caches the member last heard from, which avoids most lookups: a follower hears almost only from its leader.
     private Member? _lastHeard;
 
-    /// <summary>The longest silence of a server that counts as steady. Default: 5 s.</summary>
+    /// <summary>The longest gap in contact after which a server is still considered stable. Default: 5 s.</summary>
     public Duration SilenceMax { get; init; } = Duration.Seconds(5);
 
     /// <summary>All members, ordered by id, disk and address.</summary>
     public IEnumerable<Member> All => _members;
 
-    /// <summary>Records a sign of life, and adds the member if it is new.</summary>
+    /// <summary>Records contact with a member, and adds it if it is new.</summary>
     public Member Heard(ServerId id, DiskId disk, ServerAddress address, MonoTime now)
     {
         Member? member = Find(id, disk, address);
@@ -105,12 +104,12 @@ public sealed class MemberTable
     }
 
     /// <summary>
-    /// Finds a member by id and disk; the one heard most recently if there are several. Returns <see langword="null"/>
+    /// Finds a member by id and disk; the one last heard from if there are several. Returns <see langword="null"/>
     /// if no such member is known.
     /// </summary>
     public Member? Find(ServerId id, DiskId disk)
     {
-        // Most answers go to the server that was just heard, and mostly no two members share an id.
+        // Fast path: most responses go to the server just heard from, and usually no two members share an id.
         if (_byId.Count == _known.Count && _lastHeard is { } last && last.Disk == disk && last.Id == id)
         {
             return last;
@@ -140,11 +139,11 @@ public sealed class MemberTable
     }
 
     /// <summary>
-    /// The member heard most recently with an id, whatever its disk; <see langword="null"/> if the id is not known.
+    /// The member last heard from with an id, regardless of its disk; <see langword="null"/> if the id is not known.
     /// </summary>
     public Member? FindLatest(ServerId id) => Latest(MembersOf(_byId, id));
 
-    /// <summary>The member heard most recently at an address; <see langword="null"/> if the address is not known.</summary>
+    /// <summary>The member last heard from at an address; <see langword="null"/> if the address is not known.</summary>
     public Member? FindLatest(ServerAddress address) => Latest(MembersOf(_byAddress, address));
 
     private static List<Member> MembersOf<TKey>(Lookup<TKey, List<Member>> table, TKey key)
@@ -161,7 +160,7 @@ public sealed class MemberTable
         return latest;
     }
 
-    // The lists are ordered, so that of several members heard at the same moment, the same one is always found.
+    // The lists are sorted, so that ties between members heard from at the same time are broken deterministically.
     private static void Enter<TKey>(Lookup<TKey, List<Member>> table, TKey key, Member member)
         where TKey : notnull
     {
@@ -208,7 +207,7 @@ public sealed class MemberTable
         }
     }
 
-    // The identities of data folders are random, so they serve as hashes, and the texts need not be read.
+    // Disk ids are random, so they serve as hash codes, which avoids hashing the strings.
     private sealed class ByDisk : IEqualityComparer<(ServerId Id, DiskId Disk, ServerAddress Address)>
     {
         public bool Equals(

@@ -4,12 +4,12 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Lists all servers for an operator. A server is alive if this one has heard it within the failure timeout, or if the leader
-/// says so.
+/// Lists all servers for an operator. A server is alive if this one has heard from it within the failure timeout, or if the
+/// leader reports it as alive.
 /// </summary>
 /// <param name="options">The settings of this server.</param>
-/// <param name="members">The servers that it has heard.</param>
-/// <param name="roster">What leaders have said.</param>
+/// <param name="members">The servers that it has heard from.</param>
+/// <param name="roster">The member list received from leaders.</param>
 /// <param name="names">The member names.</param>
 internal sealed class MemberView(ServerOptions options, MemberTable members, Roster roster, NodeNames names)
 {
@@ -17,13 +17,13 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
     public const string Unknown = "(unknown)";
 
     /// <summary>Returns the servers, ordered by id, including those that others have replaced.</summary>
-    /// <param name="status">The state of this server's consensus.</param>
+    /// <param name="status">The status of this server's consensus engine.</param>
     /// <param name="leadsSince">When this server last became the leader.</param>
-    /// <param name="startedWith">The last entry that its log had at the start.</param>
-    /// <param name="now">The time.</param>
+    /// <param name="startedWith">Its last log index at startup.</param>
+    /// <param name="now">The current time.</param>
     public Sighting[] List(RaftStatus status, MonoTime leadsSince, LogIndex startedWith, MonoTime now)
     {
-        // A new leader, and a follower that has lost its leader, need some time to hear the others themselves.
+        // A new leader, and a follower that has lost its leader, need some time to hear from the others directly.
         bool leads = status.Role == RaftRole.Leader;
         bool trustsLeader = (leads ? leadsSince : status.LeaderContact) is { } contact
             && IsRecent(MonoTime.Min(contact, roster.MissingSince), now);
@@ -58,15 +58,15 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
         })];
     }
 
-    /// <summary>Leaves out each server that has left, if a later one has its address or its name.</summary>
+    /// <summary>Omits each server that has left, if a later one has its address or its name.</summary>
     public static AgentMember[] WithoutReplaced(Sighting[] all) =>
     [
         .. all.Where(one => one.Member.Status != NodeStatus.Left || !Array.Exists(all, other => Replaces(other, one)))
             .Select(static one => one.Member),
     ];
 
-    // The newer description counts, unless it is one without an announcement. A follower may never hear a server again, and what
-    // it heard last may have been a late message. So in the end the leader's description of a live server counts.
+    // The newer description wins, unless it is not based on an announcement. A follower may never hear from a server again, and
+    // its last message may have been delayed. So the leader's description of a live server eventually wins.
     private Sighting Merge(Sighting? told, Member heard, MonoTime now)
     {
         bool isNewer = heard.AnnouncedAt >= told?.At && (told is { IsAlive: false } || IsRecent(heard.AnnouncedAt, now));
@@ -107,6 +107,6 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
 
     private bool IsRecent(MonoTime time, MonoTime now) => now - time <= options.FailureTimeout;
 
-    /// <summary>What is known about a server, and when the last of it was learned.</summary>
+    /// <summary>What is known about a server, and when that was last updated.</summary>
     internal sealed record Sighting(AgentMember Member, bool IsAlive, MonoTime At);
 }

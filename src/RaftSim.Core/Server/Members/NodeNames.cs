@@ -3,7 +3,7 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>The member names of servers, <c>node.region</c>, as autopilot and the API show them.</summary>
-/// <param name="options">The settings of this server: its own name and the listed ones.</param>
+/// <param name="options">The settings of this server: its own name and those of the initial peers.</param>
 /// <param name="members">The servers heard from.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeNames(ServerOptions options, MemberTable members)
@@ -14,12 +14,12 @@ public sealed class NodeNames(ServerOptions options, MemberTable members)
     /// <summary>The latest Raft configuration, which contains the names of servers that joined by request.</summary>
     internal Configuration Configuration { get; set; } = Configuration.Empty;
 
-    /// <summary>What leaders have said about the servers.</summary>
+    /// <summary>The member list received from leaders.</summary>
     internal Roster? Roster { get; init; }
 
     /// <summary>
-    /// Returns the name of the server at an address: the one that it announced here or to a leader, otherwise the one that the
-    /// operator listed or that it joined with; empty if no name is known.
+    /// Returns the name of the server at an address: the one that it announced to this server or to a leader, otherwise the one
+    /// in the initial peer list or the one that it joined with; empty if no name is known.
     /// </summary>
     public string At(ServerAddress address)
     {

@@ -4,13 +4,13 @@ namespace RaftSim.Server;
 
 /// <summary>The entries of a leader's roster that have changed between two of its versions.</summary>
 /// <param name="Since">The version that the receiver must have; 0 for any.</param>
-/// <param name="Through">The version that it has afterwards.</param>
+/// <param name="Through">The receiver's version after applying the delta.</param>
 /// <param name="Members">The entries.</param>
 internal sealed record RosterPart(ulong Since, ulong Through, IReadOnlyList<AgentMember> Members);
 
 /// <summary>
-/// What a leader knows about all servers. Followers do not hear from each other, so the leader sends them the changes of its
-/// roster with its requests for stats. Its statuses only inform operators. Its names also count when a server is admitted.
+/// The leader's member list. Followers do not hear from each other, so the leader piggybacks roster deltas on its stats requests.
+/// The statuses are informational only. The names are also used when a server is admitted.
 /// </summary>
 /// <param name="firstVersion">A random number, so that the versions of two leaders differ.</param>
 internal sealed class Roster(ulong firstVersion)
@@ -21,10 +21,10 @@ internal sealed class Roster(ulong firstVersion)
 
     private readonly SortedDictionary<ServerId, Entry> _entries = [];
 
-    // On a follower: the entries that the leader has not sent since it began its roster from the start.
+    // On a follower: the entries that the leader has not sent since it started a full resend.
     private readonly SortedSet<ServerId> _unconfirmed = [];
 
-    // On the leader: the versions that the followers have reported, and the range of those that it has made in this term.
+    // On the leader: the versions that the followers have acknowledged, and the range of versions created in this term.
     private readonly Lookup<ServerId, ulong> _followers = new();
     private ulong _termVersion = firstVersion;
     private ulong _lastVersion = firstVersion;
@@ -49,7 +49,7 @@ internal sealed class Roster(ulong firstVersion)
         Version = 0;
     }
 
-    /// <summary>On the leader: records what it knows now.</summary>
+    /// <summary>On the leader: updates the roster from its current member list.</summary>
     public void Update(IEnumerable<AgentMember> members, MonoTime now)
     {
         MissingSince = MonoTime.Never;
@@ -77,8 +77,8 @@ internal sealed class Roster(ulong firstVersion)
     public void Acknowledge(ServerId follower, ulong version) => _followers[follower] = version;
 
     /// <summary>
-    /// On a follower: takes a part from the leader, or its absence. A part that does not continue the follower's version is
-    /// skipped. The leader learns that from the reply.
+    /// On a follower: applies a delta from the leader, or records that there was none. A delta that does not continue from the
+    /// follower's version is skipped. The leader learns that from the response.
     /// </summary>
     public void Take(RosterPart? part, MonoTime now)
     {
@@ -133,7 +133,7 @@ internal sealed class Roster(ulong firstVersion)
         one with { Meta = other.Meta } == other && one.Meta.Count == other.Meta.Count && one.Meta.All(tag =>
             other.Meta.TryGetValue(tag.Key, out string? value) && string.Equals(value, tag.Value, StringComparison.Ordinal));
 
-    /// <summary>What a leader has said about a server.</summary>
+    /// <summary>A server as reported by a leader.</summary>
     /// <param name="Member">The server.</param>
     /// <param name="At">When this server learned it.</param>
     /// <param name="Version">The version in which this server changed it as the leader; otherwise 0.</param>

@@ -1,8 +1,8 @@
 namespace RaftSim.Server;
 
 /// <summary>
-/// The server that an operator means by a text: its id, its Raft address, or its name with or without the region. An id is
-/// never ambiguous, but two servers can have one name while one replaces the other.
+/// Resolves operator input to a server: its id, its Raft address, or its name with or without the region. An id is never
+/// ambiguous, but two servers can share a name while one replaces the other.
 /// </summary>
 internal sealed class ServerChoice
 {
@@ -10,7 +10,7 @@ internal sealed class ServerChoice
     private readonly ServerLabel[] _servers;
     private readonly ServerLabel[] _meant;
 
-    /// <summary>Searches among some servers.</summary>
+    /// <summary>Matches the input against the given servers.</summary>
     /// <param name="text">What the operator typed.</param>
     /// <param name="servers">The servers.</param>
     /// <param name="toRemove">
@@ -28,10 +28,10 @@ internal sealed class ServerChoice
             : Array.FindAll(_servers, one => one.IsAt(text) || one.IsCalled(text) || (isDoubtful && one.Name.Length == 0));
     }
 
-    /// <summary>The server; <see langword="null"/> if the text fits none or several.</summary>
+    /// <summary>The matching server; <see langword="null"/> if none or several match.</summary>
     public ServerLabel? Server => _meant is [var one] ? one : null;
 
-    /// <summary>Whether the text fits no server.</summary>
+    /// <summary>Whether no server matches.</summary>
     public bool IsUnknown => _meant.Length == 0;
 
     /// <summary>Why there is no <see cref="Server"/>, in one line that lists the servers to choose from.</summary>
@@ -44,7 +44,7 @@ internal sealed class ServerChoice
             + string.Join(", ", _meant.Select(static one => $"{Long(one)} ({(one.Name is "" ? "name unknown" : one.Name)})")),
     };
 
-    /// <summary>Whether a server has a name that means no other.</summary>
+    /// <summary>Whether a server's name matches no other server.</summary>
     public static bool HasOwnName(ServerLabel server, IEnumerable<ServerLabel> servers) =>
         new ServerChoice(server.Name, servers).Server == server;
 

@@ -1,6 +1,6 @@
 namespace RaftSim.Server;
 
-/// <summary>What an operator can call a server.</summary>
+/// <summary>The identifiers by which an operator can refer to a server.</summary>
 /// <param name="Id">Its id.</param>
 /// <param name="Node">Its member name, <c>name.region</c>; empty or <c>(unknown)</c> if that is not known.</param>
 /// <param name="Address">Its Raft address.</param>
@@ -14,10 +14,10 @@ internal sealed record ServerLabel(string Id, string Node, string Address, strin
         _ => Node is MemberView.Unknown ? "" : Node,
     };
 
-    /// <summary>Whether a text is its name, with or without the region.</summary>
+    /// <summary>Whether a string is its name, with or without the region.</summary>
     public bool IsCalled(string text) =>
         Name.Length > 0 && (text.Equals(Name, StringComparison.Ordinal) || text.Equals(Node, StringComparison.Ordinal));
 
-    /// <summary>Whether a text is its address, in any spelling.</summary>
+    /// <summary>Whether a string is its address, after normalization.</summary>
     public bool IsAt(string text) => Address.Length > 0 && new ServerAddress(Address).IsSameAs(new ServerAddress(text));
 }

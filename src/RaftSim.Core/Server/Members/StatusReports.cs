@@ -4,13 +4,13 @@ using RaftSim.Raft;
 
 namespace RaftSim.Server;
 
-/// <summary>Describes what this server knows about itself, the others and the configuration, with or without a leader.</summary>
+/// <summary>Builds reports on this server, the other members and the configuration, with or without a leader.</summary>
 internal sealed class StatusReports(
     ThisServer self, MemberDirectory members, ServerOutbox outbox, DurableLog log, OwnChecksums checksums)
 {
     public OwnChecksums Checksums => checksums;
 
-    /// <summary>Describes this server and all that it knows of.</summary>
+    /// <summary>Describes this server and all members that it knows.</summary>
     public AgentReply DescribeAgent(MonoTime now)
     {
         RaftStatus status = self.Raft.Status;
@@ -54,7 +54,9 @@ internal sealed class StatusReports(
         };
     }
 
-    /// <summary>Answers the leader's request for stats, and adopts the news about other servers that comes with it.</summary>
+    /// <summary>
+    /// Responds to the leader's stats request, and applies the roster delta and checksum verdict that come with it.
+    /// </summary>
     public void AnswerStats(in Envelope envelope, StatsRequest request, MonoTime now)
     {
         RaftStatus status = self.Raft.Status;
@@ -80,10 +82,10 @@ internal sealed class StatusReports(
     /// <summary>Whether a server's disk was full when it last reported.</summary>
     public bool IsDiskFull(ServerId id) => id == self.Id ? log.IsDiskFull : members.Table.FindLatest(id)?.IsDiskFull == true;
 
-    /// <summary>Returns the answer that no leader was found, with the causes that this server can see.</summary>
+    /// <summary>Returns the no-leader error, with the causes that this server can observe.</summary>
     public ErrorReply ExplainNoLeader(MonoTime now)
     {
-        // Without a leader, every server announces itself to all others, so each one should have been heard recently.
+        // Without a leader, every server announces itself to all others, so each should have been heard from recently.
         Duration patience = self.Options.AnnounceInterval * 3;
         List<string> silent = [];
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
@@ -98,7 +100,7 @@ internal sealed class StatusReports(
         List<string> causes = [];
         if (silent.Count > 0)
         {
-            causes.Add($"no answer from the voters {string.Join(", ", silent)}");
+            causes.Add($"no response from the voters {string.Join(", ", silent)}");
         }
 
         if (self.Raft.IsDisplaced && self.Raft.Configuration.TryFind(self.Id, out ConfiguredServer own))

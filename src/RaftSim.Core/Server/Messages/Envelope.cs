@@ -1,8 +1,8 @@
 namespace RaftSim.Server;
 
 /// <summary>
-/// A message with its sender and receiver. The identities of cluster and disk let the receiver refuse messages that are
-/// not for it: those of another cluster, and those for its former self before its disk was wiped.
+/// A message with its sender and receiver. The cluster and disk ids let the receiver reject messages that are not for it: those
+/// from another cluster, and those addressed to its identity from before its disk was wiped.
 /// </summary>
 public readonly record struct Envelope
 {
@@ -12,16 +12,16 @@ public readonly record struct Envelope
     /// <summary>The sender.</summary>
     public required ServerId From { get; init; }
 
-    /// <summary>The identity of the sender's data folder.</summary>
+    /// <summary>The identity of the sender's data directory.</summary>
     public required DiskId FromDisk { get; init; }
 
-    /// <summary>The address for answers to the sender.</summary>
+    /// <summary>The sender's address, for responses.</summary>
     public required ServerAddress FromAddress { get; init; }
 
     /// <summary>The receiver; none if only its address is known.</summary>
     public ServerId To { get; init; }
 
-    /// <summary>The identity of the receiver's data folder; none if not known.</summary>
+    /// <summary>The identity of the receiver's data directory; none if not known.</summary>
     public DiskId ToDisk { get; init; }
 
     /// <summary>The address of the receiver, which transports route by.</summary>

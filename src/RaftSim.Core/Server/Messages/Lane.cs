@@ -1,17 +1,17 @@
 namespace RaftSim.Server;
 
 /// <summary>
-/// Messages in different lanes never wait for each other, because each lane has its own queue and connection.
+/// A traffic class. Each lane has its own queue and connection, so there is no head-of-line blocking between lanes.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum Lane : byte
 {
-    /// <summary>Small and urgent messages: votes, heartbeats and their replies.</summary>
+    /// <summary>Small, latency-sensitive messages: votes, heartbeats and their responses.</summary>
     Control = 0,
 
-    /// <summary>Messages that may be large: log entries, and requests on their way to the leader and back.</summary>
+    /// <summary>Messages that may be large: log entries, and forwarded requests and their replies.</summary>
     Bulk = 1,
 
-    /// <summary>Small and expendable messages: announcements and stats.</summary>
+    /// <summary>Small, best-effort messages: announcements and stats.</summary>
     Datagram = 2,
 }

@@ -2,11 +2,13 @@ using RaftSim.Raft;
 
 namespace RaftSim.Server;
 
-/// <summary>Checks the identities on arriving messages, so that the other parts see only those that are meant for them.</summary>
+/// <summary>
+/// Validates the ids on incoming messages, so that the other components see only messages that are meant for this server.
+/// </summary>
 internal sealed class MessageGate(
     ThisServer self, Reporter events, MemberDirectory members, ServerOutbox outbox, Strays strays, Twins twins)
 {
-    /// <summary>Whether a message is for this server and from another one. All others are dealt with here.</summary>
+    /// <summary>Whether a message is for this server and from another one. All other messages are handled here.</summary>
     public bool IsForThisServer(in Envelope received, MonoTime now)
     {
         if (received.Message.Body is Announcement { NotAt: { IsNone: false } misrouted }
@@ -32,14 +34,13 @@ internal sealed class MessageGate(
     }
 
     /// <summary>
-    /// Returns the sender's configured address if the message spells it differently, which is not another place. Otherwise
-    /// none.
+    /// Returns the sender's configured address if the message has an equivalent form of it, which is not a move. Otherwise none.
     /// </summary>
     public ServerAddress OtherSpellingOf(in Envelope envelope) =>
         self.Raft.Configuration.TryFind(envelope.From, out ConfiguredServer server)
         && server.Address != envelope.FromAddress && server.Address.IsSameAs(envelope.FromAddress) ? server.Address : default;
 
-    /// <summary>Returns whether a message comes from this cluster, and if so, records it as a sign of life.</summary>
+    /// <summary>Returns whether a message comes from this cluster, and if so, records contact with the sender.</summary>
     public bool TryAccept(in Envelope envelope, MonoTime now)
     {
         if (!IsOfThisCluster(envelope))
@@ -52,7 +53,7 @@ internal sealed class MessageGate(
         return true;
     }
 
-    /// <summary>Passes a Raft message to the consensus, if it counts from where it was sent.</summary>
+    /// <summary>Passes a Raft message to the consensus engine, if it is acceptable from the sender's address.</summary>
     public void PassToConsensus(in Envelope envelope, MonoTime now)
     {
         ref readonly RaftMessage message = ref envelope.Message.Raft;
@@ -68,8 +69,8 @@ internal sealed class MessageGate(
         }
     }
 
-    // A message to this server's former self, which had another disk, is not for this server: it must not vote or
-    // answer in that name.
+    // A message to this server's predecessor, which had another disk id, is not for this server: it must not vote or respond
+    // under that identity.
     private bool NamesThisServer(in Envelope envelope) =>
         (envelope.To.IsNone || envelope.To == self.Id) && (envelope.ToDisk.IsNone || envelope.ToDisk == self.Disk);
 
@@ -80,8 +81,7 @@ internal sealed class MessageGate(
             return !self.Cluster.IsNone;
         }
 
-        // Before a leader adds a former member again, it asks whether that server answers. The server may have
-        // forgotten the cluster in a crash.
+        // A leader probes a former member before re-adding it. That server may have lost its cluster id in a crash.
         bool isCalledByName = envelope.Message.Kind is ServerMessageKind.Raft or ServerMessageKind.StatsRequest
             && envelope.To == self.Id && envelope.ToDisk == self.Disk && !envelope.Cluster.IsNone;
         if (isCalledByName && self.IsEmpty)
@@ -96,8 +96,8 @@ internal sealed class MessageGate(
         return false;
     }
 
-    // A server without a log does not belong to any cluster yet, whatever it knew before. It joins the cluster that
-    // addresses it by its identity.
+    // A server without a log does not belong to any cluster yet, regardless of any cluster id it had. It joins the cluster that
+    // addresses it by its id and disk id.
     private void Join(ClusterId cluster)
     {
         self.EnterCluster(cluster, isSaved: false);
@@ -105,8 +105,9 @@ internal sealed class MessageGate(
             $"{self.Options.Name} joins the cluster {cluster}");
     }
 
-    // Replies count only from the place of the server. So do requests for votes, unless the candidate was added again after
-    // the configuration that this server knows. Messages of a leader always count, because it was elected by these rules.
+    // Responses are accepted only from the server's effective address. So are vote requests, unless the candidate was re-added
+    // after the configuration that this server knows. A leader's messages are always accepted, because it was elected by these
+    // rules.
     private bool IsFromItsPlace(in Envelope envelope, in RaftMessage message)
     {
         bool isVote = message.Kind is RaftMessageKind.PreVote or RaftMessageKind.Vote;
@@ -117,11 +118,11 @@ internal sealed class MessageGate(
 
         if (!self.Raft.Configuration.TryFind(message.From, out ConfiguredServer server))
         {
-            // For a candidate that is not in its place, only the list shows whether it has moved or is a copy.
+            // For a candidate that is not at its configured address, only the peer list shows whether it has moved or is a clone.
             return !isVote || message.AddedAt > LogIndex.Zero || members.IsListed(envelope.FromAddress);
         }
 
-        // If a server's disk was wiped after the server was added, its answers must not count as those of its former self.
+        // If a server's disk was wiped after it was added, its responses must not be attributed to its predecessor.
         return server.Disk == envelope.FromDisk
             ? members.Places.IsAt(server, envelope.FromAddress) || (isVote && message.AddedAt > server.AddedAt)
             : isVote;

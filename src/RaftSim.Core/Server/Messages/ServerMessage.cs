@@ -4,7 +4,7 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>
-/// The kinds of message between servers. The numbers are sent, so they must never change; new ones may be added.
+/// The kinds of message between servers. The values are part of the wire format and must never change; new ones may be added.
 /// </summary>
 public enum ServerMessageKind : byte
 {
@@ -17,22 +17,22 @@ public enum ServerMessageKind : byte
     /// <summary>A server introduces itself: an <see cref="Server.Announcement"/>.</summary>
     Announcement = 2,
 
-    /// <summary>The leader asks a server for its stats: a <see cref="Server.StatsRequest"/>.</summary>
+    /// <summary>The leader requests a server's stats: a <see cref="Server.StatsRequest"/>.</summary>
     StatsRequest = 3,
 
-    /// <summary>The answer to a request for stats: a <see cref="Server.StatsReply"/>.</summary>
+    /// <summary>The response to a stats request: a <see cref="Server.StatsReply"/>.</summary>
     StatsReply = 4,
 
-    /// <summary>An operator's or a program's request on its way to the leader: a <see cref="ForwardedRequest"/>.</summary>
+    /// <summary>A client request forwarded to the leader: a <see cref="ForwardedRequest"/>.</summary>
     Forward = 5,
 
-    /// <summary>The answer to a forwarded request: a <see cref="ForwardedReply"/>.</summary>
+    /// <summary>The reply to a forwarded request: a <see cref="ForwardedReply"/>.</summary>
     ForwardReply = 6,
 
-    /// <summary>A server asks for a chunk of a snapshot: a <see cref="Server.SnapshotRequest"/>.</summary>
+    /// <summary>A server requests a snapshot chunk: a <see cref="Server.SnapshotRequest"/>.</summary>
     SnapshotRequest = 7,
 
-    /// <summary>The answer to a request for a chunk: a <see cref="Server.SnapshotChunk"/>.</summary>
+    /// <summary>The response to a chunk request: a <see cref="Server.SnapshotChunk"/>.</summary>
     SnapshotChunk = 8,
 }
 
@@ -75,7 +75,7 @@ public sealed record ServerMessage
     /// <summary>Wraps reported stats.</summary>
     public static ServerMessage Of(StatsReply message) => new(ServerMessageKind.StatsReply, message);
 
-    /// <summary>Wraps a request on its way to the leader.</summary>
+    /// <summary>Wraps a request forwarded to the leader.</summary>
     public static ServerMessage Of(ForwardedRequest message) => new(ServerMessageKind.Forward, message);
 
     /// <summary>Wraps a request for a chunk of a snapshot.</summary>
@@ -84,20 +84,20 @@ public sealed record ServerMessage
     /// <summary>Wraps a chunk of a snapshot.</summary>
     public static ServerMessage Of(SnapshotChunk message) => new(ServerMessageKind.SnapshotChunk, message);
 
-    /// <summary>Wraps the answer to a forwarded request.</summary>
+    /// <summary>Wraps the reply to a forwarded request.</summary>
     public static ServerMessage Of(ForwardedReply message) => new(ServerMessageKind.ForwardReply, message);
 }
 
 /// <summary>The identity of the server at an address, as another server has learned it.</summary>
-/// <param name="Address">The listed address.</param>
-/// <param name="Id">The server that answers there.</param>
-/// <param name="Disk">The identity of its data folder.</param>
+/// <param name="Address">The address in the initial peer list.</param>
+/// <param name="Id">The server that responds there.</param>
+/// <param name="Disk">The identity of its data directory.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct PeerIdentity(ServerAddress Address, ServerId Id, DiskId Disk);
 
 /// <summary>
-/// What a server announces about itself, to form a first cluster or to be admitted to one. The envelope contains its
-/// ids and address.
+/// What a server announces about itself, to bootstrap a cluster or to be admitted to one. The envelope contains its ids and
+/// address.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Announcement
@@ -120,20 +120,20 @@ public sealed record Announcement
     /// <summary>Its tags, in ordinal order of the keys.</summary>
     public IReadOnlyDictionary<string, string> Meta { get; init; } = SortedTags.Empty;
 
-    /// <summary>Whether it has no log, so that it may become part of a first cluster.</summary>
+    /// <summary>Whether its log is empty, so that it may take part in a bootstrap.</summary>
     public required bool IsEmpty { get; init; }
 
-    /// <summary>A hash of the addresses of the servers that it was configured with.</summary>
+    /// <summary>A hash of the addresses of its initial peers.</summary>
     public required ulong PeerListHash { get; init; }
 
     /// <summary>
-    /// The servers that the sender has met at the listed addresses, including itself, ordered by address. Only a server
-    /// without a log and without a leader sends them, and only to the server that writes the first configuration
+    /// The initial peers that the sender has discovered, including itself, ordered by address. Only a server without a log and
+    /// without a leader sends them, and only to the server that writes the initial configuration
     /// (<see cref="FirstCluster.Writer"/>). Empty for all others, because they do not need the list.
     /// </summary>
     public IReadOnlyList<PeerIdentity> Met { get; init; } = [];
 
-    /// <summary>Whether the sender wants an announcement in return.</summary>
+    /// <summary>Whether the sender requests an announcement in response.</summary>
     public bool WantsAnswer { get; init; }
 
     /// <summary>
@@ -143,8 +143,8 @@ public sealed record Announcement
     public LogIndex AddedAt { get; init; }
 
     /// <summary>
-    /// The address of another process with the id and the data folder of the receiver, which means that the receiver
-    /// runs on a copy. Default: none.
+    /// The address of another process with the receiver's id and data directory, which means that the receiver is a duplicate
+    /// running on a clone. Default: none.
     /// </summary>
     public ServerAddress TwinAt { get; init; }
 
@@ -153,16 +153,16 @@ public sealed record Announcement
     /// </summary>
     public ServerAddress ConfiguredAddress { get; init; }
 
-    /// <summary>What the sender wants, apart from being known.</summary>
+    /// <summary>Whether the sender requests admission, invites the receiver, or neither.</summary>
     public JoinIntent Intent { get; init; }
 
-    /// <summary>In the answer to a request or an invitation: the address that it was sent to. Default: none.</summary>
+    /// <summary>In the response to a join request or an invitation: the address that it was sent to. Default: none.</summary>
     public ServerAddress AskedAt { get; init; }
 
-    /// <summary>In an answer: the address of the leader. Default: none, if it is not known.</summary>
+    /// <summary>In a response: the address of the leader. Default: none, if it is not known.</summary>
     public ServerAddress LeaderAt { get; init; }
 
-    /// <summary>In the answer to a request or an invitation: why it is rejected; empty if it is not.</summary>
+    /// <summary>In the response to a join request or an invitation: the rejection reason; empty if it is not rejected.</summary>
     public string Rejection { get; init; } = "";
 
     /// <summary>
@@ -180,7 +180,7 @@ public sealed record Announcement
     /// <inheritdoc cref="SkipState.Awaited"/>
     internal Skip? AwaitedSkip { get; init; }
 
-    /// <summary>In the answer to a server that awaits a skip: the last entry that the sender has applied.</summary>
+    /// <summary>In the response to a server that awaits a skip: the last entry that the sender has applied.</summary>
     internal LogIndex Applied { get; init; }
 
     /// <summary>An address to which the receiver sent a message for another server, which reached the sender instead.</summary>
@@ -188,7 +188,7 @@ public sealed record Announcement
 }
 
 /// <summary>
-/// What a server wants when it announces itself. The numbers are sent, so they must never change; new ones may be added.
+/// The purpose of an announcement. The values are part of the wire format and must never change; new ones may be added.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum JoinIntent : byte
@@ -196,25 +196,25 @@ public enum JoinIntent : byte
     /// <summary>Its release does not support joins by request.</summary>
     Unknown = 0,
 
-    /// <summary>The server only wants to be known.</summary>
+    /// <summary>The server only advertises its presence.</summary>
     None = 1,
 
-    /// <summary>The server asks for admission to the receiver's cluster, whether it is listed or not.</summary>
+    /// <summary>The server requests admission to the receiver's cluster, whether or not it is an initial peer.</summary>
     Asks = 2,
 
-    /// <summary>The receiver is invited to ask for admission to the sender's cluster.</summary>
+    /// <summary>The receiver is invited to request admission to the sender's cluster.</summary>
     Invites = 3,
 }
 
-/// <summary>The leader's autopilot asks a server for its stats.</summary>
-/// <param name="Round">The leader's number for this round; the answer contains it.</param>
+/// <summary>A request from the leader's autopilot for a server's stats.</summary>
+/// <param name="Round">The leader's number for this round; the response echoes it.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StatsRequest(ulong Round)
 {
-    /// <summary>News about the other servers. Leaders of older versions send none.</summary>
+    /// <summary>The roster delta. Leaders on older versions send none.</summary>
     internal RosterPart? Roster { get; init; }
 
-    /// <summary>What the leader has found about the receiver's state; <see langword="null"/> for nothing.</summary>
+    /// <summary>The leader's checksum verdict on the receiver's state; <see langword="null"/> if there is none.</summary>
     internal ChecksumVerdict? Verdict { get; init; }
 }
 
@@ -237,34 +237,32 @@ public sealed record StatsReply(ulong Round, ServerStats Stats)
     internal IReadOnlyList<ChecksumSample> Checksums { get; init; } = [];
 }
 
-/// <summary>
-/// A request on its way to the leader. Unless it is repeatable, it is never sent again if it may have arrived.
-/// </summary>
+/// <summary>A request forwarded to the leader. Unless it is idempotent, it is never resent if it may have arrived.</summary>
 /// <param name="Command">Identifies the request: its origin, the origin's incarnation, and a number.</param>
 /// <param name="Request">The request.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ForwardedRequest(CommandId Command, ServerRequest Request)
 {
     /// <summary>
-    /// The term in which the sender knew the receiver as the leader. The receiver refuses the request in any other
-    /// term, so a copy that the network has delayed or repeated can never be carried out twice.
+    /// The term in which the sender knew the receiver as the leader. The receiver refuses the request in any other term, so a
+    /// delayed or duplicated message can never be executed twice.
     /// </summary>
     public required Term Term { get; init; }
 }
 
-/// <summary>The answer to a forwarded request.</summary>
-/// <param name="Command">The identity of the request.</param>
-/// <param name="Reply">The answer.</param>
+/// <summary>The reply to a forwarded request.</summary>
+/// <param name="Command">The id of the request.</param>
+/// <param name="Reply">The reply.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ForwardedReply(CommandId Command, ServerReply Reply)
 {
     /// <summary>
-    /// The term of the request, so that the answer to an earlier attempt is not mistaken for the answer to a later one.
+    /// The term of the request, so that the reply to an earlier attempt is not mistaken for the reply to a later one.
     /// </summary>
     public required Term Term { get; init; }
 }
 
-/// <summary>A server asks for a chunk of a snapshot that it was offered.</summary>
+/// <summary>A server's request for a chunk of a snapshot that it was offered.</summary>
 /// <param name="Id">The snapshot; none while only its last entry is known.</param>
 /// <param name="Last">The last entry that it includes.</param>
 /// <param name="Chunk">The number of the chunk, from 0.</param>

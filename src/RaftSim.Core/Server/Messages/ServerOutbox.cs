@@ -22,17 +22,17 @@ internal sealed class ServerOutbox(ThisServer self, MemberDirectory members, ITr
             Message = message,
         });
 
-    /// <summary>Sends a message to a configured server, at the address from which it counts.</summary>
+    /// <summary>Sends a message to a configured server at its effective address.</summary>
     public bool Send(in ConfiguredServer server, Lane lane, ServerMessage message) =>
         Send(server.Id, server.Disk, members.AddressOf(server), lane, message);
 
-    /// <summary>Sends a message to the very process that sent another one.</summary>
+    /// <summary>Sends a response to the exact process that sent the request.</summary>
     public void Answer(in Envelope question, Lane lane, ServerMessage message) =>
         Send(question.From, question.FromDisk, question.FromAddress, lane, message);
 
     /// <summary>
-    /// Sends a message to a server by its id. Servers outside the configuration, such as a candidate that was removed, are
-    /// addressed where they were last heard.
+    /// Sends a message to a server by its id. Servers outside the configuration, such as a removed candidate, are addressed at
+    /// their last known address.
     /// </summary>
     public bool SendTo(ServerId id, Lane lane, ServerMessage message)
     {
@@ -45,14 +45,14 @@ internal sealed class ServerOutbox(ThisServer self, MemberDirectory members, ITr
     }
 
     /// <summary>
-    /// Sends a message to the address at which the leader was last heard. A server that is catching up may only know an old
+    /// Sends a message to the address that the leader was last heard from. A server that is catching up may only know an old
     /// configuration.
     /// </summary>
     public bool SendToLeader(ServerId id, Lane lane, ServerMessage message) => members.FindLeader(id) is { } leader
         ? Send(leader.Id, leader.Disk, leader.Address, lane, message)
         : SendTo(id, lane, message);
 
-    /// <summary>Sends the messages of the consensus. <see cref="ReportUnreachable"/> must follow.</summary>
+    /// <summary>Sends the consensus engine's messages. <see cref="ReportUnreachable"/> must be called afterwards.</summary>
     public void SendAll(ReadOnlySpan<RaftMessage> messages)
     {
         foreach (ref readonly RaftMessage message in messages)
@@ -64,7 +64,9 @@ internal sealed class ServerOutbox(ThisServer self, MemberDirectory members, ITr
         }
     }
 
-    /// <summary>Reports to the consensus, after its output has been read, where entries could not be sent.</summary>
+    /// <summary>
+    /// Reports to the consensus engine, after its output has been read, the servers to which entries could not be sent.
+    /// </summary>
     public void ReportUnreachable(MonoTime now)
     {
         foreach (ServerId server in _unreachable)
@@ -78,7 +80,7 @@ internal sealed class ServerOutbox(ThisServer self, MemberDirectory members, ITr
     /// <inheritdoc cref="ITransport.Reroute"/>
     public bool Reroute(ServerAddress address) => transport.Reroute(address);
 
-    // Sends a reply only to the server that asked, not to a former or later self of it. The configuration that this
+    // Sends a response only to the requester, not to a predecessor or successor with the same id. The configuration that this
     // server knows may be older, or newer, than the request.
     private bool SendRaft(in RaftMessage message)
     {
@@ -96,7 +98,7 @@ internal sealed class ServerOutbox(ThisServer self, MemberDirectory members, ITr
             return Send(asker.Id, asker.Disk, asker.Address, lane, ServerMessage.Of(message));
         }
 
-        // This acknowledgement does not answer a message: a snapshot was installed.
+        // This acknowledgement is not the response to a message: a snapshot was installed.
         return message.Kind == RaftMessageKind.AppendReply
             ? SendToLeader(message.To, lane, ServerMessage.Of(message))
             : SendTo(message.To, lane, ServerMessage.Of(message));

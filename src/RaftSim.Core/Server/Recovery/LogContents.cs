@@ -5,8 +5,8 @@ using RaftSim.Wire;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Shows what the entries of a stored log mean if all of them are applied. The log does not record which entries are
-/// committed: a server learns that from its leader.
+/// The result of replaying all entries of a stored log. The log does not record which entries are committed: a server learns that
+/// from its leader.
 /// </summary>
 public sealed class LogContents
 {
@@ -47,8 +47,8 @@ public sealed class LogContents
     public int Configurations { get; private set; }
 
     /// <summary>
-    /// The first entry that cannot be used, and why. A server that starts with it, or applies it, stops. Later entries
-    /// were not examined. <see langword="null"/> if every entry can be used.
+    /// The first invalid entry, and why it is invalid. A server that loads or applies it halts. Later entries were not examined.
+    /// <see langword="null"/> if every entry is valid.
     /// </summary>
     public (LogIndex Index, string Rule)? Problem { get; private set; }
 
@@ -91,9 +91,9 @@ public sealed class LogContents
         return contents;
     }
 
-    /// <summary>Does the same for the log of another engine, which has no entries that the snapshot includes.</summary>
+    /// <summary>Like <see cref="Of"/>, for the log of a custom engine, which has no entries that the snapshot includes.</summary>
     /// <param name="reading">The log.</param>
-    /// <param name="first">The first configuration, which the server keeps outside that log; null if it has none.</param>
+    /// <param name="first">The initial configuration, which the server keeps outside that log; null if it has none.</param>
     internal static LogContents OfOtherEngine(LogReading reading, LogEntry? first)
     {
         LogContents contents = new() { Last = reading.State.LogStart };

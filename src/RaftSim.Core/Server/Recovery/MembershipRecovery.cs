@@ -5,15 +5,15 @@ using RaftSim.Wire;
 namespace RaftSim.Server;
 
 /// <summary>
-/// A new membership for a stopped server after its cluster has lost its majority for good. It contains the batch that
-/// puts the new membership into effect, and shows what is given up. This is not part of the dissertation: no majority
-/// agrees to it, so an operator must take responsibility.
+/// A forced membership change for a stopped server whose cluster has permanently lost quorum. It contains the batch that applies
+/// the new membership, and shows what is lost. This is not part of the dissertation: no majority agrees to it, so an operator
+/// must take responsibility.
 /// </summary>
 public sealed record MembershipRecovery
 {
-    // Elections of the old cluster may have used terms above the stored one, and another survivor may have entries of
-    // those terms. Another recovery may also have been made on another folder. An index and a term must never identify
-    // two different entries. So the new term is higher than any that elections can have used, by a random distance.
+    // Elections of the old cluster may have used terms above the stored one, and another survivor may have entries of those
+    // terms. Another recovery may also have run on another data directory. An index and a term must never identify two different
+    // entries. So the new term exceeds any that elections can have reached, by a random offset.
     internal const ulong TermGap = 1 << 20;
 
     private MembershipRecovery()
@@ -29,7 +29,7 @@ public sealed record MembershipRecovery
     /// <summary>The index of the previous configuration's entry.</summary>
     public required LogIndex BeforeIndex { get; init; }
 
-    /// <summary>The new configuration: the listed servers, all of them voters.</summary>
+    /// <summary>The new configuration: the surviving servers, all of them voters.</summary>
     public required Configuration After { get; init; }
 
     /// <summary>The index of the new configuration's entry, after all others.</summary>
@@ -44,7 +44,7 @@ public sealed record MembershipRecovery
     /// <summary>The batch that puts the new configuration into effect.</summary>
     public required LogBatch Batch { get; init; }
 
-    /// <summary>Whether the listed servers are a majority. They then need no recovery and only have to be started.</summary>
+    /// <summary>Whether the surviving servers are a majority. They then need no recovery and only have to be started.</summary>
     public bool IsMajority
     {
         get
@@ -65,10 +65,10 @@ public sealed record MembershipRecovery
     /// </summary>
     /// <param name="reading">The whole log of the server.</param>
     /// <param name="listed">
-    /// The addresses of the servers that continue, each once. An address that the configuration does not contain, in
-    /// place of the server's own, is the server's new address.
+    /// The addresses of the surviving servers, without duplicates. An address that is not in the configuration, given instead of
+    /// the server's own, is the server's new address.
     /// </param>
-    /// <param name="prng">Random numbers, different ones for every call.</param>
+    /// <param name="prng">A random number generator, which must yield different values for every call.</param>
     /// <param name="problem">Why the recovery is not possible; empty if it is.</param>
     public static MembershipRecovery? Plan(
         LogReading reading, IReadOnlyList<ServerAddress> listed, Prng prng, out string problem)
@@ -85,14 +85,14 @@ public sealed record MembershipRecovery
         return PlanFrom(reading, contents, isInForce: true, listed, prng, out problem);
     }
 
-    /// <summary>Does the same for a log that was already interpreted and checked.</summary>
+    /// <summary>Like <see cref="Plan"/>, for a log that was already replayed and validated.</summary>
     /// <param name="reading">The whole log of the server.</param>
-    /// <param name="contents">The meaning of that log.</param>
+    /// <param name="contents">The result of replaying that log.</param>
     /// <param name="isInForce">
     /// Whether the engine counts votes by the latest configuration. If not, a recovery may repeat that configuration.
     /// </param>
-    /// <param name="listed">The addresses of the servers that continue.</param>
-    /// <param name="prng">Random numbers, different ones for every call.</param>
+    /// <param name="listed">The addresses of the surviving servers.</param>
+    /// <param name="prng">A random number generator, which must yield different values for every call.</param>
     /// <param name="problem">Why the recovery is not possible; empty if it is.</param>
     internal static MembershipRecovery? PlanFrom(
         LogReading reading, LogContents contents, bool isInForce, IReadOnlyList<ServerAddress> listed, Prng prng,

@@ -4,7 +4,7 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Reads what the receiving server knows about itself and the other servers, with or without a leader. Answer:
+/// Reads what the receiving server knows about itself and the other servers, with or without a leader. Reply:
 /// <see cref="AgentReply"/>.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -18,7 +18,7 @@ public sealed record GetAgentRequest : ServerRequest
 }
 
 /// <summary>What a server knows about itself and the other servers.</summary>
-/// <param name="Status">The state of its consensus.</param>
+/// <param name="Status">The status of its consensus engine.</param>
 /// <param name="Members">
 /// All servers that it or a leader has heard from, or that are in the configuration, including itself, ordered by id.
 /// </param>
@@ -37,11 +37,11 @@ public sealed record AgentReply(RaftStatus Status, IReadOnlyList<AgentMember> Me
     /// <summary>The server's settings and the name of its engine, which its host adds.</summary>
     internal AgentSetup? Setup { get; init; }
 
-    /// <summary>What the server has measured as a leader, which its host adds.</summary>
+    /// <summary>The server's leader metrics, which its host adds.</summary>
     internal LeaderFigures? Figures { get; init; }
 }
 
-/// <summary>What a server has measured as a leader, since its start and in the last interval.</summary>
+/// <summary>A server's leader metrics, since startup and for the last interval.</summary>
 /// <param name="Entries">The entries that it has committed.</param>
 /// <param name="RecentEntries">Those of the last interval.</param>
 /// <param name="RecentContacts">The last interval's samples of the time since a voter has responded, in milliseconds.</param>
@@ -65,7 +65,7 @@ internal sealed record AgentSetup(string Engine, ServerOptions Options, WallTime
 /// <param name="Id">The Raft id.</param>
 /// <param name="Node">The member name <c>node.region</c>, or <c>(unknown)</c>.</param>
 /// <param name="Address">The Raft address.</param>
-/// <param name="Status">Failed: silent, and in the configuration. Left: silent, and not in the configuration.</param>
+/// <param name="Status">Failed: unresponsive and in the configuration. Left: unresponsive and not in it.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AgentMember(ServerId Id, string Node, ServerAddress Address, NodeStatus Status)
 {

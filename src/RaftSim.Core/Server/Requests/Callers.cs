@@ -1,25 +1,25 @@
 namespace RaftSim.Server;
 
-/// <summary>Holds the requests that have not been answered yet, and gives each caller its one answer.</summary>
+/// <summary>Holds the pending client requests, and sends exactly one reply for each.</summary>
 internal sealed class Callers(Reporter events, ServerOutbox outbox, Departure departure)
 {
     /// <summary>
-    /// The stages of requests that have begun on this server. Their outcome depends on the log, the majority or the state
+    /// The stages of requests that are executing on this server. Their outcome depends on the log, the quorum or the state
     /// machine.
     /// </summary>
     public static ReadOnlySpan<PendingStage> UnderWay =>
         [PendingStage.Proposed, PendingStage.Reading, PendingStage.Querying, PendingStage.Transferring, PendingStage.CatchingUp];
 
-    /// <summary>The answer when no leader was found. The text is Nomad's.</summary>
+    /// <summary>The reply when no leader was found. The message is Nomad's.</summary>
     public static ErrorReply NoLeader => new(ServerErrorKind.NoLeader, "No cluster leader");
 
-    /// <summary>The answer to a write that may or may not have been carried out.</summary>
+    /// <summary>The reply to a write that may or may not have been executed.</summary>
     public static ErrorReply OutcomeUnknown => new(ServerErrorKind.OutcomeUnknown,
-        "outcome unknown: the leader did not answer in time, the change may or may not be made");
+        "outcome unknown: the leader did not respond in time, the change may or may not be made");
 
     public PendingRequests Pending { get; } = new();
 
-    /// <summary>Answers a pending request and forgets it.</summary>
+    /// <summary>Replies to a pending request and removes it.</summary>
     public void Complete(PendingRequest pending, ServerReply reply)
     {
         Pending.Remove(pending);
@@ -28,7 +28,7 @@ internal sealed class Callers(Reporter events, ServerOutbox outbox, Departure de
         Reply(pending, pending.MayBeDone && saysNothingDone ? OutcomeUnknown : reply);
     }
 
-    /// <summary>Answers a request that is not pending, here or through the server that forwarded it.</summary>
+    /// <summary>Replies to a request that is not pending, locally or through the server that forwarded it.</summary>
     public void Reply(PendingRequest pending, ServerReply reply)
     {
         if (reply is ErrorReply { Kind: ServerErrorKind.Refused } refusal)
@@ -48,9 +48,9 @@ internal sealed class Callers(Reporter events, ServerOutbox outbox, Departure de
     }
 
     /// <summary>
-    /// Answers all callers of this server because it stops. Requests that were neither sent nor proposed have certainly
-    /// changed nothing. Other servers get no answer for theirs: they ask the next leader, or learn the outcome from their own
-    /// log.
+    /// Fails all local requests because the server is stopping. Requests that were neither forwarded nor proposed have definitely
+    /// had no effect. Requests forwarded by other servers get no reply: those servers retry on the next leader, or learn the
+    /// outcome from their own log.
     /// </summary>
     public void AnswerAll()
     {

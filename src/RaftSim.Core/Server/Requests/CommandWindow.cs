@@ -3,14 +3,14 @@ using System.Collections;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Recognizes copies of forwarded writes that this server has already accepted as the leader of a term, because a transport
-/// may repeat a message. A request names the term that it is meant for, so only the last term led has to be remembered.
+/// Deduplicates forwarded writes that this server has already accepted as the leader of a term, because a transport may duplicate
+/// messages. A request specifies the term that it is meant for, so only the last term led has to be tracked.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CommandWindow
 {
     /// <summary>
-    /// How far a command's number may lie below the newest one of its origin. Commands with lower numbers are dropped.
+    /// How far a command's sequence number may lag behind the newest one from its origin. Older commands are dropped.
     /// </summary>
     public const int Width = 65_536;
 
@@ -19,7 +19,7 @@ public sealed class CommandWindow
     /// <summary>The last term that this server has led since its start; none if it has not led.</summary>
     public Term? LedTerm { get; private set; }
 
-    /// <summary>Forgets everything, because this server leads a new term.</summary>
+    /// <summary>Clears the window, because this server leads a new term.</summary>
     public void Begin(Term term)
     {
         LedTerm = term;
@@ -27,7 +27,7 @@ public sealed class CommandWindow
     }
 
     /// <summary>
-    /// Returns true for the first copy of a command; false for a later copy, and for a command too old to be recognized.
+    /// Returns true the first time a command is seen; false for a duplicate, and for a command older than the window.
     /// </summary>
     public bool TryTake(in CommandId command)
     {

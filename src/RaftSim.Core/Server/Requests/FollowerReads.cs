@@ -3,9 +3,9 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Lets a follower answer linearizable queries from its own state machine (dissertation §6.4). It asks the leader for a read
-/// index, and passes the queries on when it has that index. They count as forwarded until the index arrives, so
-/// <see cref="RequestRouter"/> repeats and ends them like any other read.
+/// Lets a follower serve linearizable queries from its own state machine (dissertation §6.4). It requests a read index from the
+/// leader, and runs the queries once its state has reached that index. They stay in the forwarded stage until the index arrives,
+/// so <see cref="RequestRouter"/> retries them and times them out like any other read.
 /// </summary>
 internal sealed class FollowerReads(
     ThisServer self, Identities identities, MemberDirectory members, ServerOutbox outbox, PendingRequests requests,
@@ -13,7 +13,8 @@ internal sealed class FollowerReads(
 {
     private static readonly ReadIndexRequest _request = new();
 
-    // Queries gather while a request is unanswered, but only this long: the leader may be far away, or the message lost.
+    // Queries are batched while a read index request is in flight, but only this long: the leader may be far away, or the message
+    // lost.
     private static readonly Duration _gatherMax = Duration.Milliseconds(10);
 
     private CommandId _latest;
@@ -30,13 +31,13 @@ internal sealed class FollowerReads(
         && members.FindLeader(leader)?.Announcement?.CommandLevel >= _request.Level;
 
     /// <summary>
-    /// Returns what to forward for a request that <see cref="TryBegin"/> has not taken. A leader whose version is not known yet
-    /// answers such a query with a read index if it can.
+    /// Returns what to forward for a request that <see cref="TryBegin"/> did not accept. A leader whose version is not known yet
+    /// replies to such a query with a read index if it can.
     /// </summary>
     public static ServerRequest ForLeader(ServerRequest request) =>
         request is QueryRequest query ? query with { TakesReadIndex = true } : request;
 
-    /// <summary>Takes over a query. Returns false for other requests, and if the leader may not know read indexes.</summary>
+    /// <summary>Accepts a query. Returns false for other requests, and if the leader may not support read indexes.</summary>
     public bool TryBegin(PendingRequest pending, MonoTime now)
     {
         if (pending.Request is not QueryRequest || !HasCapableLeader)
@@ -50,8 +51,8 @@ internal sealed class FollowerReads(
     }
 
     /// <summary>
-    /// Returns the queries that share a reply of the leader; <see langword="null"/> if the reply is for another request. An
-    /// error counts only for the latest request, because that one also covers the queries of all earlier ones.
+    /// Returns the queries that share a reply from the leader; <see langword="null"/> if the reply is for another request. An
+    /// error is used only if it is for the latest request, because that one also covers the queries of all earlier ones.
     /// </summary>
     public List<PendingRequest>? QueriesFor(ForwardedReply message)
     {
@@ -67,7 +68,7 @@ internal sealed class FollowerReads(
         return QueriesBefore(message.Command);
     }
 
-    /// <summary>Lets a query wait until this server has its read index.</summary>
+    /// <summary>Parks a query until this server has reached its read index.</summary>
     public void Await(PendingRequest pending, LogIndex index)
     {
         requests.MarkUnderWay(pending, PendingStage.CatchingUp);
@@ -75,7 +76,9 @@ internal sealed class FollowerReads(
         NoteAwaited(index);
     }
 
-    /// <summary>Passes on the queries whose index this server has reached, and requests an index for the new ones.</summary>
+    /// <summary>
+    /// Dispatches the queries whose read index this server has reached, and requests a read index for the new ones.
+    /// </summary>
     public void Advance(MonoTime now)
     {
         if (_awaited <= applier.Submitted)
@@ -119,8 +122,9 @@ internal sealed class FollowerReads(
         QueriesBefore(_latest).ForEach(requests.MarkWaiting);
     }
 
-    // A read index is valid for the queries that came before it was requested, whichever leader gave it. A later query may
-    // follow a write that the index does not cover. One counter numbers both, so the identities give their order.
+    // A read index is valid for the queries that arrived before it was requested, whichever leader issued it. A later query may
+    // follow a write that the index does not cover. Queries and read index requests share one counter, so their ids give the
+    // order.
     private List<PendingRequest> QueriesBefore(CommandId request) => requests.Of(PendingStage.Forwarded).FindAll(pending =>
         pending.Request is QueryRequest && pending.Command.Incarnation == request.Incarnation
         && pending.Command.Sequence <= request.Sequence);

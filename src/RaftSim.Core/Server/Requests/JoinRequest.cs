@@ -1,8 +1,8 @@
 namespace RaftSim.Server;
 
 /// <summary>
-/// Brings the receiving server and those at the addresses together in one cluster. A server that belongs to no cluster
-/// asks them for admission, and a member invites them. Answer: <see cref="JoinReply"/>.
+/// Joins the receiving server and the servers at the addresses into one cluster. A server that belongs to no cluster requests
+/// admission from them, and a member invites them. Reply: <see cref="JoinReply"/>.
 /// </summary>
 /// <param name="Addresses">Raft addresses.</param>
 public sealed record JoinRequest(IReadOnlyList<ServerAddress> Addresses) : ServerRequest
@@ -21,8 +21,8 @@ public sealed record JoinRequest(IReadOnlyList<ServerAddress> Addresses) : Serve
 public sealed record JoinReply(int Joined, string Error, string Warning) : ServerReply;
 
 /// <summary>
-/// Removes the receiving server from its cluster for good, and stops it. Answer: <see cref="DoneReply"/>, or the reason
-/// why the server stays.
+/// Permanently removes the receiving server from its cluster, and stops it. Reply: <see cref="DoneReply"/>, or the reason why the
+/// server stays.
 /// </summary>
 public sealed record LeaveRequest : ServerRequest
 {

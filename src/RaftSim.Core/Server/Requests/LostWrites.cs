@@ -1,6 +1,6 @@
 namespace RaftSim.Server;
 
-// A command must never be applied twice, so one that is not repeatable is sent to another leader only when it certainly was not
+// A command must never be applied twice, so a non-idempotent one is retried on another leader only when it definitely was not
 // applied and never will be:
 //
 // 1. It is proposed in one term only, that of the leader it was sent to, and at most once (RequestRouter).
@@ -9,12 +9,12 @@ namespace RaftSim.Server;
 // 3. This server handles every committed entry, in order. If it has seen an entry of a later term but not the command,
 //    the command was never committed, and no later leader will commit it.
 //
-// The third point fails if this server does not see the entries or cannot recognize its own: a snapshot was installed,
-// or the entry is a configuration, which names no command. The write may then have been applied (MayBeDone). A transfer
-// of leadership has no entry at all. The callers of these requests wait for the old leader's answer, but not longer
-// than one election timeout after this server has learned of the next leader.
+// The third point fails if this server does not see the entries or cannot recognize its own: a snapshot was installed, or the
+// entry is a configuration, which has no command id. The write may then have been applied (MayBeApplied). A leadership transfer
+// has no entry at all. The clients of these requests wait for the old leader's reply, but for at most one election timeout after
+// this server has learned of the next leader.
 
-/// <summary>Decides about writes if the leader was lost before it answered.</summary>
+/// <summary>Resolves in-doubt writes: those whose leader was lost before it replied.</summary>
 internal sealed class LostWrites(ThisServer self, PendingRequests requests)
 {
     // The term of the newest committed entry, and that of the newest one from an earlier term.
@@ -25,7 +25,7 @@ internal sealed class LostWrites(ThisServer self, PendingRequests requests)
     // The latest term in which this server knew a leader.
     private Term _ledTerm;
 
-    /// <summary>The time until which writes to earlier leaders wait for an answer.</summary>
+    /// <summary>The deadline for replies to writes that were sent to earlier leaders.</summary>
     public MonoTime OverdueAt { get; private set; } = MonoTime.Never;
 
     /// <summary>Returns whether this server knows the leader of a new term, which moves <see cref="OverdueAt"/>.</summary>
@@ -50,7 +50,7 @@ internal sealed class LostWrites(ThisServer self, PendingRequests requests)
         }
     }
 
-    /// <summary>Records a committed configuration. It may be the change that the leader of its term was asked for.</summary>
+    /// <summary>Records a committed configuration. It may be the change that was forwarded to the leader of its term.</summary>
     public void NoteConfigurationOf(Term term)
     {
         foreach (PendingRequest pending in requests.Of(PendingStage.Forwarded))
@@ -59,7 +59,7 @@ internal sealed class LostWrites(ThisServer self, PendingRequests requests)
         }
     }
 
-    /// <summary>Records an installed snapshot. It may contain whatever an earlier leader was asked for.</summary>
+    /// <summary>Records an installed snapshot. It may include any write that was forwarded to an earlier leader.</summary>
     public void NoteHidden(Term term)
     {
         foreach (PendingRequest pending in requests.Of(PendingStage.Forwarded))
@@ -71,7 +71,7 @@ internal sealed class LostWrites(ThisServer self, PendingRequests requests)
     }
 
     /// <summary>
-    /// Lets the writes that were certainly not applied wait for the next leader, once an entry of a new term is committed.
+    /// Once an entry of a new term is committed, requeues the writes that were definitely not applied for the next leader.
     /// Returns whether there was such an entry.
     /// </summary>
     public bool TrySettle(LogIndex committed)
@@ -101,8 +101,8 @@ internal sealed class LostWrites(ThisServer self, PendingRequests requests)
 
         foreach (PendingRequest pending in requests.Of(PendingStage.Proposed))
         {
-            // An entry of a later term was committed before this index, so the proposed entry is gone, whether or not
-            // another one has replaced it.
+            // An entry of a later term was committed before this index, so the proposed entry can never commit, whether or not it
+            // has been overwritten.
             if (pending.Term < _committedTerm && pending.Index > committed)
             {
                 requests.MarkWaiting(pending);
@@ -126,9 +126,9 @@ internal sealed class LostWrites(ThisServer self, PendingRequests requests)
         return isLost && pending.Term < _ledTerm && now >= OverdueAt;
     }
 
-    // Earlier builds break the first rule above. If such a server leads again after another leader has replaced the
-    // entry, it proposes the forwarded command again. So the answer is left to that server. If it runs this build, it
-    // answers that nothing was done.
+    // Earlier builds break the first rule above. If such a server is re-elected after another leader has overwritten the entry,
+    // it proposes the forwarded command again. So the reply is left to that server. If it runs this build, it replies that the
+    // write had no effect.
     private bool MayBeProposedAgain(PendingRequest pending) =>
         self.Raft.Leader == pending.SentTo && (_committedTermBefore > pending.Term || _committedTerm < self.Raft.Term);
 }

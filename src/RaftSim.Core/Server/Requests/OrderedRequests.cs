@@ -3,14 +3,14 @@ using System.Runtime.InteropServices;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Requests in order of their identities. Those of one origin increase, so most requests enter at the end and leave at the
-/// front. Both take constant time on average, however many requests wait.
+/// Requests sorted by id. Ids from one origin increase, so most requests are added at the end and removed from the front. Both
+/// take amortized constant time.
 /// </summary>
 internal sealed class OrderedRequests
 {
     private static readonly CommandOrder _order = new();
 
-    // The places before _first are empty.
+    // The slots before _first are empty.
     private readonly List<PendingRequest> _places = [];
     private int _first;
 
@@ -20,7 +20,7 @@ internal sealed class OrderedRequests
     /// <summary>The requests. They are valid until the next change.</summary>
     public ReadOnlySpan<PendingRequest> All => CollectionsMarshal.AsSpan(_places)[_first..];
 
-    /// <summary>Adds a request with a new identity.</summary>
+    /// <summary>Adds a request with a new id.</summary>
     public void Add(PendingRequest pending)
     {
         bool isLast = Count == 0 || _order.Compare(_places[^1], pending) < 0;

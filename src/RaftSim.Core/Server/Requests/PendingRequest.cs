@@ -18,29 +18,29 @@ internal enum PendingStage
     /// <summary>The request is a query that was passed to the state machine.</summary>
     Querying,
 
-    /// <summary>The request is the current transfer of leadership.</summary>
+    /// <summary>The request is the leadership transfer in progress.</summary>
     Transferring,
 
-    /// <summary>The request is a query on a follower, and waits until that server has its read index.</summary>
+    /// <summary>The request is a query on a follower, and waits until that server has reached its read index.</summary>
     CatchingUp,
 }
 
 /// <summary>The server that forwarded a request, and the term in which it considered this server the leader.</summary>
 internal readonly record struct ForwardOrigin(ServerId Id, DiskId Disk, ServerAddress Address, Term Term);
 
-/// <summary>A request that has not been answered yet.</summary>
+/// <summary>A request that has not received its reply yet.</summary>
 internal sealed class PendingRequest(in CommandId command, ServerRequest request)
 {
-    /// <summary>Its identity.</summary>
+    /// <summary>The request's id.</summary>
     public CommandId Command { get; } = command;
 
     /// <summary>The request itself.</summary>
     public ServerRequest Request { get; } = request;
 
-    /// <summary>The number that the caller gave to the request, if the caller is on this server.</summary>
+    /// <summary>The client's correlation id, if the client is local.</summary>
     public ulong? RequestId { get; init; }
 
-    /// <summary>Where to send the answer, if another server forwarded the request.</summary>
+    /// <summary>Where to send the reply, if another server forwarded the request.</summary>
     public ForwardOrigin? ForwardedBy { get; init; }
 
     /// <summary>The current stage.</summary>
@@ -49,13 +49,13 @@ internal sealed class PendingRequest(in CommandId command, ServerRequest request
     /// <summary>The time until which the request may wait for a leader.</summary>
     public MonoTime HoldUntil { get; init; }
 
-    /// <summary>The time at which the outcome starts to count as unknown.</summary>
+    /// <summary>The deadline after which the outcome is reported as unknown.</summary>
     public MonoTime Deadline { get; init; }
 
-    /// <summary>Why the request waits, if the reason is not a missing leader.</summary>
+    /// <summary>Why the request is blocked, if the reason is not a missing leader.</summary>
     public string? Obstacle { get; set; }
 
-    /// <summary>Whether the request's command waits on this leader until there is room in the log.</summary>
+    /// <summary>Whether this leader has deferred the request's command until the log has capacity.</summary>
     public bool IsHeldBack { get; set; }
 
     /// <summary>When the request was sent to the leader.</summary>
@@ -76,14 +76,14 @@ internal sealed class PendingRequest(in CommandId command, ServerRequest request
     /// </summary>
     public LogIndex Index { get; set; }
 
-    /// <summary>For a request to join: the progress so far.</summary>
+    /// <summary>For a join request: the progress so far.</summary>
     public JoinAttempt? Join { get; set; }
 
-    /// <summary>Whether this server removes itself to leave for good.</summary>
+    /// <summary>Whether this server is removing itself to leave permanently.</summary>
     public bool IsLeave { get; init; }
 
     /// <summary>
-    /// Whether an earlier attempt may have succeeded. The answer must not say "nothing was done" in that case.
+    /// Whether an earlier attempt may have succeeded. The reply must then not claim that the request had no effect.
     /// </summary>
     public bool MayBeDone { get; set; }
 }

@@ -1,6 +1,6 @@
 namespace RaftSim.Server;
 
-/// <summary>The requests that have not been answered yet, by identity and by index in the log.</summary>
+/// <summary>The pending requests, indexed by id and by log index.</summary>
 internal sealed class PendingRequests
 {
     private readonly Lookup<CommandId, PendingRequest> _all = new();
@@ -14,7 +14,7 @@ internal sealed class PendingRequests
     /// <summary>The number of requests that wait for a leader.</summary>
     public int WaitingCount => _stages[(int)PendingStage.Waiting].Count;
 
-    /// <summary>Adds a waiting request; returns false if its identity is there already.</summary>
+    /// <summary>Adds a waiting request; returns false if its id is already present.</summary>
     public bool TryAdd(PendingRequest pending)
     {
         if (!_all.Add(pending.Command, pending))
@@ -26,17 +26,17 @@ internal sealed class PendingRequests
         return true;
     }
 
-    /// <summary>Finds a request by its identity.</summary>
+    /// <summary>Finds a request by its id.</summary>
     public PendingRequest? Find(in CommandId command) => _all.TryFind(command, out PendingRequest pending) ? pending : null;
 
     /// <summary>Finds the request that was proposed at an index.</summary>
     public PendingRequest? FindProposed(LogIndex index) =>
         _proposed.TryFind(index, out PendingRequest pending) ? pending : null;
 
-    /// <summary>Records that nothing was done for a request, or that what was done is certainly undone.</summary>
+    /// <summary>Requeues a request that has had no effect, or whose effect was definitely discarded.</summary>
     public void MarkWaiting(PendingRequest pending) => Move(pending, PendingStage.Waiting);
 
-    /// <summary>Records that a repeatable request is to be sent again, although it may have been carried out.</summary>
+    /// <summary>Requeues an idempotent request for a retry, although it may have been executed.</summary>
     public void MarkRepeated(PendingRequest pending)
     {
         pending.MayBeDone |= pending.Request.IsWrite;
@@ -61,7 +61,7 @@ internal sealed class PendingRequests
         _proposed[index] = pending;
     }
 
-    /// <summary>Records that a request continues outside the log.</summary>
+    /// <summary>Moves a request to a stage that needs no log entry.</summary>
     public void MarkUnderWay(PendingRequest pending, PendingStage stage) => Move(pending, stage);
 
     /// <summary>Removes a request.</summary>
@@ -70,13 +70,13 @@ internal sealed class PendingRequests
         Leave(pending);
         _all.Remove(pending.Command);
 
-        // Code that still has a reference sees that the request is no longer under way.
+        // Code that still holds a reference sees that the request is no longer in progress.
         pending.Stage = PendingStage.Waiting;
     }
 
     /// <summary>
-    /// Returns the requests in a stage, in order of identity. The list is valid until the next call, and its requests
-    /// may be changed meanwhile.
+    /// Returns the requests in a stage, ordered by id. The list is valid until the next call, and its requests may be changed
+    /// meanwhile.
     /// </summary>
     public List<PendingRequest> Of(PendingStage stage)
     {

@@ -1,9 +1,9 @@
 namespace RaftSim.Server;
 
-/// <summary>Passes queries to the user's state machine, and its answers to the callers.</summary>
+/// <summary>Passes queries to the user's state machine, and its results to the clients.</summary>
 internal sealed class Queries(Identities identities, Callers callers, Applier applier)
 {
-    // Leaves room in the message for everything around the answer. A larger message is not sent, and the query would be repeated.
+    // Leaves room for the message overhead. An oversized message is not sent, and the query would be retried.
     private const int ForwardedAnswerMax = Limits.MessageBytesMax - (64 << 10);
 
     private readonly Lookup<ulong, PendingRequest> _queries = new();
@@ -15,7 +15,7 @@ internal sealed class Queries(Identities identities, Callers callers, Applier ap
     {
         if (_queries.Count >= Limits.PendingRequestsMax)
         {
-            // Their callers may have given up, but the state machine still has to answer them all.
+            // Their clients may have timed out, but the state machine still has to execute them all.
             string text = $"{_queries.Count} queries are already waiting for the state machine";
             callers.Complete(pending, new ErrorReply(ServerErrorKind.Busy, text));
             return;
@@ -28,7 +28,7 @@ internal sealed class Queries(Identities identities, Callers callers, Applier ap
         applier.Gate.Query(number, question);
     }
 
-    /// <summary>Passes the answer of the state machine on, if the caller still waits.</summary>
+    /// <summary>Replies with the state machine's result, if the client is still waiting.</summary>
     public void Complete(ulong number, QueryResult result)
     {
         if (_queries.TryTake(number, out PendingRequest pending) && pending.Stage == PendingStage.Querying)
@@ -38,7 +38,7 @@ internal sealed class Queries(Identities identities, Callers callers, Applier ap
                 (null, _) => new ErrorReply(ServerErrorKind.Refused, result.Error),
                 ({ Length: > ForwardedAnswerMax } answer, not null) => new ErrorReply(
                     ServerErrorKind.Refused,
-                    $"an answer of {answer.Length} bytes: a follower can forward at most {ForwardedAnswerMax}"),
+                    $"a response of {answer.Length} bytes: a follower can forward at most {ForwardedAnswerMax}"),
                 ({ } answer, _) => new QueryReply(pending.Index, answer),
             });
         }

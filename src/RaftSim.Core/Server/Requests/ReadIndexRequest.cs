@@ -1,6 +1,9 @@
 namespace RaftSim.Server;
 
-/// <summary>Asks the leader how far a follower must apply the log for a query. Answer: <see cref="ReadIndexReply"/>.</summary>
+/// <summary>
+/// Requests a read index from the leader: how far a follower must apply the log before it serves a query. Reply:
+/// <see cref="ReadIndexReply"/>.
+/// </summary>
 internal sealed record ReadIndexRequest : ServerRequest
 {
     /// <inheritdoc/>

@@ -3,14 +3,14 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Makes reads linearizable: an answer was current at some moment between the request and the answer (dissertation §6.4).
+/// Makes reads linearizable: the result was current at some point between the request and the reply (dissertation §6.4).
 /// </summary>
 internal sealed class Reads(ThisServer self, Identities identities, MemberDirectory members, PendingRequests requests)
 {
     private readonly Lookup<ulong, PendingRequest> _reads = new();
     private readonly Queue<ReadReady> _confirmed = new();
 
-    // Confirmed reads that wait for committed entries, because those are handed out only as fast as they are applied.
+    // Confirmed reads that wait for committed entries, which are delivered only as fast as they are applied.
     private readonly Queue<PendingRequest> _early = new();
 
     /// <summary>Starts a read on the leader. A majority has to confirm it.</summary>
@@ -25,7 +25,7 @@ internal sealed class Reads(ThisServer self, Identities identities, MemberDirect
             _reads.Add(number, pending);
             if (pending is { Request: ReadIndexRequest or QueryRequest { TakesReadIndex: true }, ForwardedBy: { } follower })
             {
-                // Its queries wait until it knows that the index is committed.
+                // The follower's queries wait until it learns that the index is committed.
                 self.BuiltIn?.AnnounceCommit(follower.Id);
             }
         }
@@ -46,8 +46,8 @@ internal sealed class Reads(ThisServer self, Identities identities, MemberDirect
     }
 
     /// <summary>
-    /// Returns the next confirmed read that is still awaited and can be answered, given the last entry that was handed out;
-    /// <see langword="null"/> after the last one.
+    /// Returns the next confirmed read that is still pending and can be served, given the last entry delivered to the applier;
+    /// <see langword="null"/> if there is none.
     /// </summary>
     public PendingRequest? NextConfirmed(LogIndex submitted)
     {
@@ -77,7 +77,7 @@ internal sealed class Reads(ThisServer self, Identities identities, MemberDirect
     }
 
     /// <summary>
-    /// Lets all reads wait again. A read has changed nothing, so it can go to the next leader when leadership is lost.
+    /// Requeues all reads. Reads have no side effects, so they can be retried on the next leader when leadership is lost.
     /// </summary>
     public void Abandon()
     {
@@ -90,7 +90,7 @@ internal sealed class Reads(ThisServer self, Identities identities, MemberDirect
     private static bool ReadsState(ServerRequest request) =>
         request is not (ReadIndexRequest or QueryRequest { TakesReadIndex: true } or GetRaftConfigurationRequest);
 
-    // As with the answer to a heartbeat, neither a server with a new disk nor a copy of a server speaks for the configured one.
+    // As with a heartbeat response, neither a server with a new disk nor a clone may stand in for the configured server.
     private bool IsFromItsPlace(in ForwardOrigin by) => self.Raft.Configuration.TryFind(by.Id, out ConfiguredServer server)
         && server.Disk == by.Disk && members.Places.IsAt(server, by.Address);
 }

@@ -1,22 +1,22 @@
 namespace RaftSim.Server;
 
-/// <summary>Records in the form that their reader needs. An instance never changes.</summary>
-/// <typeparam name="T">The type itself.</typeparam>
+/// <summary>An immutable, reader-specific view of the cluster's records.</summary>
+/// <typeparam name="T">The implementing type.</typeparam>
 internal interface IRecordView<out T>
 {
-    /// <summary>Returns the view with a record whose name it does not have.</summary>
+    /// <summary>Returns the view with a record added. The view must not contain its name yet.</summary>
     /// <param name="record">The record.</param>
     /// <param name="shift">The <see cref="ServerReply.IndexShift"/> that came with it.</param>
     T With(ClusterRecord record, ulong shift);
 
-    /// <summary>Returns the view without a record, which it may not have.</summary>
+    /// <summary>Returns the view with a record removed, if present.</summary>
     T Without(string name);
 }
 
-/// <summary>A step that brings a <see cref="RecordCopy{T}"/> up to date. The next one follows even if it has failed.</summary>
+/// <summary>A step in refreshing a <see cref="RecordCopy{T}"/>. The next step runs even if this one fails.</summary>
 internal enum CatchUpStep
 {
-    /// <summary>Reads the server's own records.</summary>
+    /// <summary>Reads the local server's records.</summary>
     ReadOwn,
 
     /// <summary>Reads the leader's records, and waits for an election if necessary.</summary>
@@ -27,24 +27,27 @@ internal enum CatchUpStep
     /// </summary>
     AskLeaderBriefly,
 
-    /// <summary>Marks the copy as complete.</summary>
+    /// <summary>Marks the cache as complete.</summary>
     Complete,
 }
 
 /// <summary>
-/// A reader's copy of one server's records, such as the tokens that the operator API checks. It decides what to ask, which
-/// replies count, and when the copy can be trusted. The caller sends the requests, so the simulator runs the same decisions.
+/// A reader's cache of one server's records, such as the tokens that the operator API checks. It decides what to request, which
+/// replies to apply, and when the cache can be trusted. The caller does the I/O, so the simulator runs the same logic.
 /// </summary>
-/// <typeparam name="T">The form of the records.</typeparam>
-/// <param name="Prefix">The beginning of the records' names.</param>
+/// <typeparam name="T">The type of the view.</typeparam>
+/// <param name="Prefix">The name prefix of the records.</param>
 /// <param name="Empty">The view without any record.</param>
 internal sealed record RecordCopy<T>(string Prefix, T Empty)
     where T : class, IRecordView<T>
 {
-    /// <summary>A follower that is cut off names its leader for a while, and must answer nevertheless.</summary>
+    /// <summary>
+    /// The timeout for reading from the leader. A partitioned follower still reports its leader for a while, but must respond
+    /// anyway.
+    /// </summary>
     public Duration Patience { get; } = Duration.Seconds(2);
 
-    /// <summary>The records after <see cref="Index"/>.</summary>
+    /// <summary>The records as of <see cref="Index"/>.</summary>
     public T Known { get; private init; } = Empty;
 
     /// <summary>The index of the entry that last changed any record.</summary>
@@ -59,10 +62,13 @@ internal sealed record RecordCopy<T>(string Prefix, T Empty)
     /// <summary>Whether a stale read would add nothing, given the server's <see cref="ClusterState.RecordsIndex"/>.</summary>
     public bool Includes(LogIndex published) => published <= Index;
 
-    /// <summary>Returns the request for the changes since this copy.</summary>
+    /// <summary>Returns the request for the changes since this cache's index.</summary>
     public GetRecordsRequest Request(bool isStale) => new(Prefix, isStale) { Known = Index, OnlyChanges = true };
 
-    /// <summary>Adds the reply to a <see cref="Request"/> of this copy or an earlier one, in any order.</summary>
+    /// <summary>
+    /// Applies the reply to a <see cref="Request"/> from this or an earlier version of the cache. Replies may arrive in any
+    /// order.
+    /// </summary>
     public RecordCopy<T> With(RecordsReply reply, bool isStale)
     {
         RecordCopy<T> copy = this with { IsComplete = IsComplete || !isStale };
@@ -80,16 +86,16 @@ internal sealed record RecordCopy<T>(string Prefix, T Empty)
     }
 
     /// <summary>
-    /// Whether a verdict by this copy stands without <see cref="CatchUp"/>. A denied token may be new, and one that allows a
-    /// change may just have been deleted.
+    /// Whether an access decision based on this cache is valid without <see cref="CatchUp"/>. A denied token may be new, and one
+    /// that allows a change may just have been deleted.
     /// </summary>
     public bool IsEnough(bool isAllowed, bool isChange) => IsComplete && isAllowed && !isChange;
 
     /// <summary>
-    /// Returns the steps that add what the leader has and the server lacks so far. They wait for an election only if the copy
-    /// cannot be complete without one.
+    /// Returns the steps that bring the cache up to date with the leader. They wait for an election only if the cache cannot be
+    /// complete without one.
     /// </summary>
-    /// <param name="agent">What the server says about itself; <see langword="null"/> if it did not answer.</param>
+    /// <param name="agent">The server's status; <see langword="null"/> if it did not respond.</param>
     public IEnumerable<CatchUpStep> CatchUp(AgentReply? agent)
     {
         if (!IsComplete && !HasAppliedOwnLog(agent))
@@ -100,7 +106,7 @@ internal sealed record RecordCopy<T>(string Prefix, T Empty)
 
         if (!IsComplete)
         {
-            // The server may have applied the rest of its log since the copy was made.
+            // The server may have applied the rest of its log since the cache was filled.
             yield return CatchUpStep.ReadOwn;
         }
 
@@ -112,7 +118,7 @@ internal sealed record RecordCopy<T>(string Prefix, T Empty)
         yield return CatchUpStep.Complete;
     }
 
-    // A leader may have replaced the end of that log by fewer entries.
+    // A leader may have truncated the recovered log and appended fewer entries.
     private static bool HasAppliedOwnLog(AgentReply? agent) => agent is { LeaderContact: not null, Status: { } status }
         && (status.Applied >= agent.RecoveredThrough || status.Applied >= status.LastIndex);
 }

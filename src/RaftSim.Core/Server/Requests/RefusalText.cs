@@ -1,12 +1,12 @@
 namespace RaftSim.Server;
 
-/// <summary>Shapes the text of a refusal. It may quote an exception of the state machine, which may quote the request.</summary>
+/// <summary>Sanitizes a refusal message. It may quote an exception of the state machine, which may quote the request.</summary>
 internal static class RefusalText
 {
-    // How much of each end of a long text is kept.
+    // How many characters are kept at each end of a long message.
     private const int EndLength = 550;
 
-    /// <summary>Returns one line without control characters. A long text loses its middle.</summary>
+    /// <summary>Returns one line without control characters. A long message is truncated in the middle.</summary>
     public static string OneLine(string text)
     {
         if (text.Length > (2 * EndLength) + 1)

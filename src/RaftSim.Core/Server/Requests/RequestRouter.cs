@@ -3,9 +3,8 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Brings the requests of callers to the leader, wherever that is. A request is sent to the leader once. It is sent again only
-/// if nothing was done for certain, or if doing it again changes nothing. So a caller always gets a true answer: done, refused,
-/// or outcome unknown.
+/// Routes client requests to the leader. A request is sent once, and is retried only if it definitely had no effect or is
+/// idempotent. So a client always gets an accurate reply: done, refused, or outcome unknown.
 /// </summary>
 internal sealed class RequestRouter(
     ThisServer self, Reporter events, Identities identities, ServerOutbox outbox, Callers callers, Departure departure,
@@ -22,7 +21,7 @@ internal sealed class RequestRouter(
     /// <summary>When <see cref="Check"/> is due.</summary>
     public MonoTime NextDeadline => callers.Pending.Count > 0 ? _checkAt : MonoTime.Never;
 
-    /// <summary>Accepts the request of a caller on this server.</summary>
+    /// <summary>Accepts a local client's request.</summary>
     public void Accept(ulong requestId, ServerRequest request, MonoTime now)
     {
         if (Objection(request, now) is ErrorReply objection)
@@ -79,7 +78,7 @@ internal sealed class RequestRouter(
         ScheduleCheck(now);
     }
 
-    /// <summary>Handles the leader's answer to a forwarded request.</summary>
+    /// <summary>Handles the leader's reply to a forwarded request.</summary>
     public void HandleReply(ForwardedReply message, MonoTime now)
     {
         if (followerReads.QueriesFor(message) is { } queries)
@@ -98,7 +97,7 @@ internal sealed class RequestRouter(
 
     private void HandleReply(PendingRequest pending, ForwardedReply message, MonoTime now)
     {
-        // For a write that is sent only once, the leader's answer is conclusive, whatever a snapshot has hidden meanwhile.
+        // For a write that is sent only once, the leader's reply is authoritative, even if a snapshot was installed meanwhile.
         pending.MayBeDone &= pending.Request.IsRepeatable;
         switch (message.Reply)
         {
@@ -112,8 +111,8 @@ internal sealed class RequestRouter(
                 break;
             case ErrorReply { Kind: not ServerErrorKind.SessionGone, Reason: not ReasonCode.CommandRefused }
                 when pending.Request is { IsRepeatable: true, IsWrite: true }:
-                // Whatever this answer says, a copy of the message may still be accepted, so only a result ends the
-                // request. The leader may be busy, so it is asked again no sooner than if it had not answered.
+                // Despite this error, a duplicate of the message may still be accepted, so only a result completes the request.
+                // The leader may be overloaded, so the retry waits as long as if there had been no reply.
                 pending.MayBeDone = true;
                 break;
             case ErrorReply error:
@@ -128,16 +127,16 @@ internal sealed class RequestRouter(
         }
     }
 
-    /// <summary>Repeats the requests that have waited long, and ends those that have waited too long.</summary>
+    /// <summary>Retries the requests whose retry interval has elapsed, and fails those that have timed out.</summary>
     public void Check(MonoTime now)
     {
         foreach (PendingRequest pending in callers.Pending.Of(PendingStage.Forwarded))
         {
-            // A repeatable request may be sent again. Any other write can only wait for its answer.
+            // An idempotent request may be retried. Any other write can only wait for its reply.
             if (IsLate(pending, now))
             {
                 callers.Complete(
-                    pending, pending.Request.IsQuestion ? TimedOut("the leader has not answered") : OutcomeOf(pending, now));
+                    pending, pending.Request.IsQuestion ? TimedOut("the leader has not responded") : OutcomeOf(pending, now));
             }
             else if (pending.Request.IsRepeatable && now >= pending.SentAt + _repeatAfter)
             {
@@ -153,7 +152,7 @@ internal sealed class RequestRouter(
                 {
                     callers.Complete(pending, stage switch
                     {
-                        PendingStage.Querying => TimedOut("the state machine has not answered"),
+                        PendingStage.Querying => TimedOut("the state machine has not responded"),
                         PendingStage.CatchingUp => TimedOut($"{self.Options.Name} has not caught up with the leader"),
                         _ => OutcomeOf(pending, now),
                     });
@@ -166,7 +165,7 @@ internal sealed class RequestRouter(
         ScheduleCheck(now);
     }
 
-    /// <summary>Answers the reads that a majority has confirmed.</summary>
+    /// <summary>Serves the reads that a majority has confirmed.</summary>
     public void AnswerReads()
     {
         while (reads.NextConfirmed(applier.Submitted) is { } pending)
@@ -175,7 +174,7 @@ internal sealed class RequestRouter(
         }
     }
 
-    /// <summary>Starts the time limit for writes to earlier leaders, once this server knows the leader of a new term.</summary>
+    /// <summary>Starts the timeout for writes sent to earlier leaders, once this server knows the leader of a new term.</summary>
     public void NoteLeader(MonoTime now)
     {
         if (lostWrites.NoteLeader(now))
@@ -200,7 +199,9 @@ internal sealed class RequestRouter(
         }
     }
 
-    /// <summary>Sends writes that were certainly not applied to the next leader. Returns whether any request waited.</summary>
+    /// <summary>
+    /// Retries writes that were definitely not applied on the next leader. Returns whether any request was waiting.
+    /// </summary>
     public bool SettleLostWrites(MonoTime now)
     {
         if (!lostWrites.TrySettle(applier.Submitted))
@@ -218,7 +219,7 @@ internal sealed class RequestRouter(
     {
         bool hasWaiting = callers.Pending.WaitingCount > 0;
 
-        // Of() returns a shared buffer, so this list does not change when Advance answers or moves a request.
+        // Of() returns a shared buffer, so this list does not change when Advance completes or moves a request.
         foreach (PendingRequest pending in callers.Pending.Of(PendingStage.Waiting))
         {
             if (now < GiveUpAt(pending) || table.HasNoTimeLimit(pending))
@@ -245,7 +246,7 @@ internal sealed class RequestRouter(
             ?? (request.SizeProblem() is { } problem ? new ErrorReply(ServerErrorKind.Refused, problem) : null);
     }
 
-    // Takes the next step for a request: carries it out here, sends it to the leader, or leaves it waiting.
+    // Executes a request locally, forwards it to the leader, or leaves it waiting.
     private void Advance(PendingRequest pending, MonoTime now)
     {
         if (!self.IsStarted || log.IsForming)
@@ -293,18 +294,18 @@ internal sealed class RequestRouter(
         }
     }
 
-    // A leader accepts or refuses a write once in a term, so it would not answer a second time. Another term will come.
+    // A leader accepts or refuses a write once per term, so it would not reply a second time. The write waits for the next term.
     private static bool HasRefused(ServerId leader, Term term, PendingRequest pending) =>
         !pending.Request.IsRepeatable && pending.SentTo == leader && pending.Term == term;
 
-    // A write is accepted, or refused as "not the leader" (and so tried elsewhere), at most once. A copy of a write
-    // that was accepted before, perhaps before a restart of this server, must not be answered at all. No leader leads
-    // the same term twice, so a write that is not accepted in its term never will be.
+    // A write is accepted, or refused as "not the leader" (and so retried elsewhere), at most once. A duplicate of a write that
+    // was accepted before, perhaps before a restart of this server, must get no reply at all. No server leads the same term
+    // twice, so a write that is not accepted in its term never will be.
     private bool MayAccept(ForwardedRequest forwarded) =>
         _taken.LedTerm == forwarded.Term && _taken.TryTake(forwarded.Command);
 
-    // Repeats commands that this server has proposed for its own callers in earlier terms: it cannot finish them, but
-    // the next leader can. Commands that it proposed in the very step in which it was elected are still under way.
+    // Retries commands that this server proposed for its local clients in earlier terms: it cannot finish them, but the next
+    // leader can. Commands that it proposed in the same step in which it was elected are still in progress.
     private void RepeatProposed(Term? leads)
     {
         foreach (PendingRequest pending in callers.Pending.Of(PendingStage.Proposed))
@@ -334,13 +335,13 @@ internal sealed class RequestRouter(
     private bool IsLate(PendingRequest pending, MonoTime now) =>
         (now >= pending.Deadline && !table.HasNoTimeLimit(pending)) || lostWrites.IsOverdue(pending, applier.Submitted, now);
 
-    // The hold time is for finding a leader. One that was found may work on a question for longer.
+    // The hold timeout limits only the search for a leader. Once one is found, a query or snapshot save may take longer.
     private MonoTime GiveUpAt(PendingRequest pending)
     {
         bool isQuestion = pending.Request.IsQuestion && !pending.SentTo.IsNone;
         MonoTime hold = isQuestion ? pending.SentAt + self.Options.RpcHoldTimeout : pending.HoldUntil;
 
-        // With another engine, a leader that is to be removed transfers leadership first, which may outlast the hold time.
+        // With a custom engine, a leader that is to be removed transfers leadership first, which may exceed the hold timeout.
         bool awaitsSuccessor = pending.Request is RemoveServerRequest
             && self is { HasOtherEngine: true, IsStarted: true, Raft.Role: not RaftRole.Leader };
         return pending.MayBeDone || pending.IsHeldBack || awaitsSuccessor

@@ -1,8 +1,9 @@
 namespace RaftSim.Server;
 
 /// <summary>
-/// Says for each kind of request which part serves it, and what is special about it. <see cref="RequestRouter"/> treats all
-/// kinds alike. A new read needs a line in <see cref="AnswerNow"/>, a new write one in <see cref="Execute"/>.
+/// Dispatches each kind of request to the component that serves it, and holds the kind-specific rules.
+/// <see cref="RequestRouter"/> treats all kinds alike. A new read needs a case in <see cref="AnswerNow"/>, a new write one in
+/// <see cref="Execute"/>.
 /// </summary>
 internal sealed class RequestTable(
     ThisServer self, Callers callers, StatusReports reports, Applier applier, StateCopies copies, Compatibility compatibility,
@@ -14,7 +15,8 @@ internal sealed class RequestTable(
         LeaveRequest when !self.IsStarted =>
             new ErrorReply(ServerErrorKind.Refused, $"{self.Options.Name} has not read its data folder yet"),
 
-        // The first records are the first token. It must not come from a cluster that an operator mistakes for the old one.
+        // The first record written is the bootstrap token. It must not be issued by a cluster that an operator mistakes for the
+        // old one.
         WriteRecordsRequest when applier.State.Records.Index == LogIndex.Zero => discovery.Strays.ObjectionOfFormerCluster(now),
         _ => SessionObjection(request),
     };
@@ -91,7 +93,9 @@ internal sealed class RequestTable(
         }
     }
 
-    /// <summary>Answers from the current state: after a confirmed read, or for a caller that accepts stale data.</summary>
+    /// <summary>
+    /// Serves a read from the current state: after leadership is confirmed, or for a client that accepts stale data.
+    /// </summary>
     public void AnswerNow(PendingRequest pending)
     {
         ClusterState state = applier.State;
@@ -128,18 +132,18 @@ internal sealed class RequestTable(
                 callers.Complete(pending, state.Records.Read(get) with { IndexShift = state.IndexShift });
                 break;
             default:
-                throw new InvariantException($"{pending.Request.GetType().Name} cannot be answered locally");
+                throw new InvariantException($"{pending.Request.GetType().Name} cannot be served locally");
         }
     }
 
     /// <summary>
-    /// Whether a request may outlast its deadline. A state machine may need long to check a large state that is to be
-    /// restored. The result comes, unless the restore ends or the leader is lost.
+    /// Whether a request is exempt from its deadline. A state machine may take a long time to verify a large state for a restore.
+    /// The result eventually arrives, unless the restore ends or the leader is lost.
     /// </summary>
     public bool HasNoTimeLimit(PendingRequest pending) => IsReadingStateOnDisk(pending) || IsEndingRestore(pending);
 
-    // A state on disk may have to be copied before its first part can be read.
-    // A follower leaves that to the leader, which it asks again and again.
+    // An on-disk state may have to be copied before its first part can be read. A follower leaves the timeout to the leader, and
+    // keeps retrying.
     private bool IsReadingStateOnDisk(PendingRequest pending) => pending.Request is SaveSnapshotRequest && self.HasStateOnDisk
         && (pending.Stage == PendingStage.Querying
             ? !applier.Gate.IsHolding
@@ -150,7 +154,7 @@ internal sealed class RequestTable(
             && applier.Restores.IsOpen(restore.Step.Restore) && self.HasConsensus && self.Raft is { Leader.IsNone: false } raft
             && (pending.SentTo.IsNone || (pending.SentTo == raft.Leader && pending.Term == raft.Term))));
 
-    /// <summary>Returns what a request has achieved when its time is up; <see langword="null"/> for most kinds.</summary>
+    /// <summary>Returns the partial result of a request that has timed out; <see langword="null"/> for most kinds.</summary>
     public ServerReply? PartialResult(PendingRequest pending) => pending switch
     {
         { Join: { } attempt } => discovery.Joining.Conclude(attempt),
@@ -158,7 +162,7 @@ internal sealed class RequestTable(
         _ => null,
     };
 
-    /// <summary>Returns the answer when no leader was found: Nomad's text, with the causes for a caller that asks why.</summary>
+    /// <summary>Returns the no-leader error: Nomad's message, plus the causes if the client requested an explanation.</summary>
     public ErrorReply NoLeaderFor(PendingRequest pending, MonoTime now) =>
         pending.Request is GetAutopilotExplanationRequest && self.IsStarted ? reports.ExplainNoLeader(now) : Callers.NoLeader;
 

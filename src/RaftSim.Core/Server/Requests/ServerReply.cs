@@ -3,36 +3,34 @@ using RaftSim.Raft;
 
 namespace RaftSim.Server;
 
-/// <summary>The one answer to a request: a result, a refusal (nothing was done), or "outcome unknown".</summary>
+/// <summary>The single reply to a request: a result, a refusal (nothing was done), or "outcome unknown".</summary>
 public abstract record ServerReply
 {
     private protected ServerReply() { }
 
     /// <summary>
     /// In replies about settings and records: the <see cref="ClusterState.IndexShift"/>. The HTTP API adds it to their indexes,
-    /// so that those go on growing after a restore into a new cluster.
+    /// so that those stay monotonic after a restore into a new cluster.
     /// </summary>
     internal ulong IndexShift { get; init; }
 }
 
 /// <summary>A command was committed and applied.</summary>
-/// <param name="Index">
-/// The index of its entry; for a repeated command of a session, the index of the entry that was applied.
-/// </param>
-/// <param name="Result">The answer of the state machine.</param>
+/// <param name="Index">The index of its entry; for a retried session command, the index of the entry that was applied.</param>
+/// <param name="Result">The state machine's result.</param>
 public sealed record CommandReply(LogIndex Index, ReadOnlyMemory<byte> Result) : ServerReply;
 
-/// <summary>The state machine's answer to a query.</summary>
-/// <param name="Index">The state machine had applied everything up to this index when it answered.</param>
-/// <param name="Result">The answer.</param>
+/// <summary>The state machine's result for a query.</summary>
+/// <param name="Index">The state machine had applied everything up to this index when it ran the query.</param>
+/// <param name="Result">The result.</param>
 public sealed record QueryReply(LogIndex Index, ReadOnlyMemory<byte> Result) : ServerReply;
 
 /// <summary>A client session was opened.</summary>
-/// <param name="Session">The name of the session: the index of the entry that opened it.</param>
+/// <param name="Session">The session id: the index of the entry that opened it.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SessionReply(LogIndex Session) : ServerReply;
 
-/// <summary>Leadership has moved.</summary>
+/// <summary>Leadership was transferred.</summary>
 /// <param name="From">The server that led before.</param>
 /// <param name="FromAddress">Its address.</param>
 /// <param name="To">The server that leads now; the same one if it was already the leader.</param>
@@ -50,16 +48,16 @@ public sealed record TransferLeadershipReply(
 public sealed record SavedPartReply(
     ulong Save, ulong Part, LogPosition Last, ReadOnlyMemory<byte> Content, bool IsLast, string StateMachine) : ServerReply;
 
-/// <summary>The request was carried out. There is no further result.</summary>
+/// <summary>The request was executed. There is no further result.</summary>
 public sealed record DoneReply : ServerReply;
 
 /// <summary>One server of a Raft configuration, with what is known about it.</summary>
 /// <param name="Id">The Raft id.</param>
 /// <param name="Node">The member name <c>node.region</c>, or <c>(unknown)</c>.</param>
 /// <param name="Address">The Raft address.</param>
-/// <param name="IsLeader">Whether the answering server considers it the leader.</param>
+/// <param name="IsLeader">Whether the responding server considers it the leader.</param>
 /// <param name="Suffrage">Whether it votes.</param>
-/// <param name="RaftProtocol">The protocol version as text, or <c>unknown</c>.</param>
+/// <param name="RaftProtocol">The protocol version as a string, or <c>unknown</c>.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RaftConfigurationServer(
     ServerId Id, string Node, ServerAddress Address, bool IsLeader, Suffrage Suffrage, string RaftProtocol);
@@ -69,9 +67,7 @@ public sealed record RaftConfigurationServer(
 /// <param name="Servers">Its servers, in its order.</param>
 public sealed record RaftConfigurationReply(LogIndex Index, IReadOnlyList<RaftConfigurationServer> Servers) : ServerReply
 {
-    /// <summary>
-    /// The last index that the answering server knew to be committed; 0 if its release does not report it.
-    /// </summary>
+    /// <summary>The responding server's commit index; 0 if its release does not report it.</summary>
     public LogIndex Commit { get; init; }
 
     /// <summary>Servers that autopilot removed because they failed, and that may return.</summary>
@@ -97,17 +93,19 @@ public sealed record AutopilotHealthReply(AutopilotState? State) : ServerReply;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AutopilotExplanationReply(AutopilotExplanation Explanation) : ServerReply
 {
-    /// <summary>The leader's latest commits; <see langword="null"/> if it is simulated, or too old to measure them.</summary>
+    /// <summary>
+    /// The leader's recent commit statistics; <see langword="null"/> if it is simulated, or its release does not measure them.
+    /// </summary>
     internal CommitFigures? Commits { get; init; }
 }
 
-/// <summary>Why a request has no result. The numbers are sent, so they must never change; new ones may be added.</summary>
+/// <summary>Why a request failed. The values are part of the wire format and must never change; new ones may be added.</summary>
 public enum ServerErrorKind : byte
 {
-    /// <summary>The leader refused the request or could not carry it out; the text says why. Nothing was done.</summary>
+    /// <summary>The leader refused the request or could not execute it; the message gives the reason. Nothing was done.</summary>
     Refused = 0,
 
-    /// <summary>No leader was found within the hold time. Nothing was done.</summary>
+    /// <summary>No leader was found within the RPC hold timeout. Nothing was done.</summary>
     NoLeader = 1,
 
     /// <summary>The leader has not committed an entry of its term yet. Nothing was done.</summary>
@@ -116,7 +114,9 @@ public enum ServerErrorKind : byte
     /// <summary>The named server or record does not exist. Nothing was done.</summary>
     NotFound = 3,
 
-    /// <summary>The leader was lost on the way. The request may have been carried out, or may still be.</summary>
+    /// <summary>
+    /// The leader was lost while the request was in flight. The request may have been executed, or may still be.
+    /// </summary>
     OutcomeUnknown = 4,
 
     /// <summary>Too many requests are waiting, or too many sessions are open. Nothing was done.</summary>
@@ -128,15 +128,15 @@ public enum ServerErrorKind : byte
     NotLeader = 6,
 
     /// <summary>
-    /// The client session is not open, or has forgotten the number. This request changed nothing, but if the command
-    /// was sent before, it may have been applied then.
+    /// The client session is not open, or has evicted the result for this sequence number. This request changed nothing, but if
+    /// the command was sent before, it may have been applied then.
     /// </summary>
     SessionGone = 7,
 }
 
 /// <summary>The request has no result.</summary>
 /// <param name="Kind">The kind of failure, and whether anything may have been done.</param>
-/// <param name="Text">The text for the caller, without a prefix.</param>
+/// <param name="Text">The error message for the client, without a prefix.</param>
 /// <param name="Forwarded">Whether the failure came from the leader through another server.</param>
 public sealed record ErrorReply(ServerErrorKind Kind, string Text, bool Forwarded = false) : ServerReply
 {
@@ -146,9 +146,7 @@ public sealed record ErrorReply(ServerErrorKind Kind, string Text, bool Forwarde
 
 /// <summary>Records of the cluster.</summary>
 /// <param name="Index">The index of the entry that last changed any record; 0 for none.</param>
-/// <param name="Records">
-/// The requested records, in the order of their names; <see langword="null"/> if the caller has them already.
-/// </param>
+/// <param name="Records">The requested records, ordered by name; <see langword="null"/> if the client already has them.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RecordsReply(LogIndex Index, IReadOnlyList<ClusterRecord>? Records) : ServerReply
 {

@@ -4,10 +4,10 @@ using RaftSim.Wire;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Identifies one request forever: by the server that accepted it, the incarnation of that server, and a sequence
-/// number. The command in the log carries this identity, so that its origin recognizes the command when it is applied.
+/// Uniquely identifies a request: by the server that accepted it, the incarnation of that server, and a sequence number. The
+/// command in the log carries this identity, so that its origin recognizes the command when it is applied.
 /// </summary>
-/// <param name="Origin">The server that received the request from its caller.</param>
+/// <param name="Origin">The server that received the request from the client.</param>
 /// <param name="Incarnation">A random number chosen when that server started.</param>
 /// <param name="Sequence">1, 2, 3, … within the incarnation.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -19,7 +19,7 @@ public readonly record struct CommandId(ServerId Origin, ulong Incarnation, ulon
     public override int GetHashCode() => unchecked((int)(Prng.Hash(Incarnation, Sequence) >> 32));
 }
 
-/// <summary>A request that an operator or a program can make to a cluster, through any server.</summary>
+/// <summary>A request from an operator or a program to a cluster. Any server accepts it.</summary>
 public abstract record ServerRequest
 {
     private protected ServerRequest() { }
@@ -27,21 +27,19 @@ public abstract record ServerRequest
     /// <summary>Whether the request can change anything.</summary>
     public abstract bool IsWrite { get; }
 
-    /// <summary>
-    /// Whether doing it again changes nothing. Servers then repeat the request freely until they have an answer.
-    /// </summary>
+    /// <summary>Whether the request is idempotent. Servers then retry it until they get a reply.</summary>
     public virtual bool IsRepeatable => !IsWrite;
 
-    /// <summary>Whether the receiving server answers from its own state, however old, without a leader.</summary>
+    /// <summary>Whether this is a stale read: the receiving server serves it from its local state, without a leader.</summary>
     public virtual bool IsStale => false;
 
-    /// <summary>Whether the state machine answers the request, which may take long.</summary>
+    /// <summary>Whether this is a read that the state machine serves, which may be slow.</summary>
     internal bool IsQuestion => this is QueryRequest or SaveSnapshotRequest;
 
     /// <summary>The kind of log entry that the request becomes; <see langword="null"/> if it leaves no entry.</summary>
     internal virtual EntryKind? Entry => IsWrite ? EntryKind.Command : null;
 
-    /// <summary>The <see cref="Announcement.CommandLevel"/> of a leader that knows the request.</summary>
+    /// <summary>The <see cref="Announcement.CommandLevel"/> that a leader needs to support the request.</summary>
     internal virtual int Level => 0;
 
     /// <summary>
@@ -51,7 +49,7 @@ public abstract record ServerRequest
     [EditorBrowsable(EditorBrowsableState.Never)]
     public string? TraceParent { get; init; }
 
-    /// <summary>Returns why every server refuses the request because of its size; <see langword="null"/> if none does.</summary>
+    /// <summary>Returns an error message if the request exceeds the size limit; otherwise <see langword="null"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public string? SizeProblem() => this switch
     {
@@ -62,13 +60,13 @@ public abstract record ServerRequest
     };
 }
 
-/// <summary>Appends a command for the user's state machine. Answer: <see cref="CommandReply"/>.</summary>
+/// <summary>Appends a command for the user's state machine. Reply: <see cref="CommandReply"/>.</summary>
 /// <param name="Payload">The command; at most <see cref="Limits.CommandBytesMax"/> bytes.</param>
 public sealed record ProposeRequest(ReadOnlyMemory<byte> Payload) : ServerRequest
 {
     /// <summary>
-    /// The client session and the number of the command in it. The command is then applied only once, however often and
-    /// through whatever server it is sent. Default: no session.
+    /// The client session and the command's sequence number in it. The command is then applied only once, even if it is retried
+    /// through other servers. Default: no session.
     /// </summary>
     public SessionNumber? Session { get; init; }
 
@@ -85,11 +83,10 @@ public sealed record ProposeRequest(ReadOnlyMemory<byte> Payload) : ServerReques
 }
 
 /// <summary>
-/// Opens a client session, in which commands are numbered. Answer: <see cref="SessionReply"/>. Source: dissertation §6.3.
+/// Opens a client session, in which commands have sequence numbers. Reply: <see cref="SessionReply"/>. Source: dissertation §6.3.
 /// </summary>
 /// <param name="Lifetime">
-/// How long the session may be unused, by session time, before it expires: <see cref="LifetimeMin"/> to
-/// <see cref="LifetimeMax"/>.
+/// The idle timeout of the session, in session time: <see cref="LifetimeMin"/> to <see cref="LifetimeMax"/>.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record OpenSessionRequest(Duration Lifetime) : ServerRequest
@@ -107,9 +104,9 @@ public sealed record OpenSessionRequest(Duration Lifetime) : ServerRequest
     public override bool IsWrite => true;
 }
 
-/// <summary>Keeps a client session open. Answer: <see cref="DoneReply"/>.</summary>
+/// <summary>A keep-alive for a client session. Reply: <see cref="DoneReply"/>.</summary>
 /// <param name="Session">The session.</param>
-/// <param name="OldestOpen">Answers to lower numbers are forgotten, as with a command; 0 changes nothing.</param>
+/// <param name="OldestOpen">Cached results for lower sequence numbers are evicted, as with a command; 0 changes nothing.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record KeepSessionRequest(LogIndex Session, ulong OldestOpen = 0) : ServerRequest
 {
@@ -120,7 +117,7 @@ public sealed record KeepSessionRequest(LogIndex Session, ulong OldestOpen = 0) 
     public override bool IsRepeatable => true;
 }
 
-/// <summary>Ends a client session, if it is open. Answer: <see cref="DoneReply"/>.</summary>
+/// <summary>Ends a client session, if it is open. Reply: <see cref="DoneReply"/>.</summary>
 /// <param name="Session">The session.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CloseSessionRequest(LogIndex Session) : ServerRequest
@@ -132,8 +129,8 @@ public sealed record CloseSessionRequest(LogIndex Session) : ServerRequest
     public override bool IsRepeatable => true;
 }
 
-/// <summary>Reads the Raft configuration. Answer: <see cref="RaftConfigurationReply"/>.</summary>
-/// <param name="Stale">Whether to answer locally, even without a leader.</param>
+/// <summary>Reads the Raft configuration. Reply: <see cref="RaftConfigurationReply"/>.</summary>
+/// <param name="Stale">Whether to read the local state, even without a leader.</param>
 public sealed record GetRaftConfigurationRequest(bool Stale) : ServerRequest
 {
     /// <inheritdoc/>
@@ -143,14 +140,14 @@ public sealed record GetRaftConfigurationRequest(bool Stale) : ServerRequest
     public override bool IsStale => Stale;
 }
 
-/// <summary>Removes a server from the Raft configuration, by id or by address. Answer: <see cref="DoneReply"/>.</summary>
+/// <summary>Removes a server from the Raft configuration, by id or by address. Reply: <see cref="DoneReply"/>.</summary>
 /// <param name="Id">The id; <see langword="null"/> if the address is given. If it is empty, no server is found.</param>
 /// <param name="Address">The address; <see langword="null"/> if the id is given. May be empty.</param>
 public sealed record RemoveServerRequest(string? Id, string? Address) : ServerRequest
 {
     /// <summary>
-    /// Whether to refuse the request while the server answers the leader. A leader of a release that does not know this
-    /// setting removes the server anyway.
+    /// Whether to reject the request while the server still responds to the leader. A leader on a release without this setting
+    /// removes the server anyway.
     /// </summary>
     public bool OnlyFailed { get; init; }
 
@@ -160,8 +157,8 @@ public sealed record RemoveServerRequest(string? Id, string? Address) : ServerRe
     internal override EntryKind? Entry => EntryKind.Configuration;
 }
 
-/// <summary>Reads the autopilot configuration. Answer: <see cref="AutopilotConfigReply"/>.</summary>
-/// <param name="Stale">Whether to answer locally, even without a leader.</param>
+/// <summary>Reads the autopilot configuration. Reply: <see cref="AutopilotConfigReply"/>.</summary>
+/// <param name="Stale">Whether to read the local state, even without a leader.</param>
 public sealed record GetAutopilotConfigRequest(bool Stale) : ServerRequest
 {
     /// <inheritdoc/>
@@ -171,7 +168,7 @@ public sealed record GetAutopilotConfigRequest(bool Stale) : ServerRequest
     public override bool IsStale => Stale;
 }
 
-/// <summary>Replaces the autopilot configuration. Answer: <see cref="SetAutopilotConfigReply"/>.</summary>
+/// <summary>Replaces the autopilot configuration. Reply: <see cref="SetAutopilotConfigReply"/>.</summary>
 /// <param name="Config">The complete new configuration.</param>
 /// <param name="Cas">Apply only if a configuration exists and this is its ModifyIndex; <see langword="null"/>: always.</param>
 public sealed record SetAutopilotConfigRequest(AutopilotConfig Config, ulong? Cas) : ServerRequest
@@ -183,7 +180,7 @@ public sealed record SetAutopilotConfigRequest(AutopilotConfig Config, ulong? Ca
     public override bool IsWrite => true;
 }
 
-/// <summary>Reads the leader's autopilot state. Answer: <see cref="AutopilotHealthReply"/>.</summary>
+/// <summary>Reads the leader's autopilot state. Reply: <see cref="AutopilotHealthReply"/>.</summary>
 public sealed record GetAutopilotHealthRequest : ServerRequest
 {
     /// <inheritdoc/>
@@ -191,7 +188,7 @@ public sealed record GetAutopilotHealthRequest : ServerRequest
 }
 
 /// <summary>
-/// Asks the leader's autopilot to explain the current situation. Answer: <see cref="AutopilotExplanationReply"/>.
+/// Asks the leader's autopilot to explain the current situation. Reply: <see cref="AutopilotExplanationReply"/>.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record GetAutopilotExplanationRequest : ServerRequest
@@ -201,10 +198,10 @@ public sealed record GetAutopilotExplanationRequest : ServerRequest
 }
 
 /// <summary>
-/// Moves leadership to another voter, given by id or by address. If neither is given, the voter with the most complete
-/// log is chosen. Answer: <see cref="TransferLeadershipReply"/>. Source: dissertation §3.10.
+/// Transfers leadership to another voter, given by id or by address. If neither is given, the voter with the most up-to-date log
+/// is chosen. Reply: <see cref="TransferLeadershipReply"/>. Source: dissertation §3.10.
 /// </summary>
-/// <param name="Id">The id of the server that is to lead; <see langword="null"/> if it is not given by id.</param>
+/// <param name="Id">The id of the target server; <see langword="null"/> if it is not given by id.</param>
 /// <param name="Address">Its address; <see langword="null"/> if it is not given by address.</param>
 public sealed record TransferLeadershipRequest(string? Id, string? Address) : ServerRequest
 {
@@ -215,21 +212,21 @@ public sealed record TransferLeadershipRequest(string? Id, string? Address) : Se
 }
 
 /// <summary>
-/// Queries the user's state machine. Unless it is stale, the answer is linearizable: it reflects every command that was
-/// answered before the query was made. Answer: <see cref="QueryReply"/>. Source: dissertation §6.4.
+/// Queries the user's state machine. Unless it is stale, the read is linearizable: it reflects every command that was
+/// acknowledged before the query was sent. Reply: <see cref="QueryReply"/>. Source: dissertation §6.4.
 /// </summary>
 /// <param name="Query">
 /// The query, in the state machine's own format; at most <see cref="Limits.CommandBytesMax"/> bytes.
 /// </param>
 /// <param name="Stale">
-/// Whether to query the receiving server's own state machine, however old its state, even without a leader.
+/// Whether to query the receiving server's local state machine, which may be stale, even without a leader.
 /// </param>
 public sealed record QueryRequest(ReadOnlyMemory<byte> Query, bool Stale = false) : ServerRequest
 {
-    /// <summary>Whether the follower that has forwarded the query prefers a read index to the answer.</summary>
+    /// <summary>Whether the follower that has forwarded the query prefers a read index to the result.</summary>
     internal bool TakesReadIndex { get; init; }
 
-    /// <summary>Returns whether the caller no longer waits. Any thread may call it. It is not sent to other servers.</summary>
+    /// <summary>Returns whether the client has stopped waiting. Thread-safe. It is not sent to other servers.</summary>
     internal Func<bool>? IsAbandoned { get; init; }
 
     /// <inheritdoc/>
@@ -240,13 +237,12 @@ public sealed record QueryRequest(ReadOnlyMemory<byte> Query, bool Stale = false
 }
 
 /// <summary>
-/// Reads a copy of the whole replicated state, part by part. Unless it is stale, the copy is the leader's and contains
-/// every write that was answered before this request. A copy that is not read further is dropped after 30 s. Answer:
-/// <see cref="SavedPartReply"/>.
+/// Reads a copy of the whole replicated state, part by part. Unless it is stale, the copy is the leader's and contains every
+/// write that was acknowledged before this request. An idle copy expires after 30 s. Reply: <see cref="SavedPartReply"/>.
 /// </summary>
-/// <param name="Stale">Whether to copy the receiving server's own state, however old, even without a leader.</param>
+/// <param name="Stale">Whether to copy the receiving server's local state, which may be stale, even without a leader.</param>
 /// <param name="Save">
-/// The copy, by the <see cref="SavedPartReply.Save"/> of its first part. 0 creates a copy and reads its first part.
+/// The id of the copy: the <see cref="SavedPartReply.Save"/> of its first part. 0 creates a copy and reads its first part.
 /// </param>
 /// <param name="Part">The number of the part, from 0: the next part, or the last one again.</param>
 public sealed record SaveSnapshotRequest(bool Stale, ulong Save = 0, ulong Part = 0) : ServerRequest
@@ -261,10 +257,9 @@ public sealed record SaveSnapshotRequest(bool Stale, ulong Save = 0, ulong Part 
 }
 
 /// <summary>
-/// Takes one step of replacing the replicated state with a saved one. Nothing changes before
-/// <see cref="RestoreVerb.Commit"/>, which replaces the state on every server at once. The Raft membership and the
-/// client sessions stay. A change of the leader ends a restore, and so does a pause of 30 s. Answer:
-/// <see cref="CommandReply"/>; the index in the first answer names the restore.
+/// Executes one step of replacing the replicated state with a saved one. Nothing changes before <see cref="RestoreVerb.Commit"/>,
+/// which atomically replaces the state on every server. The Raft membership and the client sessions are kept. A leader change or
+/// 30 s of inactivity aborts the restore. Reply: <see cref="CommandReply"/>; the index in the first reply identifies the restore.
 /// </summary>
 /// <param name="Step">The step.</param>
 /// <param name="Payload">
@@ -282,20 +277,20 @@ public sealed record RestoreSnapshotRequest(RestoreStep Step, ReadOnlyMemory<byt
     internal override int Level => IsLarge ? ClusterCommand.ClockLevel : ClusterCommand.Level;
 }
 
-/// <summary>Reads records of the cluster. Answer: <see cref="RecordsReply"/>.</summary>
-/// <param name="Prefix">The beginning of the records' names.</param>
-/// <param name="Stale">Whether to answer locally, even without a leader.</param>
+/// <summary>Reads cluster records. Reply: <see cref="RecordsReply"/>.</summary>
+/// <param name="Prefix">The prefix of the record names.</param>
+/// <param name="Stale">Whether to read the local state, even without a leader.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record GetRecordsRequest(string Prefix, bool Stale = false) : ServerRequest
 {
     /// <summary>
-    /// The <see cref="RecordsReply.Index"/> of an answer that the caller already has. If nothing has changed since, the
-    /// records are not sent again. Default: none.
+    /// The <see cref="RecordsReply.Index"/> of a reply that the client already has. If nothing has changed since, the records are
+    /// not sent again. Default: none.
     /// </summary>
     public LogIndex Known { get; init; }
 
     /// <summary>
-    /// Whether the records that have changed since <see cref="Known"/> are enough. A server that no longer knows which have
+    /// Whether to return only the records that have changed since <see cref="Known"/>. A server that no longer knows which have
     /// changed sends all: see <see cref="RecordsReply.Deleted"/>. Default: no.
     /// </summary>
     public bool OnlyChanges { get; init; }
@@ -309,7 +304,7 @@ public sealed record GetRecordsRequest(string Prefix, bool Stale = false) : Serv
     internal override int Level => ClusterCommand.Level;
 }
 
-/// <summary>Writes or deletes records of the cluster, all or none. Answer: <see cref="WriteRecordsReply"/>.</summary>
+/// <summary>Atomically writes or deletes cluster records. Reply: <see cref="WriteRecordsReply"/>.</summary>
 /// <param name="Writes">The writes; each name occurs only once. At most <see cref="Limits.CommandBytesMax"/> bytes.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record WriteRecordsRequest(IReadOnlyList<RecordWrite> Writes) : ServerRequest

@@ -4,14 +4,14 @@ using System.Text;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Names one call of the state machine that is left out because it throws. Its text is a value of
-/// <see cref="ServerOptions.SkipCommands"/>, and is also what is sent and stored.
+/// Identifies a state machine call that is skipped because it throws. Its string form is used in
+/// <see cref="ServerOptions.SkipCommands"/>, on the wire and in storage.
 /// </summary>
 /// <param name="Index">The index of the entry in Raft's log.</param>
-/// <param name="Check">Distinguishes the entry from all others at that index, such as those of other clusters.</param>
+/// <param name="Check">A checksum that distinguishes the entry from others at that index, such as in other clusters.</param>
 /// <param name="WakeAt">
-/// The <see cref="IStateMachine.WakeAt"/> for which the state machine is not woken from this entry on;
-/// <see langword="null"/> if the entry's command is left out.
+/// The <see cref="IStateMachine.WakeAt"/> whose Wake call is skipped from this entry on; <see langword="null"/> if the entry's
+/// command is skipped.
 /// </param>
 internal readonly record struct Skip(LogIndex Index, uint Check, TimeSpan? WakeAt)
 {
@@ -27,7 +27,7 @@ internal readonly record struct Skip(LogIndex Index, uint Check, TimeSpan? WakeA
 
     public static string Join(IEnumerable<Skip> skips) => string.Join(',', skips);
 
-    /// <summary>Reads the text of <see cref="Join"/>; <see langword="null"/> if it is invalid.</summary>
+    /// <summary>Parses the output of <see cref="Join"/>; <see langword="null"/> if it is invalid.</summary>
     public static Skip[]? Split(string? text)
     {
         List<Skip> skips = [];
@@ -56,7 +56,7 @@ internal readonly record struct Skip(LogIndex Index, uint Check, TimeSpan? WakeA
                 : null;
     }
 
-    /// <summary>Whether the command of an entry is left out.</summary>
+    /// <summary>Whether the entry's command is skipped.</summary>
     public static bool OmitsCommand(in AppliedEntry entry)
     {
         foreach (Skip skip in entry.Skips ?? [])
@@ -70,7 +70,7 @@ internal readonly record struct Skip(LogIndex Index, uint Check, TimeSpan? WakeA
         return false;
     }
 
-    /// <summary>Returns the time at which a state machine wants to be woken, unless that call is left out at an entry.</summary>
+    /// <summary>Returns the state machine's wake-up time; null if that Wake call is skipped as of this entry.</summary>
     public static TimeSpan? DueAt(in AppliedEntry entry, TimeSpan? wakeAt)
     {
         foreach (Skip skip in entry.Skips ?? [])

@@ -3,12 +3,13 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Decides about the skip for which this server waits. The leader proposes it when every server of the configuration waits for
-/// it, so that none has applied the command, and all know the new entry. If one has applied it, this server stops.
+/// Reaches agreement on the skip that this server is waiting for. The leader proposes it once every configured server is waiting
+/// for it, which proves that none has applied the command and that all support the new entry. If one has applied the command,
+/// this server stops.
 /// </summary>
 /// <remarks>
-/// A leader with a state on disk can take no snapshot while it waits. So a server that needs one to get as far as the command
-/// need not wait for the skip: it cannot have applied the command, and its snapshot will list the skip.
+/// A leader with on-disk state cannot take a snapshot while it waits. So a server that needs a snapshot to reach the command
+/// counts as agreeing: it cannot have applied the command, and its snapshot will list the skip.
 /// </remarks>
 internal sealed class SkipAgreement(
     ThisServer self, Reporter events, Identities identities, MemberDirectory members, Shutdown shutdown, SkipGate gate,
@@ -17,7 +18,7 @@ internal sealed class SkipAgreement(
     private (Term Term, Skip Skip) _proposed;
     private Skip? _asked;
 
-    /// <summary>When the other servers are asked again.</summary>
+    /// <summary>When to poll the other servers again.</summary>
     public MonoTime NextDeadline { get; private set; } = MonoTime.Never;
 
     /// <summary>Handles the announcement of another server.</summary>
@@ -32,7 +33,7 @@ internal sealed class SkipAgreement(
         }
     }
 
-    /// <summary>Does what is due. Returns whether that may have produced new output of the consensus.</summary>
+    /// <summary>Runs pending work. Returns whether the consensus engine may have new output.</summary>
     public bool Advance(MonoTime now)
     {
         gate.Release();
@@ -51,7 +52,7 @@ internal sealed class SkipAgreement(
         return SeekAgreement(skip, now);
     }
 
-    // A method of its own, because its closure would otherwise be allocated in every round.
+    // A separate method, because its closure would otherwise be allocated in every round.
     private bool SeekAgreement(Skip skip, MonoTime now)
     {
         List<ConfiguredServer> others = [.. self.Raft.Configuration.Servers.ToArray().Where(server => server.Id != self.Id)];

@@ -1,15 +1,15 @@
 namespace RaftSim.Server;
 
-// What could break, and why it does not:
-// 1. Replicas differ, because only some skip. A setting never skips anything: it makes its server wait. Only a committed
-//    SkipCommand does, which a server learns from its log, from a snapshot or from another server.
-// 2. A server applies the command before it learns that. It stops when it reaches the SkipCommand, so no snapshot of that state
-//    ends after it. A snapshot lists the skips that its state has obeyed, so a server that loads an earlier one stops, too.
-// 3. A snapshot obeys a skip that it does not list. None is begun while entries wait here.
+// Safety argument (each hazard, then what prevents it):
+// 1. Replicas diverge because only some skip. The setting never skips anything; it only makes its server wait. Only a committed
+//    SkipCommand skips, and a server learns of it from its log, a snapshot or a peer.
+// 2. A server applies the command before it learns of the skip. It stops on reaching the SkipCommand, so no snapshot of that
+//    state extends past it. A snapshot lists the skips that its state honored, so a server that loads an earlier one stops too.
+// 3. A snapshot honors a skip that it does not list. No snapshot starts while entries are queued here.
 
 /// <summary>
-/// Passes entries to the apply stage, marked with the calls of the state machine to leave out. While that is undecided for an
-/// entry, everything from there on waits, as it would after a slow command.
+/// Forwards entries to the apply stage, tagged with the state machine calls to skip. An entry with an undecided skip blocks
+/// everything after it, as a slow command would.
 /// </summary>
 internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage stage) : IApplyStage
 {
@@ -18,7 +18,7 @@ internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage sta
     private readonly Queue<Job> _jobs = new();
     private readonly List<Skip> _wanted = [.. Skip.Split(self.Options.SkipCommands)!.Distinct().OrderBy(skip => skip.Index)];
 
-    // Skips that other servers call agreed. One counts only when its entry arrives, because the sender may be of another cluster.
+    // Skips that peers report as agreed. Each counts only once its entry arrives, as the peer may be in another cluster.
     private readonly List<Skip> _heard = [];
     private LogIndex _passed;
 
@@ -31,7 +31,7 @@ internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage sta
     /// <summary>Why the server must stop. Nothing is applied after that.</summary>
     public string? Failure { get; private set; }
 
-    /// <summary>Whether something waits here.</summary>
+    /// <summary>Whether any work is queued.</summary>
     public bool IsHolding => _jobs.Count > 0;
 
     private SkipState State => self.Skips;
@@ -68,7 +68,7 @@ internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage sta
         }
     }
 
-    /// <summary>Passes on everything up to the first entry that is not decided.</summary>
+    /// <summary>Forwards all work up to the first entry with an undecided skip.</summary>
     public void Release()
     {
         if (Failure is not null || self.Raft.IsReplaying)
@@ -114,7 +114,7 @@ internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage sta
             $"{skip.What} is skipped, as all servers have agreed");
     }
 
-    /// <summary>Continues from a snapshot.</summary>
+    /// <summary>Resumes from a snapshot, given the skips that its state honored.</summary>
     public void Restore(Skip[] obeyed, LogIndex last)
     {
         foreach (Skip ignored in State.Agreed.Where(skip => skip.Index <= last && !obeyed.Contains(skip)))
@@ -126,7 +126,7 @@ internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage sta
         _passed = last;
     }
 
-    /// <summary>Notes the skips that another server knows to be agreed.</summary>
+    /// <summary>Records the skips that a peer reports as agreed.</summary>
     public void Hear(Skip[] agreed)
     {
         foreach (Skip skip in agreed)
@@ -151,7 +151,7 @@ internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage sta
         return false;
     }
 
-    // Separate methods, so that nothing is allocated unless something is held.
+    // Separate methods, so that nothing is allocated unless work is deferred.
     private void Hold(ulong number, QueryRequest query) =>
         _jobs.Enqueue(new Job(default, default, () => stage.Query(number, query)));
 
@@ -189,7 +189,7 @@ internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage sta
             _heard.RemoveAll(skip => skip.Index <= _passed);
         }
 
-        // A value beyond the log is kept, because this server may only be behind.
+        // A skip past the end of the log is kept, because this server may just be lagging.
         for (int i = _wanted.Count - 1; i >= 0; i--)
         {
             Skip skip = _wanted[i];
@@ -211,6 +211,6 @@ internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage sta
         + $"start it with the setting {self.Options.SkipSetting}={Skip.Join(State.Agreed.Union([skip]))}, "
         + "and empty its data folder if it stops again";
 
-    // Entries to apply, or a call of the stage that must keep its place among them.
+    // Entries to apply, or another call to the apply stage that must stay ordered with them.
     private readonly record struct Job(ReadOnlyMemory<AppliedEntry> Entries, LogIndex Through, Action? Other);
 }

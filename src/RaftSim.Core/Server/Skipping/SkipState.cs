@@ -4,12 +4,12 @@ namespace RaftSim.Server;
 internal sealed class SkipState
 {
     /// <summary>
-    /// The skips that the cluster has committed, as far as this server knows. Its state machine has obeyed each one that it has
-    /// reached. The array is replaced, never changed.
+    /// The skips that the cluster has committed, as far as this server knows. Its state machine has honored each one that it has
+    /// reached. The array is replaced, never mutated.
     /// </summary>
     public Skip[] Agreed { get; set; } = [];
 
-    /// <summary>The skip from this server's settings before which its state machine waits, if any.</summary>
+    /// <summary>The configured skip on which this server's state machine is blocked, if any.</summary>
     public Skip? Awaited { get; set; }
 
     /// <summary>The skips in the log that this server has not reached.</summary>

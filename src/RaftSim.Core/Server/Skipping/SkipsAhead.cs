@@ -4,8 +4,8 @@ using RaftSim.Wire;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Finds agreed skips in the part of the log that has not been handed out. Only a few entries wait for the state machine at a
-/// time, so a <see cref="SkipCommand"/> would otherwise be stuck after the command that it skips.
+/// Finds agreed skips in the part of the log that has not been delivered for applying. Only a few entries are queued for the
+/// state machine at a time, so a <see cref="SkipCommand"/> would otherwise be stuck behind the command that it skips.
 /// </summary>
 internal sealed class SkipsAhead
 {
@@ -15,11 +15,11 @@ internal sealed class SkipsAhead
     public static bool IsSkip(EntryKind kind, ReadOnlySpan<byte> payload) =>
         kind == EntryKind.Command && CommandWire.IsSkip(payload);
 
-    /// <summary>Looks at the entries of a log that was just opened.</summary>
+    /// <summary>Scans the entries of a log that was just opened.</summary>
     public void Note(RecoveredState recovered) =>
         _entries.AddRange(recovered.Loaded.Where(static entry => IsSkip(entry.Kind, entry.Payload.Span)));
 
-    /// <summary>Looks at the entries of a batch.</summary>
+    /// <summary>Scans the entries of a batch.</summary>
     public void Note(in LogBatch batch)
     {
         foreach (ReadOnlyMemory<LogEntry> slice in batch.Entries.Span)
@@ -34,7 +34,7 @@ internal sealed class SkipsAhead
         }
     }
 
-    /// <summary>Takes the skips that were committed since the last call.</summary>
+    /// <summary>Removes and returns the skips that were committed since the last call.</summary>
     public Skip[] TakeCommitted(IConsensus raft)
     {
         Skip[] committed = [];
@@ -46,7 +46,7 @@ internal sealed class SkipsAhead
                 continue;
             }
 
-            // Another entry may have replaced it.
+            // The entry may have been overwritten.
             _entries.RemoveAt(i);
             if (entry.Index > raft.LogStart.Index && raft.IsOfTerm(entry.Index, entry.Term))
             {

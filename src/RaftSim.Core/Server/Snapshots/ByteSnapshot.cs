@@ -11,13 +11,13 @@ public static class ByteSnapshot
     /// <summary>For <see cref="IStateMachine.Capture"/>: the whole state, which must not change any more.</summary>
     public static ISnapshotSource Of(ReadOnlyMemory<byte> state) => new Source(state);
 
-    /// <summary>For <see cref="IStateMachine.BeginRestore"/>: collects a state and lets it replace the present one.</summary>
-    /// <typeparam name="TState">What the state machine holds its state in.</typeparam>
+    /// <summary>For <see cref="IStateMachine.BeginRestore"/>: buffers a snapshot, then replaces the current state.</summary>
+    /// <typeparam name="TState">The type of the state.</typeparam>
     /// <param name="read">
-    /// Makes a new state from the bytes, and changes nothing. What it throws rejects an operator's archive; see
+    /// Deserializes a new state, without side effects. An exception rejects an operator's archive; see
     /// <see cref="ISnapshotSink.Verify"/>.
     /// </param>
-    /// <param name="replace">Puts the new state in place of the present one.</param>
+    /// <param name="replace">Replaces the current state with the new one.</param>
     public static ISnapshotSink Into<TState>(Func<ReadOnlyMemory<byte>, TState> read, Action<TState> replace)
     {
         ArgumentNullException.ThrowIfNull(read);

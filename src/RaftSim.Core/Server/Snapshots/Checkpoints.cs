@@ -1,20 +1,20 @@
 namespace RaftSim.Server;
 
-// What could break, and why it does not:
-// 1. A command is lost or applied twice. The state changes on disk only with the checkpoint that names its last entry, also in a
-//    restore, and a start continues from that entry. Sessions, cluster time and checksum are in the same checkpoint.
-// 2. The state includes an entry that is later replaced. Only committed entries are applied, and only when the server's own
-//    log has them. Release 0.2.0 did not wait for that: its log restarts after the checkpoint, as after a fetched snapshot.
-// 3. A start finds half of an operator's restore. No checkpoint is made between its first step and its last.
-// 4. A state that a failed call has left behind is stored. Every such failure ends the apply stage, with all that it has queued.
+// Safety argument (each hazard, then what prevents it):
+// 1. A command is lost or applied twice. The on-disk state changes only atomically with the checkpoint of its last entry, even in
+//    a restore, and startup resumes from that entry. Sessions, cluster time and checksum are in the same checkpoint.
+// 2. The state includes an entry that is later overwritten. Entries are applied only once they are committed and in the local
+//    log. Release 0.2.0 did not wait for the latter: its log restarts after the checkpoint, as after a fetched snapshot.
+// 3. Startup finds a half-finished operator restore. No checkpoint is taken between its first and last step.
+// 4. The state left by a failed call is persisted. Any such failure stops the apply stage and discards its queue.
 
-/// <summary>Decides when a state on disk is persisted, and knows how far it is durable.</summary>
+/// <summary>Schedules checkpoints of an on-disk state machine and tracks the latest durable one.</summary>
 internal sealed class Checkpoints(ThisServer self, Identities identities, Shutdown shutdown, Applier applier, IApplyStage apply)
 {
-    // This bounds the transaction of the state machine, and what a restart applies again.
+    // Bounds the size of the state machine's transaction and the replay after a restart.
     private const long BytesMax = 8 << 20;
 
-    // Sessions can make a checkpoint large. Each of these steps delays the next one by another period.
+    // Sessions can make a checkpoint large. Each multiple of this size delays the next one by another period.
     private const int SizeStep = 256 << 10;
 
     private static readonly Duration _period = Duration.Seconds(1);
@@ -30,15 +30,15 @@ internal sealed class Checkpoints(ThisServer self, Identities identities, Shutdo
     /// <summary>The latest checkpoint that is known to be durable; <see langword="null"/> for none.</summary>
     public Mark? Durable { get; private set; }
 
-    /// <summary>Whether the state can be stored as it is now. Always true for a state in memory.</summary>
+    /// <summary>Whether the current state can be persisted. Always true for an in-memory state.</summary>
     public bool IsPossible => !self.HasStateOnDisk || applier.Restores.Current is null;
 
     public MonoTime NextDeadline { get; private set; } = MonoTime.Never;
 
-    /// <summary>At the start: continues from the checkpoint that the state machine has returned.</summary>
+    /// <summary>At startup: resumes from the checkpoint that the state machine has returned.</summary>
     public void Recover(StateCheckpoint checkpoint) => (Durable, _latest) = (new(checkpoint, 0), (checkpoint.Last.Index, 0));
 
-    /// <summary>Persists the state if it is time to, or asks whether it has become durable.</summary>
+    /// <summary>Persists the state if a checkpoint is due, or polls whether earlier ones have become durable.</summary>
     public void DoWhatIsDue(MonoTime now)
     {
         NextDeadline = MonoTime.Never;
@@ -73,7 +73,7 @@ internal sealed class Checkpoints(ThisServer self, Identities identities, Shutdo
         }
     }
 
-    /// <summary>Persists a state on disk after everything that it was given. <see cref="IsPossible"/> must hold.</summary>
+    /// <summary>Persists the on-disk state after all submitted entries. <see cref="IsPossible"/> must hold.</summary>
     public void Persist()
     {
         if (applier.DescribeCheckpoint() is { } checkpoint)
@@ -84,7 +84,7 @@ internal sealed class Checkpoints(ThisServer self, Identities identities, Shutdo
         }
     }
 
-    /// <summary>Handles the end of a step in the apply stage; false if it belongs to something else.</summary>
+    /// <summary>Handles the completion of a step in the apply stage; false if it belongs to something else.</summary>
     public bool TryHandleStep(ulong number, SnapshotOpResult result)
     {
         if (!_underWay.Remove(number))
@@ -102,7 +102,7 @@ internal sealed class Checkpoints(ThisServer self, Identities identities, Shutdo
         return true;
     }
 
-    // A checkpoint waits for as many bytes as it has itself, so that it at most doubles what is written.
+    // Requires at least a checkpoint's size in new log bytes, which caps the write amplification at 2.
     private bool IsMuch()
     {
         long bytes = applier.BytesCommitted - _latest.Bytes;

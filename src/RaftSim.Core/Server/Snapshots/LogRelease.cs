@@ -3,42 +3,43 @@ using RaftSim.Storage;
 
 namespace RaftSim.Server;
 
-// What could break, and why it does not:
-// 1. Entries are dropped that the state on disk lacks. The consensus drops only what a stored snapshot covers. A stub is written
-//    only for a durable checkpoint, and a whole snapshot is replaced only by one that reaches as far.
-// 2. A state that was lost or replaced by an older copy is used. It must reach the stub, or the server does not start.
-// 3. Another server receives a stub. Only a snapshot that this run has taken or fetched is sent.
-// 4. A follower never catches up. The snapshot and the log after it are kept until the follower has them, unless that log costs
-//    more than two snapshots and the disk is short of space.
-// 5. The stored log begins after the stored snapshot, which tools report as damage. If a start finds the state ahead of the log,
-//    the log is not written until the stub is. That stub waits for nothing that needs more entries, such as the end of a restore.
+// Safety argument (each hazard, then what prevents it):
+// 1. Compaction drops entries that the on-disk state lacks. The engine compacts only what a stored snapshot covers. A stub is
+//    written only for a durable checkpoint, and a full snapshot is replaced only by one with at least the same index.
+// 2. A lost or rolled-back state is used. The state must reach the stub's index, or the server does not start.
+// 3. A peer receives a stub. Only a snapshot taken or fetched since the last startup is sent.
+// 4. A follower never catches up. The snapshot and the log after it are retained until the follower has them, unless that log is
+//    larger than two snapshots and the disk is low on space.
+// 5. There is a gap between the stored snapshot and the stored log, which tools report as corruption. If startup finds the state
+//    ahead of the log, the log is not written until the stub is. That stub never waits for anything that needs more entries, such
+//    as the end of a restore.
 
 /// <summary>
-/// Decides which snapshot a server with a state on disk stores. Usually that is a stub, which has only the cluster's own state
-/// and lets the consensus drop its log. A whole snapshot is taken when another server asks for one.
+/// Drives log compaction for an on-disk state machine. Usually it stores a stub: a snapshot with only the manifest, which lets
+/// the consensus engine compact its log. A full snapshot is taken when a peer requests one.
 /// </summary>
 internal sealed class LogRelease(
     ThisServer self, Reporter events, Applier applier, Checkpoints checkpoints, SnapshotTaker taker, SnapshotSender sender,
     SnapshotSchedule schedule, SnapshotStore store)
 {
-    // The stub to write once all followers have reached it. It does not move on, so that they can.
+    // The stub to write once all followers have reached it. It stays fixed, so that they can catch up with it.
     private Checkpoints.Mark? _next;
     private MonoTime _lookAt;
 
-    // Whether the snapshot that is being taken is for another server, and until when that server may take to ask for it.
+    // Whether the snapshot in progress is for a peer, and the deadline for that peer to request it.
     private bool _isForOther;
     private MonoTime _awaitedUntil;
 
-    // The bytes committed before the stored snapshot, and the size of the latest whole one.
+    // The bytes committed before the stored snapshot, and the size of the latest full snapshot.
     private long _storedAt;
     private long _wholeBytes;
 
-    // A start continues from a checkpoint, and does not know how much of the log is before it.
+    // Startup resumes from a checkpoint without knowing how much of the log precedes it.
     private LogIndex? _startedAt;
 
     private LogIndex StoredEnd => store.Current?.Last.Index ?? LogIndex.Zero;
 
-    /// <summary>Begins to write what is due. Nothing else may be using the store.</summary>
+    /// <summary>Starts a stub or a full snapshot if one is due. The store must be idle.</summary>
     public void BeginIfDue(MonoTime now)
     {
         _startedAt ??= self.Raft.SnapshotEnd.Index;
@@ -70,7 +71,7 @@ internal sealed class LogRelease(
         }
     }
 
-    /// <summary>Notes that the store has finished a snapshot.</summary>
+    /// <summary>Records that the store has finished a snapshot.</summary>
     public void NoteStored(MonoTime now)
     {
         if (store.Current is { } current && current.Id != taker.Stub)

@@ -3,7 +3,7 @@ using RaftSim.Wire;
 
 namespace RaftSim.Server;
 
-/// <summary>Reads the state of the cluster first, then the client sessions and the state machine.</summary>
+/// <summary>A snapshot source that yields the cluster state first, then the client sessions and the state machine.</summary>
 internal sealed class ReplicatedSource(ReadOnlyMemory<byte> prefix, ISnapshotSource inner) : ISnapshotSource
 {
     private ReadOnlyMemory<byte> _prefix = prefix;
@@ -25,8 +25,8 @@ internal sealed class ReplicatedSource(ReadOnlyMemory<byte> prefix, ISnapshotSou
 }
 
 /// <summary>
-/// Restores the whole replicated state from a snapshot, in pieces of any size. <see cref="Write"/> and
-/// <see cref="Commit"/> throw <see cref="InvariantException"/> if the content is damaged or truncated.
+/// Restores the whole replicated state from a snapshot, in pieces of any size. <see cref="Write"/> and <see cref="Commit"/> throw
+/// <see cref="InvariantException"/> if the content is corrupt or truncated.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReplicatedRestore : ISnapshotSink

@@ -1,17 +1,17 @@
 namespace RaftSim.Server;
 
-/// <summary>Decides whether a disk has room for an operator's restore.</summary>
+/// <summary>Checks that there is enough free disk space for an operator's restore.</summary>
 internal static class RestoreSpace
 {
-    // What stays free for the log and for other programs. A smaller file needs no more than its own size.
+    // Space reserved for the log and other programs. A smaller file reserves only its own size.
     private const long ReserveBytes = 256 << 20;
 
-    /// <summary>Returns how much must stay free after a file of a size is written.</summary>
+    /// <summary>Returns the space that must remain free after writing a file of this size.</summary>
     public static long ReserveFor(long bytes) => Math.Min(bytes, ReserveBytes);
 
     /// <summary>
-    /// Returns why a server cannot restore a state, which it holds in its log and then once more as its new state. Returns
-    /// <see langword="null"/> if it can, or if its free space is not known.
+    /// Returns an error message if there is no space to store the state twice: in the log and as the new state. Returns
+    /// <see langword="null"/> if there is, or if the free space is unknown.
     /// </summary>
     public static string? Problem(string server, long stateBytes, long? freeBytes)
     {

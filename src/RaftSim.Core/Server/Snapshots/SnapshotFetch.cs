@@ -3,18 +3,18 @@ using RaftSim.Storage;
 namespace RaftSim.Server;
 
 /// <summary>
-/// A snapshot that is being fetched. It decides which chunks to request, and which one to write next. A chunk that has
-/// arrived is not requested again, even if another server has to send the rest. At most <see cref="WindowBytes"/> or
-/// <see cref="WindowChunks"/> are under way or wait to be written.
+/// The sliding window of one snapshot download: which chunks to request, and which to write next. A chunk that has arrived is not
+/// requested again, even if another server has to send the rest. At most <see cref="WindowBytes"/> or <see cref="WindowChunks"/>
+/// are in flight or waiting to be written.
 /// </summary>
 /// <param name="from">The server that has the snapshot.</param>
 /// <param name="last">The last entry that the snapshot includes.</param>
-/// <param name="timeout">How long a chunk takes at most on a fast link.</param>
-/// <param name="now">The time.</param>
+/// <param name="timeout">The timeout for one chunk on a fast link.</param>
+/// <param name="now">The current time.</param>
 internal sealed class SnapshotFetch(ServerId from, LogPosition last, Duration timeout, MonoTime now)
 {
-    // Requests wait in the same queue as the chunks before them, so a repeated one makes a slow link slower. The time
-    // between chunks shows how slow it is. This is its limit, in time-outs.
+    // Requests queue behind earlier chunks, so retries make a slow link slower. The interval between chunks estimates the link's
+    // speed. This caps that estimate, as a multiple of the timeout.
     private const int PaceMax = 3;
 
     public const int WindowBytes = 1 << 20;
@@ -37,7 +37,7 @@ internal sealed class SnapshotFetch(ServerId from, LogPosition last, Duration ti
     /// <summary>When to request missing chunks again.</summary>
     public MonoTime RetryAt { get; private set; }
 
-    /// <summary>When to give up if no chunk arrives before.</summary>
+    /// <summary>When to abort unless another chunk arrives.</summary>
     public MonoTime GiveUpAt { get; private set; } = now + (timeout * 10);
 
     /// <summary>The number of chunks accepted so far.</summary>
@@ -46,7 +46,7 @@ internal sealed class SnapshotFetch(ServerId from, LogPosition last, Duration ti
     /// <summary>Whether a chunk was passed to the store and is not written yet.</summary>
     public bool IsChunkBeingWritten { get; private set; }
 
-    /// <summary>Returns the next chunk to request; false if enough chunks are under way.</summary>
+    /// <summary>Returns the next chunk to request; false if enough chunks are in flight.</summary>
     public bool TryNextToAsk(out ulong chunk)
     {
         ulong window = Snapshot is { } known ? (ulong)Math.Clamp(WindowBytes / known.ChunkBytes, 1, WindowChunks) : 1;
@@ -80,12 +80,12 @@ internal sealed class SnapshotFetch(ServerId from, LogPosition last, Duration ti
     /// <summary>Records that all chunks of the window have been requested.</summary>
     public void HasAsked(MonoTime at) => RetryAt = at + timeout + (_pace * 4);
 
-    /// <summary>Requests all missing chunks of the window again.</summary>
+    /// <summary>Rewinds the window, so that all missing chunks are requested again.</summary>
     public void AskAgain() => _nextToAsk = _nextToWrite;
 
     /// <summary>
-    /// Accepts a chunk. Returns false if it belongs to another snapshot than the chunks before, or if the message
-    /// contains no chunk. A chunk that is damaged, was not requested or is there already is dropped.
+    /// Accepts a chunk. Returns false if it belongs to another snapshot than the chunks before, or if the message contains no
+    /// chunk. Corrupt, unrequested and duplicate chunks are dropped.
     /// </summary>
     public bool TryTake(SnapshotChunk chunk)
     {

@@ -25,7 +25,7 @@ internal sealed class SnapshotFetcher(ThisServer self, Reporter events, ServerOu
     {
         if (_fetch is { } fetch && fetch.Last == offer.Last && fetch.Snapshot is not null)
         {
-            // Another server may have the same snapshot. If it does not, its first answer shows that.
+            // Another server may have the same snapshot. If it does not, its first response shows that.
             fetch.From = offer.From;
             fetch.GoesOn(now, hasArrived: false);
             fetch.AskAgain();
@@ -39,7 +39,7 @@ internal sealed class SnapshotFetcher(ThisServer self, Reporter events, ServerOu
         AskForChunks(now);
     }
 
-    /// <summary>Asks again for chunks that have not arrived, or gives up.</summary>
+    /// <summary>Retries missing chunks, or aborts after the timeout.</summary>
     public void RetryIfDue(MonoTime now)
     {
         if (_fetch is not { } fetch || now < fetch.RetryAt)
@@ -78,7 +78,7 @@ internal sealed class SnapshotFetcher(ThisServer self, Reporter events, ServerOu
             store.Create(snapshot);
         }
 
-        // A server that only repeats itself does not extend the deadline.
+        // Duplicate chunks do not extend the deadline.
         if (fetch.Taken > taken)
         {
             fetch.GoesOn(now, hasArrived: true);
@@ -102,13 +102,12 @@ internal sealed class SnapshotFetcher(ThisServer self, Reporter events, ServerOu
     /// <summary>Ends the fetch, because the snapshot is durable.</summary>
     public void Finish() => _fetch = null;
 
-    /// <summary>Gives the fetch up for a moment, because the disk is full.</summary>
+    /// <summary>Aborts the fetch and backs off briefly, because the disk is full.</summary>
     public void HandleFullDisk(MonoTime now)
     {
         if (_fetch is { } fetch)
         {
-            // The server retries sooner than with a snapshot of its own state, because it is of no use to the cluster
-            // until it has this one.
+            // The backoff is shorter than for a local snapshot, because the server is useless to the cluster without this one.
             _fetch = null;
             _notBefore = now + DurableLog.SpaceRetry;
             events.Raise(ServerEventKind.Snapshot, new(EventAction.FetchSnapshot, EventPhase.Failed, ReasonCode.DiskFull),

@@ -4,7 +4,7 @@ using RaftSim.Storage;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Restores the state from the stored snapshot: at the start, unless a state on disk reaches as far, and after one was fetched
+/// Restores the state from the stored snapshot: after a fetch, and at startup unless the on-disk state is at least as recent
 /// (dissertation §5.2).
 /// </summary>
 internal sealed class SnapshotInstaller(
@@ -18,7 +18,7 @@ internal sealed class SnapshotInstaller(
 
     private SnapshotRestore? _restore;
 
-    // The step that opens a state on disk, the start of the log, and the last entry that this state includes.
+    // The number of the step that opens the on-disk state, the start of the log, and the state's last index.
     private ulong _opening;
     private LogIndex _logStart;
     private LogIndex _onDisk;
@@ -29,16 +29,16 @@ internal sealed class SnapshotInstaller(
 
     public bool IsRestoring => _restore is not null;
 
-    /// <summary>Whether the state is that of the stored snapshot, if there is one, so that the consensus can start.</summary>
+    /// <summary>Whether the state has been recovered, so that the consensus engine can start.</summary>
     public bool IsRecovered { get; private set; }
 
-    /// <summary>The snapshot that was restored at the start; <see langword="null"/> for none.</summary>
+    /// <summary>The snapshot that was restored at startup; <see langword="null"/> for none.</summary>
     public SnapshotHandle? Recovered { get; private set; }
 
     /// <summary>The cluster of that snapshot.</summary>
     public ClusterId RecoveredCluster { get; private set; }
 
-    /// <summary>At the start: finds a state that contains everything up to the start of the log.</summary>
+    /// <summary>At startup: recovers a state that contains everything up to the start of the log.</summary>
     public void Recover(LogIndex logStart)
     {
         _logStart = logStart;
@@ -90,7 +90,7 @@ internal sealed class SnapshotInstaller(
         }
     }
 
-    /// <summary>Handles the end of a step in the apply stage; false if it belongs to something else.</summary>
+    /// <summary>Handles the completion of a step in the apply stage; false if it belongs to something else.</summary>
     public bool TryHandleStep(ulong number, SnapshotOpResult result, MonoTime now)
     {
         if (number == _opening)
@@ -109,7 +109,7 @@ internal sealed class SnapshotInstaller(
         return true;
     }
 
-    // The newer of the state on disk and the stored snapshot counts.
+    // The newer of the on-disk state and the stored snapshot wins.
     private void HandleOpened(SnapshotOpResult result)
     {
         StateCheckpoint? checkpoint = result.Checkpoint;
@@ -213,8 +213,7 @@ internal sealed class SnapshotInstaller(
         LogIndex last = restore.Snapshot.Last.Index;
         if (self.HasConsensus && self.Raft.Commit >= last)
         {
-            // The entries have arrived faster. Once this server has applied them that far, the snapshot is as good as
-            // one of its own state.
+            // Log replication overtook the fetch. Once those entries are applied, the snapshot is equivalent to a local one.
             _restore = null;
             apply.Submit(new SnapshotOp(restore.Number, SnapshotOpKind.AbandonRestore));
             applier.Adopt(restore.Handle, now);

@@ -8,7 +8,7 @@ namespace RaftSim.Server;
 /// <param name="Autopilot">The autopilot settings; <see langword="null"/> if they had not been written yet.</param>
 /// <param name="CreateIndex">The index of the entry that first wrote them; 0 for none.</param>
 /// <param name="ModifyIndex">The index of the entry that last wrote them; 0 for none.</param>
-/// <param name="ClusterTime">The session time: how long the cluster had been led, by its leaders' clocks.</param>
+/// <param name="ClusterTime">The session time: the total time with a leader, measured by the leaders' clocks.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SnapshotManifest(
     LogIndex ConfigurationIndex,
@@ -18,7 +18,7 @@ public sealed record SnapshotManifest(
     LogIndex ModifyIndex,
     Duration ClusterTime)
 {
-    /// <summary>The records of the cluster, in the order of their names.</summary>
+    /// <summary>The cluster records, sorted by name.</summary>
     public IReadOnlyList<ClusterRecord> Records { get; init; } = [];
 
     /// <summary>The index of the entry that last changed any record; 0 for none.</summary>
@@ -33,13 +33,15 @@ public sealed record SnapshotManifest(
     /// <inheritdoc cref="ClusterState.UsedVersion"/>
     internal int UsedVersion { get; init; }
 
-    /// <summary>The checksum of the answers that led to the state. Archives and snapshots of older versions have none.</summary>
+    /// <summary>The running checksum of all command results so far. Archives and snapshots of older versions have none.</summary>
     internal RunningChecksum? Checksum { get; init; }
 
     /// <inheritdoc cref="SkipState.Agreed"/>
     internal Skip[] Skips { get; init; } = [];
 
-    /// <summary>Whether nothing follows in the snapshot, because the sessions and the state are with the state machine.</summary>
+    /// <summary>
+    /// Whether the snapshot has only this manifest, because the state machine itself stores the sessions and the state.
+    /// </summary>
     internal bool IsStub { get; init; }
 
     /// <inheritdoc cref="SessionUse.SessionTime"/>

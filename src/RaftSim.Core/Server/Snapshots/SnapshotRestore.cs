@@ -4,7 +4,7 @@ using RaftSim.Wire;
 namespace RaftSim.Server;
 
 /// <summary>A stored snapshot that is being restored into the state machine, chunk by chunk.</summary>
-/// <param name="number">The number of its steps in the apply stage.</param>
+/// <param name="number">Identifies its operations in the apply stage.</param>
 /// <param name="snapshot">The snapshot.</param>
 internal sealed class SnapshotRestore(ulong number, in StoredSnapshot snapshot)
 {
@@ -23,13 +23,13 @@ internal sealed class SnapshotRestore(ulong number, in StoredSnapshot snapshot)
     /// <summary>The next chunk to read.</summary>
     public ulong NextChunk { get; set; }
 
-    /// <summary>The number of the request for a chunk; <see langword="null"/> while no chunk is being read.</summary>
+    /// <summary>The tag of the pending chunk read; <see langword="null"/> while no chunk is being read.</summary>
     public ulong? Tag { get; set; }
 
     /// <summary>The steps that the apply stage has not finished. The first one begins the restore.</summary>
     public int Steps { get; set; } = 1;
 
-    /// <summary>Whether the chunk read last is the last one.</summary>
+    /// <summary>Whether the final chunk has been read.</summary>
     public bool IsAtEnd { get; set; }
 
     /// <summary>The bytes of content so far.</summary>
@@ -38,7 +38,7 @@ internal sealed class SnapshotRestore(ulong number, in StoredSnapshot snapshot)
     public SnapshotHandle Handle =>
         new(Snapshot.Last, Manifest!.ConfigurationIndex, Manifest.Configuration, Length);
 
-    /// <summary>Takes the manifest's bytes from a chunk's content, and returns those for the state machine.</summary>
+    /// <summary>Consumes the manifest's bytes from a chunk's content, and returns the rest for the state machine.</summary>
     public ReadOnlyMemory<byte> Take(ReadOnlyMemory<byte> content)
     {
         Length += content.Length;

@@ -9,20 +9,20 @@ namespace RaftSim.Server;
 /// </summary>
 internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
 {
-    // How many times the usual bytes the log may grow while it is kept for another server, however little space is free.
+    // The multiple of its usual size that the log may reach while retained for a peer, regardless of free space.
     public const int PostponedTimesMax = 4;
 
     // Other engines may not cope with a very long log. DotNext keeps a file open for every few entries.
     public const ulong OtherEngineEntriesMax = 250_000;
 
-    // The servers that have asked for the stored snapshot, and are not known to have caught up since.
+    // The servers that have requested the stored snapshot, and are not known to have caught up since.
     private readonly List<ServerId> _fetchers = [];
     private MonoTime _servedUntil;
     private MonoTime _reviewAt;
     private LogIndex? _commitAtReview;
     private (long Bytes, MonoTime Until) _free;
 
-    /// <summary>How long another server may be silent before nothing is kept for it.</summary>
+    /// <summary>How long a peer may be unresponsive before the snapshot and log are no longer retained for it.</summary>
     public Duration Patience => self.Options.ElectionTimeout * 10;
 
     // The last chunk may be almost empty, so it does not count.
@@ -41,8 +41,8 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
     }
 
     /// <summary>
-    /// Whether a log that is long already is kept, because a server is catching up. Under heavy writes, that server would
-    /// otherwise start again and again. The log may grow until it is as large as the space that is left.
+    /// Whether to retain an already long log because a peer is catching up. Under heavy write load, that peer would otherwise
+    /// keep restarting its fetch. The log may grow until it is as large as the remaining free space.
     /// </summary>
     public bool MayGrowFor(ulong entries, long bytes, MonoTime now)
     {
@@ -51,15 +51,15 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
             return false;
         }
 
-        // This is called in every round, and asking the disk is slow.
+        // Cached, because this runs in every round and querying the free space is slow.
         _free = now < _free.Until ? _free : (self.FreeBytes() ?? 0, now + self.Options.HeartbeatInterval);
         return bytes + StoredBytes < _free.Bytes;
     }
 
-    /// <summary>Whether another server is expected to ask for more of the stored snapshot.</summary>
+    /// <summary>Whether another server is expected to request more of the stored snapshot.</summary>
     public bool IsServing(MonoTime now) => now < _servedUntil;
 
-    /// <summary>Records that a server has asked for a chunk of the stored snapshot.</summary>
+    /// <summary>Records that a server has requested a chunk of the stored snapshot.</summary>
     public void NoteRequest(ServerId from, MonoTime now)
     {
         (_servedUntil, _commitAtReview) = (now + Patience, null);

@@ -3,28 +3,27 @@ using RaftSim.Storage;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Sends chunks of the stored snapshot to servers that ask for them. It keeps no state about a transfer, and never sends more
-/// than was asked for.
+/// Serves chunks of the stored snapshot on request. It keeps no per-transfer state and sends only the requested chunks.
 /// </summary>
 internal sealed class SnapshotSender(
     ThisServer self, Identities identities, ServerOutbox outbox, SnapshotStore store, SnapshotSchedule schedule)
 {
-    // How many chunks may be read for other servers at a time. Further requests are not answered, and the servers ask again.
+    // The limit on concurrent chunk reads for peers. Further requests are dropped, and the peers retry.
     private const int ServingMax = 64;
 
     private readonly SortedDictionary<ulong, (Envelope Asker, SnapshotChunk Answer)> _serving = [];
     private SnapshotId _whole;
 
-    // The servers that wait for a snapshot to be taken: the entry that each lacks, and until when that is assumed.
+    // Peers waiting for a snapshot to be taken: the index that each is missing, and when that record expires.
     private readonly SortedDictionary<ServerId, (LogIndex Lacks, MonoTime Until)> _waiting = [];
 
-    /// <summary>Whether the stored snapshot may be sent. With a state on disk, it is usually a stub.</summary>
+    /// <summary>Whether the stored snapshot may be sent. With on-disk state, it is usually a stub.</summary>
     public bool HasWhole => !self.HasStateOnDisk || store.Current?.Id == _whole;
 
     /// <summary>Whether another server needs a snapshot that has to be taken first.</summary>
     public bool IsWholeWanted { get; set; }
 
-    /// <summary>Notes that a whole snapshot has just been stored.</summary>
+    /// <summary>Records that a full snapshot has just been stored.</summary>
     public void NoteWhole() => (_whole, IsWholeWanted) = (store.Current!.Value.Id, false);
 
     /// <summary>Whether a server waits for a snapshot that has yet to be taken, because its log ends before an index.</summary>
@@ -32,10 +31,10 @@ internal sealed class SnapshotSender(
         !HasWhole && _waiting.TryGetValue(server, out (LogIndex Lacks, MonoTime Until) known)
         && known.Lacks < index && now < known.Until;
 
-    /// <summary>Stops sending the whole snapshot of a state on disk.</summary>
+    /// <summary>Stops serving the full snapshot of an on-disk state.</summary>
     public void Withdraw() => _whole = default;
 
-    /// <summary>Begins to read a chunk that another server asks for.</summary>
+    /// <summary>Begins to read a chunk that a peer has requested.</summary>
     public void Serve(in Envelope envelope, SnapshotRequest request, MonoTime now)
     {
         // The next leader will offer its own snapshot.
@@ -44,7 +43,7 @@ internal sealed class SnapshotSender(
             return;
         }
 
-        // A late copy of a request must not cause another snapshot.
+        // A delayed duplicate of a request must not trigger another snapshot.
         if (!HasWhole && request.Id.IsNone && !HasReached(envelope.From, request.Last.Index))
         {
             IsWholeWanted = true;

@@ -3,14 +3,14 @@ using RaftSim.Storage;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Takes snapshots of this server's own state, so that the log before them can be dropped (dissertation §5.1). The state is
-/// captured between two commands, then read and written chunk by chunk while the server continues its work.
+/// Takes snapshots of the local state for log compaction (dissertation §5.1). The state is captured between two commands, then
+/// read and written chunk by chunk while the server continues its work.
 /// </summary>
 internal sealed class SnapshotTaker(
     ThisServer self, Reporter events, Identities identities, Applier applier, IApplyStage apply, SnapshotStore store,
     SnapshotSchedule schedule)
 {
-    // The pause after a failed attempt, so that a full disk is not tried again at every command.
+    // The backoff after a failed attempt, so that a full disk is not retried on every command.
     private static readonly Duration _retry = Duration.Seconds(10);
 
     private SnapshotTaking? _taking;
@@ -19,7 +19,7 @@ internal sealed class SnapshotTaker(
     private int _restoresSaved;
     private MonoTime _notBefore;
 
-    // The bytes of the log that attempts after this snapshot were to cover. They still count if the attempts have failed.
+    // The log bytes that attempts since this snapshot were to cover. They still count if those attempts failed.
     private (LogIndex Snapshot, long Bytes) _attempted;
 
     public bool IsTaking => _taking is not null;
@@ -27,7 +27,7 @@ internal sealed class SnapshotTaker(
     /// <summary>The latest stub that was begun.</summary>
     public SnapshotId Stub { get; private set; }
 
-    /// <summary>Whether the log begins after the stored snapshot, because the state on disk was ahead of both.</summary>
+    /// <summary>Whether the log begins after the stored snapshot, because the on-disk state was ahead of both.</summary>
     public bool IsStubOwed => self.HasStateOnDisk && self.Raft.LogStart.Index > (store.Current?.Last.Index ?? LogIndex.Zero);
 
     // After an operator's restore, the log contains the whole state once more.
@@ -54,7 +54,7 @@ internal sealed class SnapshotTaker(
     /// <summary>Whether a snapshot can be begun.</summary>
     public bool IsFree(MonoTime now) => IsIdle(now) && !_takesNone && !applier.Gate.IsHolding && applier.Restores.Current is null;
 
-    /// <summary>Whether a stub can be begun. It needs nothing of the state machine.</summary>
+    /// <summary>Whether a stub can be begun. It does not involve the state machine.</summary>
     public bool IsIdle(MonoTime now) => _taking is null && !applier.IsAdopting && now >= _notBefore;
 
     /// <summary>Begins a snapshot that has only the manifest of a durable checkpoint.</summary>
@@ -66,7 +66,7 @@ internal sealed class SnapshotTaker(
         Write(_taking, checksum: null);
     }
 
-    /// <summary>Handles the end of a step in the apply stage; false if it belongs to something else.</summary>
+    /// <summary>Handles the completion of a step in the apply stage; false if it belongs to something else.</summary>
     public bool TryHandleStep(ulong number, SnapshotOpResult result, MonoTime now)
     {
         if (_taking is null || number != _taking.Number)
@@ -81,7 +81,7 @@ internal sealed class SnapshotTaker(
     /// <summary>Continues with the next chunk, because the store has written the last one.</summary>
     public void HandleWritten(MonoTime now)
     {
-        // A state machine on disk stops its server when it finds no space, so a snapshot must not take the last of it.
+        // An on-disk state machine stops its server when the disk is full, so a snapshot must leave a reserve.
         if (self.HasStateOnDisk && self.FreeBytes() < RestoreSpace.ReserveFor(_taking!.Length))
         {
             HandleFullDisk(now);
@@ -100,7 +100,7 @@ internal sealed class SnapshotTaker(
         _taking = null;
         (_isDamaged, _restoresSaved) = (false, applier.Restores.Completed);
 
-        // The state is read beside the commands, so the report that they are applied may come later.
+        // The state is read concurrently with applying commands, so they may be reported as applied only later.
         applier.Adopt(taking.Handle with { Length = taking.Length }, now);
         if (taking.Stored.Id != Stub)
         {
@@ -109,7 +109,7 @@ internal sealed class SnapshotTaker(
         }
     }
 
-    /// <summary>Gives the snapshot up for a while, because the disk is full.</summary>
+    /// <summary>Aborts the snapshot and backs off, because the disk is full.</summary>
     public void HandleFullDisk(MonoTime now)
     {
         LogIndex through = _taking!.Through;
@@ -119,10 +119,10 @@ internal sealed class SnapshotTaker(
             $"no snapshot of index {through} was taken: the disk is full");
     }
 
-    /// <summary>Records that the stored snapshot is damaged. A new one replaces it after the next entry.</summary>
+    /// <summary>Records that the stored snapshot is corrupt. A new one replaces it after the next entry.</summary>
     public void NoteDamage() => _isDamaged = true;
 
-    /// <summary>Gives up the snapshot that is being taken.</summary>
+    /// <summary>Aborts the snapshot in progress.</summary>
     public void Abandon()
     {
         apply.Submit(new SnapshotOp(_taking!.Number, SnapshotOpKind.Release));
@@ -137,8 +137,7 @@ internal sealed class SnapshotTaker(
     /// <summary>Begins a snapshot of the current state.</summary>
     public void Begin()
     {
-        // The state machine is captured after everything that was passed to it so far. The built-in state includes all
-        // of that already.
+        // The state machine is captured after all entries submitted so far. The built-in state already includes them.
         SnapshotHandle handle = self.Raft.DescribeSnapshot(applier.Submitted);
         SnapshotId id = identities.NewSnapshotId();
         _taking = new SnapshotTaking(
@@ -155,8 +154,8 @@ internal sealed class SnapshotTaker(
     {
         if (result.Error.Length > 0)
         {
-            // A state machine without support for snapshots says so at once. After any other failure, a later attempt
-            // may succeed.
+            // A state machine without support for snapshots reports that on capture. After any other failure, a later attempt may
+            // succeed.
             _takesNone = result.Kind == SnapshotOpKind.Capture && result.Length < 0;
             _notBefore = now + _retry;
             Abandon();

@@ -3,9 +3,9 @@ using RaftSim.Wire;
 
 namespace RaftSim.Server;
 
-/// <summary>A snapshot of this server's own state that is being taken. One chunk at a time is filled and written.</summary>
-/// <param name="number">The number of its steps in the apply stage.</param>
-/// <param name="handle">Describes the snapshot to the consensus.</param>
+/// <summary>A local snapshot that is being taken. One chunk at a time is filled and written.</summary>
+/// <param name="number">Identifies its operations in the apply stage.</param>
+/// <param name="handle">Describes the snapshot to the consensus engine.</param>
 /// <param name="stored">Describes the snapshot to the store.</param>
 /// <param name="manifest">The first part of its content.</param>
 internal sealed class SnapshotTaking(

@@ -5,7 +5,7 @@ namespace RaftSim.Server;
 
 /// <summary>
 /// Coordinates all work with snapshots. The store holds one snapshot and writes at most one more, so taking, fetching and
-/// restoring exclude each other. This class decides between them, and passes each report to the one that it concerns.
+/// restoring are mutually exclusive. This class arbitrates between them and dispatches each completion to its owner.
 /// </summary>
 internal sealed class Snapshots
 {
@@ -56,7 +56,7 @@ internal sealed class Snapshots
     /// <summary>Starts to restore the stored snapshot, once the log is open.</summary>
     public void Open() => _store.Open(_self.Id, _self.Disk);
 
-    /// <summary>Whether that has ended. The snapshot is <see langword="null"/> if the store has no snapshot.</summary>
+    /// <summary>Whether recovery has finished. The snapshot is <see langword="null"/> if the store has no snapshot.</summary>
     public bool IsRecovered(out SnapshotHandle? snapshot)
     {
         snapshot = _installer.Recovered;
@@ -100,7 +100,7 @@ internal sealed class Snapshots
         Fetcher.Begin(offer, now);
     }
 
-    /// <summary>Handles the end of a step in the apply stage.</summary>
+    /// <summary>Handles the completion of a step in the apply stage.</summary>
     public void HandleStep(ulong number, SnapshotOpResult result, MonoTime now)
     {
         if (!_taker.TryHandleStep(number, result, now) && !_installer.TryHandleStep(number, result, now)
@@ -110,7 +110,7 @@ internal sealed class Snapshots
         }
     }
 
-    /// <summary>Handles the end of a disk operation of the store.</summary>
+    /// <summary>Handles the completion of a disk operation of the store.</summary>
     public void Complete(in DiskCompletion completion, MonoTime now)
     {
         _store.Complete(completion);

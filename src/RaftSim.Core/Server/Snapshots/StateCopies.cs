@@ -2,23 +2,23 @@ namespace RaftSim.Server;
 
 /// <summary>
 /// Keeps copies of the replicated state for operators to save. Each copy is captured between two commands, like a snapshot, and
-/// read part by part on the server that was asked. It does not affect the log.
+/// read part by part on the server that serves the request. It does not affect the log.
 /// </summary>
 internal sealed class StateCopies(
     ThisServer self, Identities identities, Callers callers, Applier applier, IApplyStage apply, Checkpoints checkpoints)
 {
-    // A further copy replaces the one that has been unused for longest.
+    // Beyond this, the least recently used copy is evicted.
     private const int CopiesMax = 4;
 
     private readonly List<StateCopy> _copies = [];
 
-    /// <summary>How long an operator may pause while saving or restoring a state.</summary>
+    /// <summary>How long an operator's save or restore may be idle before it is aborted.</summary>
     public static Duration OperatorPatience => Duration.Seconds(30);
 
     /// <summary>When the next unused copy expires.</summary>
     public MonoTime NextDeadline { get; private set; } = MonoTime.Never;
 
-    /// <summary>Answers a request for a part of a copy, now or when the part has been read.</summary>
+    /// <summary>Replies to a request for a part of a copy, immediately or once the part has been read.</summary>
     public void Save(PendingRequest pending, SaveSnapshotRequest request)
     {
         if (request.Save == 0)
@@ -38,7 +38,7 @@ internal sealed class StateCopies(
         }
         else if (copy?.Latest is { } latest && latest.Part == request.Part)
         {
-            // The answer was lost, so it is sent again.
+            // The reply was lost, so it is sent again.
             callers.Complete(pending, latest);
         }
         else
@@ -48,7 +48,7 @@ internal sealed class StateCopies(
         }
     }
 
-    /// <summary>Handles the end of a step in the apply stage, if it belongs to a copy.</summary>
+    /// <summary>Handles the completion of a step in the apply stage, if it belongs to a copy.</summary>
     public void HandleStep(ulong number, SnapshotOpResult result)
     {
         if (_copies.Find(copy => copy.Number == number) is { } copy)
@@ -81,8 +81,7 @@ internal sealed class StateCopies(
         }
     }
 
-    // The state machine is captured after everything that was passed to it so far. The built-in state includes all of
-    // that already.
+    // The state machine is captured after all entries submitted so far. The built-in state already includes them.
     private void Begin(PendingRequest pending)
     {
         if (applier.Submitted == LogIndex.Zero)
@@ -116,7 +115,7 @@ internal sealed class StateCopies(
         callers.Pending.MarkUnderWay(pending, PendingStage.Querying);
         copy.Await(pending);
 
-        // The copy that has been unused for longest stays at the front.
+        // Keeps the list in least-recently-used order.
         _copies.Remove(copy);
         _copies.Add(copy);
         copy.ExpiresAt = MonoTime.Never;
@@ -138,7 +137,7 @@ internal sealed class StateCopies(
         }
         else
         {
-            // The copy itself stays, in case the answer is lost.
+            // The copy is retained in case the reply is lost.
             SavedPartReply part = copy.EndPart(result.Length);
             if (part.IsLast)
             {

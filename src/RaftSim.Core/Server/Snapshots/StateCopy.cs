@@ -1,8 +1,8 @@
 namespace RaftSim.Server;
 
 /// <summary>A copy of the replicated state that an operator saves. It is read once, part by part.</summary>
-/// <param name="save">Its name for callers. It is random, so that the copies of other servers have other names.</param>
-/// <param name="number">The number of its steps in the apply stage.</param>
+/// <param name="save">The id that clients use. It is random, so that it does not collide with copies on other servers.</param>
+/// <param name="number">Identifies its operations in the apply stage.</param>
 /// <param name="last">The last entry that it includes.</param>
 /// <param name="prefix">The first bytes of its content.</param>
 internal sealed class StateCopy(ulong save, ulong number, LogPosition last, ReadOnlyMemory<byte> prefix)
@@ -30,16 +30,16 @@ internal sealed class StateCopy(ulong save, ulong number, LogPosition last, Read
     /// <summary>Whether a part is being read.</summary>
     public bool IsReading { get; private set; }
 
-    /// <summary>Whether a caller waits for the next part.</summary>
+    /// <summary>Whether a client is waiting for the next part.</summary>
     public bool IsAwaited => _readers.Exists(static reader => reader.Stage == PendingStage.Querying);
 
     /// <summary>Whether the given part is the next one.</summary>
     public bool IsNext(ulong part) => part == _nextPart && Latest is not { IsLast: true };
 
-    /// <summary>Adds a caller that waits for the next part.</summary>
+    /// <summary>Adds a request that is waiting for the next part.</summary>
     public void Await(PendingRequest reader) => _readers.Add(reader);
 
-    /// <summary>Removes and returns the waiting callers.</summary>
+    /// <summary>Removes and returns the waiting requests.</summary>
     public PendingRequest[] TakeReaders()
     {
         PendingRequest[] readers = [.. _readers];

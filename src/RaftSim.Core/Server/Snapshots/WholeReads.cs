@@ -1,8 +1,8 @@
 namespace RaftSim.Server;
 
 /// <summary>
-/// Reads a state whose source writes only whole items, and therefore returns 0 when the next one does not fit into the rest of
-/// a buffer. Without this, that would count as the end of the state.
+/// Buffers a snapshot source that writes only complete items, and therefore returns 0 when the next item does not fit into the
+/// remaining buffer. Without this wrapper, that would be mistaken for the end of the stream.
 /// </summary>
 /// <param name="source">The source. An item must fit into <see cref="ItemBytesMax"/>.</param>
 internal sealed class WholeReads(ISnapshotSource source) : ISnapshotSource

@@ -9,8 +9,9 @@ using System.Text.Json.Serialization.Metadata;
 namespace RaftSim.Server;
 
 /// <summary>
-/// JSON without reflection. Commands and queries are read strictly, so that a state machine gets only what their types declare.
-/// Answers and states are read with the context's own options, because a later version may add members to them.
+/// Source-generated JSON serialization. Commands and queries are deserialized strictly, so that a state machine gets only what
+/// their types declare. Results and states are deserialized with the context's own options, because a later version may add
+/// members to them.
 /// </summary>
 internal sealed class JsonRaftSerializer(JsonSerializerContext context) : RaftSerializer
 {
@@ -43,7 +44,7 @@ internal sealed class JsonRaftSerializer(JsonSerializerContext context) : RaftSe
         return request;
     }
 
-    // A number such as 1e999 is read as infinity, which JSON does not have.
+    // A number such as 1e999 is read as infinity, which JSON cannot represent.
     internal override void RequireWritable<T>(T command) => Write(command, new ArrayBufferWriter<byte>());
 
     internal override bool Knows(Type type) => context.GetTypeInfo(type) is not null;
@@ -53,7 +54,7 @@ internal sealed class JsonRaftSerializer(JsonSerializerContext context) : RaftSe
         ? Digest.Of(Encoding.UTF8.GetBytes(InfoOf<T>().GetJsonSchemaAsNode().ToJsonString()))
         : 0;
 
-    // A parameter without a default must be given, unless it may be null, or the context itself would leave it out.
+    // A constructor parameter without a default is required, unless it is nullable or the context would omit it on writing.
     private static void RequireParameters(JsonTypeInfo info)
     {
         bool omitsDefaults = info.Options.DefaultIgnoreCondition == JsonIgnoreCondition.WhenWritingDefault;
@@ -67,7 +68,7 @@ internal sealed class JsonRaftSerializer(JsonSerializerContext context) : RaftSe
         }
     }
 
-    // Finds what the deserializer lets through although no code expects it.
+    // Rejects values that the deserializer accepts but the declared types exclude, such as nulls and undefined enum values.
     private static void RequireDeclared(object? value, JsonTypeInfo info, string name)
     {
         if (value is null)

@@ -2,7 +2,7 @@ using System.Buffers;
 
 namespace RaftSim.Server;
 
-/// <summary>Collects bytes, and stops their writer with an exception as soon as there are too many.</summary>
+/// <summary>A buffer writer that throws as soon as its size limit is exceeded.</summary>
 internal sealed class LimitedWriter(int bytesMax) : IBufferWriter<byte>
 {
     private readonly ArrayBufferWriter<byte> _bytes = new();

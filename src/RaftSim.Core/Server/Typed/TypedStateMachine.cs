@@ -3,29 +3,29 @@ using System.Buffers;
 namespace RaftSim.Server;
 
 /// <summary>
-/// A base class for a state machine that works with objects instead of bytes. It refuses commands that cannot be read before they
-/// enter the log, and saves and loads <see cref="State"/>.
+/// A base class for a state machine that works with objects instead of bytes. It rejects commands that cannot be deserialized
+/// before they enter the log, and saves and loads <see cref="State"/>.
 /// </summary>
 /// <typeparam name="TState">The whole state.</typeparam>
 /// <typeparam name="TCommand">A command, or the base type of all commands.</typeparam>
-/// <typeparam name="TAnswer">The answer to a command.</typeparam>
+/// <typeparam name="TAnswer">The result of a command.</typeparam>
 /// <typeparam name="TQuery">A query, or the base type of all queries.</typeparam>
-/// <typeparam name="TResult">The answer to a query.</typeparam>
+/// <typeparam name="TResult">The result of a query.</typeparam>
 public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResult> : SimpleStateMachine
 {
-    // Commands wait while the state is written for a checksum.
+    // Commands are blocked while the state is serialized for a checksum.
     private const int ChecksumBytesMax = 1 << 20;
 
     private ulong? _shape;
 
     /// <summary>Throws <see cref="ArgumentException"/> if a JSON context lacks one of the five types.</summary>
-    /// <param name="serializer">A context of System.Text.Json's source generator, or a serializer of your own.</param>
-    /// <param name="state">The state before the first command. No other instance may share an object that changes.</param>
+    /// <param name="serializer">A System.Text.Json source-generated context, or a custom serializer.</param>
+    /// <param name="state">The initial state. It must not share mutable objects with another instance.</param>
     protected TypedStateMachine(RaftSerializer serializer, TState state)
     {
         ArgumentNullException.ThrowIfNull(serializer);
 
-        // Otherwise the first answer or snapshot would show this, and stop every server.
+        // Fail fast: otherwise the first result or snapshot would throw and stop every server.
         Type[] types = [typeof(TState), typeof(TCommand), typeof(TAnswer), typeof(TQuery), typeof(TResult)];
         if (Array.Find(types, type => !serializer.Knows(type)) is { } unknown)
         {
@@ -36,10 +36,10 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
         State = state;
     }
 
-    /// <summary>The replicated state. A restore replaces it, so keep nothing that follows from it in other fields.</summary>
+    /// <summary>The replicated state. A restore replaces it, so do not cache derived data in other fields.</summary>
     protected TState State { get; set; }
 
-    /// <summary>Writes and reads all values.</summary>
+    /// <summary>The serializer for all values.</summary>
     protected RaftSerializer Serializer { get; }
 
     /// <inheritdoc/>
@@ -62,8 +62,8 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
         Serializer.Write(Query(Read<TQuery>(query)), result);
 
     /// <summary>
-    /// Returns a checksum of <see cref="State"/> as JSON, in which the order of members and items does not count. Returns
-    /// <see langword="null"/> for more than 1 MiB, and for a serializer of your own.
+    /// Returns a checksum of <see cref="State"/> as JSON, independent of the order of members and items. Returns
+    /// <see langword="null"/> for more than 1 MiB, and for a custom serializer.
     /// </summary>
     public override ulong? GetStateChecksum()
     {
@@ -96,7 +96,7 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     /// <inheritdoc cref="IStateMachine.RequiredVersion"/>
     protected virtual int RequiredVersion(TCommand command) => 0;
 
-    /// <summary>Applies one committed command, and returns the answer for its caller. An exception stops the server.</summary>
+    /// <summary>Applies one committed command, and returns the result for the client. An exception stops the server.</summary>
     /// <param name="command">The command.</param>
     /// <param name="entry">Its index and time.</param>
     protected abstract TAnswer Apply(TCommand command, in AppliedEntry entry);
@@ -106,9 +106,9 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
         throw new NotSupportedException($"{GetType().Name} does not support queries");
 
     /// <summary>
-    /// Lets a query run beside commands: keeps a reference to an immutable state, and returns a function that answers from it on
-    /// another thread. The function must not use <see cref="State"/>. Default: <see langword="null"/>, which leaves the query to
-    /// <see cref="Query(TQuery)"/>.
+    /// Lets a query run concurrently with commands: captures an immutable state, and returns a function that evaluates the query
+    /// on another thread. The function must not use <see cref="State"/>. Default: <see langword="null"/>, which leaves the query
+    /// to <see cref="Query(TQuery)"/>.
     /// </summary>
     /// <param name="query">The query.</param>
     protected virtual Func<TResult>? BeginQuery(TQuery query) => null;

@@ -1,22 +1,22 @@
 namespace RaftSim.Server;
 
 /// <summary>
-/// The latest events of this server's state machine. All readers share them, and each one keeps its own place, so a slow reader
-/// costs no memory. They are not stored: after a restart, applying the log publishes them again at the same indexes.
+/// The latest events of this server's state machine. All readers share them, and each one keeps its own cursor, so a slow reader
+/// costs no memory. They are not persisted: after a restart, replaying the log publishes them again at the same indexes.
 /// </summary>
 internal sealed class EventBuffer
 {
-    /// <summary>The most events that are kept.</summary>
+    /// <summary>The maximum number of events retained.</summary>
     public const int EventsMax = 65_536;
 
-    /// <summary>The most bytes of events that are kept.</summary>
+    /// <summary>The maximum total size of the events retained.</summary>
     public const int BytesMax = 16 << 20;
 
-    // A reader holds one part while it works, even after the buffer has dropped it.
+    // A reader keeps one page alive while processing it, even after the buffer has evicted it.
     private const int PartEventsMax = 1_024;
     private const int PartBytesMax = 1 << 20;
 
-    // The places before _first are empty.
+    // The slots before _first are empty.
     private readonly List<EventBatch> _batches = [];
     private readonly Queue<(LogIndex Index, ulong Shift)> _replacements = new();
     private int _first;
@@ -24,16 +24,16 @@ internal sealed class EventBuffer
     private long _bytes;
     private ulong _shift;
 
-    /// <summary>The index after which no event is missing, as callers count.</summary>
+    /// <summary>The index after which no event is missing, including the index shift.</summary>
     public LogIndex Start { get; private set; }
 
-    /// <summary>The index up to which the state machine has applied the log, as callers count.</summary>
+    /// <summary>The index up to which the state machine has applied the log, including the index shift.</summary>
     public LogIndex Applied { get; private set; }
 
-    /// <summary>A reader before this index has something to learn: events, or that it has lost some.</summary>
+    /// <summary>A reader whose cursor is below this index has new events, or has missed some.</summary>
     public LogIndex Latest => _first < _batches.Count ? _batches[^1].Index : Start;
 
-    /// <summary>Keeps the events among the results of the state machine. Returns whether there were any.</summary>
+    /// <summary>Buffers the events in the state machine's results. Returns whether there were any.</summary>
     public bool Add(IReadOnlyList<ApplyResult> results)
     {
         bool hasAdded = false;
@@ -50,14 +50,14 @@ internal sealed class EventBuffer
     }
 
     /// <summary>
-    /// Notes that the state will be replaced at an index of the log, by a snapshot or by an operator's restore. No events
+    /// Records that the state will be replaced at an index of the log, by a snapshot or by an operator's restore. No events
     /// describe that change.
     /// </summary>
     /// <param name="index">The index in the log.</param>
     /// <param name="shift">The <see cref="ClusterState.IndexShift"/> from there on.</param>
     public void NoteReplacement(LogIndex index, ulong shift) => _replacements.Enqueue((index, shift));
 
-    /// <summary>Notes how far the state machine has applied the log. Must be called before the buffer is read.</summary>
+    /// <summary>Records how far the state machine has applied the log. Must be called before the buffer is read.</summary>
     public void Reach(LogIndex applied)
     {
         while (_replacements.TryPeek(out (LogIndex Index, ulong Shift) next) && next.Index <= applied)

@@ -1,8 +1,8 @@
 namespace RaftSim.Server;
 
 /// <summary>
-/// Holds the callers that wait for an index or for events on this server. They are kept apart from other requests, because they
-/// are never forwarded, and must not delay a server that stops.
+/// Holds the blocking queries that wait for an index or for events on this server. They are separate from other requests, because
+/// they are never forwarded and must not delay shutdown.
 /// </summary>
 internal sealed class Waits(ThisServer self, Reporter events, Applier applier)
 {
@@ -10,15 +10,15 @@ internal sealed class Waits(ThisServer self, Reporter events, Applier applier)
 
     private readonly List<Waiter> _waiters = [];
 
-    // The lowest indexes in the requests, so that a step in which no answer is due does not look at every caller.
+    // The lowest requested indexes, so that a step in which no waiter is ready need not scan them all.
     private LogIndex _firstAwaited = _never;
     private LogIndex _firstWatched = _never;
 
-    // A server that is cut off sees no events, and its watchers must not conclude that nothing happens.
+    // A partitioned server sees no events, and its watchers must not conclude that nothing happens.
     private MonoTime _cutOffAt = MonoTime.Never;
     private bool _isLeaderNeeded;
 
-    /// <summary>When the time of the next caller is up.</summary>
+    /// <summary>When the next waiter times out.</summary>
     public MonoTime NextDeadline =>
         MonoTime.Min(_waiters.Count > 0 ? _waiters[0].Deadline : MonoTime.Never, _isLeaderNeeded ? _cutOffAt : MonoTime.Never);
 
@@ -35,7 +35,7 @@ internal sealed class Waits(ThisServer self, Reporter events, Applier applier)
         NoteIndexOf(request);
     }
 
-    /// <summary>Answers the callers that have what they wait for, or whose time is up.</summary>
+    /// <summary>Replies to the waiters that are satisfied or have timed out.</summary>
     public void AnswerDue(MonoTime now)
     {
         EventBuffer buffer = applier.Events;
@@ -74,7 +74,7 @@ internal sealed class Waits(ThisServer self, Reporter events, Applier applier)
         _ => null,
     };
 
-    // Returns true once for each hold time without a leader. So a caller that tries again waits, as it does with a query.
+    // Returns true once per RpcHoldTimeout without a leader, so that a client's retry blocks again, as a query does.
     private bool IsCutOff(MonoTime now)
     {
         bool isLeaderless = self.IsStarted && self.Raft.Leader.IsNone;

@@ -1,12 +1,12 @@
 namespace RaftSim.Http.Access.Policies;
 
-/// <summary>What one kind of block in a policy may contain. Source: Nomad 1.11, "ACL policy specification".</summary>
-/// <param name="Type">The word that starts the block.</param>
+/// <summary>The schema of one kind of policy block. Source: Nomad 1.11, "ACL policy specification".</summary>
+/// <param name="Type">The keyword that starts the block.</param>
 /// <param name="Capabilities">
 /// The valid capabilities. A block without any needs a <c>policy</c>, and its <c>capabilities</c> are ignored.
 /// </param>
 /// <param name="NameSigns">
-/// The signs that the block's name may have besides letters and digits; <see langword="null"/> if the block has no name, and
+/// The characters allowed in the block's name besides letters and digits; <see langword="null"/> if the block has no name, and
 /// so occurs at most once.
 /// </param>
 internal sealed record BlockKind(string Type, IReadOnlyList<string> Capabilities, string? NameSigns = null)

@@ -15,13 +15,14 @@ internal sealed record HclItem(ReadOnlyMemory<string> Keys, HclValue Value)
     public ReadOnlySpan<string> Labels => Keys.Span[1..];
 
     /// <summary>
-    /// The items inside, or <see langword="null"/> if the value is no block. <c>a b { }</c> means the same as <c>a { b { } }</c>.
+    /// The nested items, or <see langword="null"/> if the value is not a block. <c>a b { }</c> is equivalent to
+    /// <c>a { b { } }</c>.
     /// </summary>
     public IReadOnlyList<HclItem>? Inside => Keys.Length > 1 ? [new(Keys[1..], Value)] : Value.Items;
 }
 
 /// <summary>A value in HCL. Exactly one member is set.</summary>
-/// <param name="Text">A string, a number or a truth value.</param>
+/// <param name="Text">A string, a number or a boolean.</param>
 /// <param name="Items">The items of a block.</param>
 /// <param name="List">The elements of a list.</param>
 internal sealed record HclValue(string? Text = null, IReadOnlyList<HclItem>? Items = null, IReadOnlyList<HclValue>? List = null);

@@ -5,12 +5,12 @@ using RaftSim.Http.Go;
 
 namespace RaftSim.Http.Access.Policies;
 
-/// <summary>Reads the JSON form of HCL 1.</summary>
+/// <summary>Parses the JSON form of HCL 1.</summary>
 internal static class HclJson
 {
     private static readonly JsonDocumentOptions _options = new() { AllowTrailingCommas = true, MaxDepth = HclItem.DepthMax };
 
-    /// <summary>Reads a text that starts with a brace. Throws <see cref="FormatException"/> if it is invalid.</summary>
+    /// <summary>Parses input that starts with a brace. Throws <see cref="FormatException"/> if it is invalid.</summary>
     public static IReadOnlyList<HclItem> Read(string text)
     {
         try
@@ -74,7 +74,7 @@ internal static class HclJson
     private static HclValue ElementOf(JsonElement value) =>
         value.ValueKind == JsonValueKind.Null ? throw new FormatException("a list must not contain null") : ValueOf(value);
 
-    // JsonProperty.Name throws for half a surrogate pair.
+    // JsonProperty.Name throws on an unpaired surrogate.
     private static string NameOf(JsonProperty member) =>
         GoJsonWalk.Unquote([(byte)'"', .. JsonMarshal.GetRawUtf8PropertyName(member), (byte)'"']);
 }

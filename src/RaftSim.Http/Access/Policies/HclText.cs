@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 
 namespace RaftSim.Http.Access.Policies;
 
-/// <summary>Reads HCL 1, the language of Nomad's policies and of its files with variables.</summary>
+/// <summary>Parses HCL 1, the language of Nomad's policies and variable specification files.</summary>
 internal sealed partial class HclText
 {
     private const char End = '\0';
@@ -20,7 +20,7 @@ internal sealed partial class HclText
 
     private char Current => _at < _text.Length ? _text[_at] : End;
 
-    /// <summary>Reads a text. Throws <see cref="FormatException"/> with the line if it is invalid.</summary>
+    /// <summary>Parses a document. Throws <see cref="FormatException"/> with the line number if it is invalid.</summary>
     public static IReadOnlyList<HclItem> Read(string text)
     {
         if (text.StartsWith('\uFEFF') || text.Contains(End, StringComparison.Ordinal))
@@ -150,7 +150,7 @@ internal sealed partial class HclText
             }
             else
             {
-                // Half a surrogate pair, or a number beyond Unicode, becomes U+FFFD.
+                // An unpaired surrogate or an out-of-range code point becomes U+FFFD.
                 Flushed().Append((Rune.TryCreate((uint)code, out Rune rune) ? rune : Rune.ReplacementChar).ToString());
             }
         }
@@ -189,7 +189,7 @@ internal sealed partial class HclText
         return (code, digits < 4 && code <= byte.MaxValue);
     }
 
-    // <<NAME or <<-NAME, and the lines up to one with that name. The dash removes the indentation of that line from all.
+    // A heredoc: <<NAME or <<-NAME, up to a line with that name. The dash strips that line's indentation from every line.
     private string ReadHereDocument()
     {
         ReadOnlySpan<char> start = ReadLine().TrimEnd('\r');

@@ -3,8 +3,8 @@ using System.Text;
 namespace RaftSim.Http.Access.Policies;
 
 /// <summary>
-/// Reads a policy as version 0.1 did: more leniently than Nomad, and only a part of HCL. Stored policies depend on it, so it must
-/// not change.
+/// Parses a policy as version 0.1 did: more leniently than Nomad, and only a subset of HCL. Stored policies depend on this
+/// behavior, so it must not change.
 /// </summary>
 internal sealed class OldPolicyText
 {
@@ -30,7 +30,7 @@ internal sealed class OldPolicyText
     }
 
     /// <summary>
-    /// Writes rules so that <see cref="Read"/> returns their rights. Only the denial of a single capability is lost.
+    /// Writes rules so that <see cref="Read"/> returns their permissions. Only the denial of a single capability is lost.
     /// </summary>
     public static string Write(PolicyRules rules)
     {

@@ -3,7 +3,7 @@ namespace RaftSim.Http.Access.Policies;
 /// <summary>What one <c>path</c> block of a policy allows. Source: Nomad 1.11, "ACL policy specification".</summary>
 internal sealed class PathRule
 {
-    // Nomad matches the namespace and the path as one text.
+    // Nomad matches the namespace and the path as one string.
     private const char Separator = '\0';
 
     private readonly string _path;
@@ -11,7 +11,7 @@ internal sealed class PathRule
     private readonly string[] _parts;
     private readonly PathCapabilities _allows;
 
-    /// <summary>Creates a rule. In both names, <c>*</c> matches any text.</summary>
+    /// <summary>Creates a rule. In the namespace and the path, <c>*</c> matches any string.</summary>
     public PathRule(string space, string path, IReadOnlyList<string> capabilities)
     {
         _path = path;
@@ -22,13 +22,13 @@ internal sealed class PathRule
             : capabilities.Aggregate(PathCapabilities.None, static (all, name) => all | Named(name));
     }
 
-    /// <summary>Whether the rule allows writes, where no closer one applies.</summary>
+    /// <summary>Whether the rule allows writes where no more specific rule applies.</summary>
     public bool AllowsWriting => _allows.HasFlag(PathCapabilities.Write);
 
-    // A rule without a star is the closest. Of the others, it is the one with the most other characters.
+    // A rule without a wildcard is the most specific. Among the others, more literal characters mean more specific.
     private int Closeness => _parts.Length == 1 ? int.MaxValue : _pattern.Length - _parts.Length;
 
-    /// <summary>Returns what the closest rule allows. Rules with the same pattern add up.</summary>
+    /// <summary>Returns the capabilities of the most specific matching rule. Rules with the same pattern are merged.</summary>
     public static PathCapabilities CapabilitiesOf(IEnumerable<PathRule> rules, string space, string path)
     {
         string name = space + Separator + path;
@@ -46,7 +46,9 @@ internal sealed class PathRule
         return allowed;
     }
 
-    /// <summary>Returns the patterns of paths in a namespace, the closest first, and whether each allows some things.</summary>
+    /// <summary>
+    /// Returns the path patterns of a namespace, most specific first, and whether each grants the required capabilities.
+    /// </summary>
     public static IEnumerable<(string Pattern, bool IsAllowed)> InOrder(
         IEnumerable<PathRule> rules, string space, PathCapabilities needed) => rules
         .Where(rule => rule.Matches(space + Separator + rule._path))
@@ -65,7 +67,7 @@ internal sealed class PathRule
         _ => PathCapabilities.None,
     };
 
-    // Of two patterns that are equally close, Nomad takes the one that sorts last.
+    // Of two equally specific patterns, Nomad picks the one that sorts last.
     private int CompareTo(PathRule other) =>
         Closeness != other.Closeness ? Closeness.CompareTo(other.Closeness) : string.CompareOrdinal(_pattern, other._pattern);
 

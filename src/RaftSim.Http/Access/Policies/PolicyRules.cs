@@ -1,19 +1,19 @@
 namespace RaftSim.Http.Access.Policies;
 
 /// <summary>
-/// The rights that a policy allows, and those that it denies even if other policies allow them. Source: Nomad, "ACL
-/// policy specification".
+/// The permissions that a policy allows, and those that it denies even if other policies allow them. Source: Nomad, "ACL policy
+/// specification".
 /// </summary>
 internal readonly record struct PolicyRules(AccessRights Allows, AccessRights Denies)
 {
     /// <summary>
-    /// The rights that remain after the denied ones are removed. Denying the capabilities takes nothing from <c>write</c>.
+    /// The effective permissions: allowed minus denied. A <c>deny</c> capability does not restrict <c>policy = "write"</c>.
     /// </summary>
     public AccessRights Rights => (Allows & ~Denies) is var rest && rest.HasFlag(AccessRights.OperatorWrite)
         ? rest | AccessRights.SnapshotSave
         : Allows & ~Denies;
 
-    /// <summary>Returns the rules of one valid block. Blocks about jobs have none.</summary>
+    /// <summary>Returns the rules of one valid block. Job-related blocks have none.</summary>
     public static PolicyRules Of(string type, string policy, IReadOnlyList<string> capabilities) => type switch
     {
         "operator" => Of(policy, AccessRights.OperatorRead, AccessRights.OperatorWrite | AccessRights.SnapshotSave).With(new(

@@ -3,14 +3,16 @@ using static RaftSim.Http.Access.UserText;
 namespace RaftSim.Http.Access.Policies;
 
 /// <summary>
-/// Reads a policy, in HCL or JSON, by Nomad's rules: the case of keywords does not matter, an unknown block is an error, and an
-/// unknown attribute is ignored. Blocks about jobs are checked, but have no effect.
+/// Parses a policy, in HCL or JSON, by Nomad's rules: keywords are case-insensitive, an unknown block is an error, and an
+/// unknown attribute is ignored. Job-related blocks are validated but have no effect.
 /// </summary>
 internal static class PolicyText
 {
     private const int NameLengthMax = 128;
 
-    /// <summary>Returns the rules of a policy. Throws <see cref="FormatException"/> with one line if it is invalid.</summary>
+    /// <summary>
+    /// Returns the rules of a policy. Throws <see cref="FormatException"/> with a one-line message if it is invalid.
+    /// </summary>
     public static PolicyRules Read(string text)
     {
         IReadOnlyList<HclItem> blocks = BlocksOf(text);
@@ -33,8 +35,8 @@ internal static class PolicyText
     }
 
     /// <summary>
-    /// Returns the rules of a stored policy for the paths of variables. Version 0.1 did not check them, so a text may have some
-    /// that cannot be read; it then has none. Faults in its other blocks do not matter.
+    /// Returns the variable path rules of a stored policy. Version 0.1 did not validate them, so they may fail to parse; the
+    /// policy then has none. Errors in its other blocks are ignored.
     /// </summary>
     public static PathRule[] ReadPaths(string text)
     {

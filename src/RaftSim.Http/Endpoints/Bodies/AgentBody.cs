@@ -26,7 +26,7 @@ internal static class AgentBody
         json.EndObject();
     });
 
-    /// <summary>Returns the body of <c>GET /v1/agent/self</c>. All statistics are texts.</summary>
+    /// <summary>Returns the body of <c>GET /v1/agent/self</c>. All statistics are strings.</summary>
     public static byte[] Self(AgentReply reply, ApiRequest request) => NomadJson.Reply(request.IsPretty, json =>
     {
         AgentMember self = reply.Members.First(member => member.Id == reply.Status.Self);
@@ -52,11 +52,11 @@ internal static class AgentBody
         json.EndObject();
     });
 
-    /// <summary>Returns the reply of <c>GET /v1/agent/health</c>, including its status.</summary>
-    /// <param name="asksClient">Whether the request asks for the health of a client, which this program does not have.</param>
+    /// <summary>Returns the response of <c>GET /v1/agent/health</c>, including its status.</summary>
+    /// <param name="asksClient">Whether the health of a Nomad client agent is requested, which does not exist here.</param>
     /// <param name="problem">
-    /// The problem of the server, or an empty text if it is healthy. It is <see langword="null"/> if the request does
-    /// not ask for the server.
+    /// The server's error, or an empty string if it is healthy; <see langword="null"/> if the server's health was not
+    /// requested.
     /// </param>
     /// <param name="pretty">Whether the body is indented.</param>
     public static Answer Health(bool asksClient, string? problem, bool pretty)

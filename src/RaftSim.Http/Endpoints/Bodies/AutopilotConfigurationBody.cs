@@ -9,8 +9,8 @@ namespace RaftSim.Http.Bodies;
 internal static class AutopilotConfigurationBody
 {
     /// <summary>
-    /// Returns the body. The durations come first, as text, and the other members follow in the order of their
-    /// declaration. The object is always in one line, even if the reply is indented.
+    /// Returns the body. The durations come first, as strings, followed by the other members in declaration order. The object
+    /// is always on one line, even if the response is indented.
     /// </summary>
     public static byte[] Encode(AutopilotConfigReply reply, bool pretty) => NomadJson.Reply(pretty, outer =>
         outer.Pasted(NomadJson.Compact(json =>

@@ -5,10 +5,10 @@ using RaftSim.Http.Go;
 namespace RaftSim.Http.Bodies;
 
 /// <summary>
-/// The payload of <c>PUT …/autopilot/configuration</c>, decoded like Go's encoding/json: names match in upper and lower
-/// case, the last of several equal names counts, and members that are <c>null</c> or unknown are ignored, as is
-/// everything after the first value. The payload is a complete new configuration, so a missing member becomes zero.
-/// Values are not checked. Source: Nomad api/operator_autopilot.go; error texts: Go encoding/json.
+/// The payload of <c>PUT …/autopilot/configuration</c>, decoded like Go's encoding/json: names are case-insensitive, the last
+/// duplicate wins, and members that are <c>null</c> or unknown are ignored, as is everything after the first value. The payload
+/// is a complete new configuration, so a missing member becomes zero. Values are not validated. Source: Nomad
+/// api/operator_autopilot.go; error messages: Go encoding/json.
 /// </summary>
 internal sealed class AutopilotConfigurationPayload
 {
@@ -110,7 +110,7 @@ internal sealed class AutopilotConfigurationPayload
         EnableCustomUpgrades = _enableCustomUpgrades,
     };
 
-    // An empty text is a duration of zero here, although Go's parser itself would refuse it.
+    // An empty string is a duration of zero here, although Go's parser itself would refuse it.
     private Duration ToDuration(string text)
     {
         Duration duration = default;

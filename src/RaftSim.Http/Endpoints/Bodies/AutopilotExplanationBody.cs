@@ -4,8 +4,8 @@ using RaftSim.Http.Go;
 namespace RaftSim.Http.Bodies;
 
 /// <summary>
-/// Writes the body of <c>GET …/autopilot/explain</c>. Nomad does not have this endpoint, but the format is that of its
-/// ordinary replies.
+/// Writes the body of <c>GET …/autopilot/explain</c>. Nomad does not have this endpoint, but the format is that of its ordinary
+/// responses.
 /// </summary>
 internal static class AutopilotExplanationBody
 {

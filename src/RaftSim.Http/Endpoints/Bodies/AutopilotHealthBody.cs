@@ -85,8 +85,8 @@ internal static class AutopilotHealthBody
         json.EndObject();
     }
 
-    // Deviation: if a server has never heard from a leader, the age is negative and shown as -1ns. Nomad shows 0s, as
-    // if the contact had just happened. A text such as "never" would not parse as a duration in its clients.
+    // Deviation: if a server has never heard from a leader, the age is negative and shown as -1ns. Nomad shows 0s, as if the
+    // contact had just happened. A string such as "never" would not parse as a duration in its clients.
     internal static string LastContact(Duration age) => (age < Duration.Zero ? new Duration(-1) : age).ToString();
 
     internal static string SerfStatus(NodeStatus status) => status switch

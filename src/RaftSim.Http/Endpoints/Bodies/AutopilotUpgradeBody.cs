@@ -95,7 +95,7 @@ internal static class AutopilotUpgradeBody
         json.EndObject();
     }
 
-    // The words come from the documentation. An example in Consul's documentation has "awaiting-new-servers", but its
+    // The status names come from the documentation. An example in Consul's documentation has "awaiting-new-servers", but its
     // types do not.
     internal static string StatusOf(UpgradeStatus status) => status switch
     {

@@ -2,10 +2,10 @@ using RaftSim.Server;
 
 namespace RaftSim.Http.Bodies;
 
-/// <summary>Writes the reply to a transfer of leadership. Source: Nomad HTTP API, "Transfer Leadership".</summary>
+/// <summary>Writes the response to a transfer of leadership. Source: Nomad HTTP API, "Transfer Leadership".</summary>
 internal static class TransferLeadershipBody
 {
-    /// <summary>Returns the body of the reply.</summary>
+    /// <summary>Returns the body of the response.</summary>
     public static byte[] Encode(TransferLeadershipReply reply, bool isPretty) => NomadJson.Reply(isPretty, json =>
     {
         json.BeginObject();

@@ -4,11 +4,11 @@ using RaftSim.Server;
 namespace RaftSim.Http.Lab;
 
 /// <summary>
-/// A server of the lab, or, while it does not answer, any other one that does: a page that a killed server has served still shows
-/// the cluster, and tokens are still known.
+/// Sends requests to one lab server, and fails over to any running one while that server is unavailable. So a page served by a
+/// killed server still shows the cluster, and tokens still resolve.
 /// </summary>
-/// <param name="own">The server that is asked first.</param>
-/// <param name="lab">The others.</param>
+/// <param name="own">The preferred server.</param>
+/// <param name="lab">The lab that provides the other servers.</param>
 internal sealed class AnyServer(IOperator own, ClusterLab lab) : IOperator
 {
     /// <inheritdoc/>

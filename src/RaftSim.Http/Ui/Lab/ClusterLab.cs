@@ -4,13 +4,13 @@ using RaftSim.Server;
 namespace RaftSim.Http.Lab;
 
 /// <summary>
-/// A cluster that runs in one process, to try out what happens when servers fail: what the keys of <c>raftsim cluster</c> and the
-/// path <c>/ui/lab</c> act on. Thread-safe.
+/// An in-process cluster for interactive fault injection, driven by the keys of <c>raftsim cluster</c> and by <c>/ui/lab</c>.
+/// Thread-safe.
 /// </summary>
 /// <param name="cluster">The cluster.</param>
 /// <param name="httpOf">The HTTP address of a server, such as 127.0.0.1:4646; empty if it has none yet.</param>
-/// <param name="addAsync">Adds a server with everything around it.</param>
-/// <param name="acted">Called when something was done to a server.</param>
+/// <param name="addAsync">Adds a server together with its supporting services.</param>
+/// <param name="acted">Called when an action is executed on a server.</param>
 internal sealed class ClusterLab(
     LocalCluster cluster,
     Func<LocalServer, string> httpOf,
@@ -22,19 +22,19 @@ internal sealed class ClusterLab(
     /// <summary>The servers.</summary>
     public IReadOnlyList<LocalServer> Servers => cluster.Servers;
 
-    /// <summary>Whether the cluster may have one more.</summary>
+    /// <summary>Whether another server can be added.</summary>
     public bool CanAdd => Volatile.Read(ref _isAdding) == 0 && Servers.Count < LocalCluster.ServersMax;
 
-    /// <summary>Where the API of a server is served; empty if it is not yet.</summary>
+    /// <summary>Returns the address of a server's HTTP API; empty if it has none yet.</summary>
     public string HttpOf(LocalServer server) => httpOf(server);
 
     /// <summary>
-    /// Carries out an action. Returns <see langword="null"/> when it is done, and otherwise one line that says why it cannot be;
-    /// nothing has changed then.
+    /// Executes an action. Returns <see langword="null"/> on success, or a one-line error message, in which case nothing has
+    /// changed.
     /// </summary>
-    /// <param name="action">What to do.</param>
-    /// <param name="server">To which server; <see langword="null"/> for <see cref="LabAction.Add"/>.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
+    /// <param name="action">The action.</param>
+    /// <param name="server">The target; <see langword="null"/> for <see cref="LabAction.Add"/>.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
     public async Task<string?> ActAsync(LabAction action, LocalServer? server, CancellationToken cancellationToken)
     {
         try
@@ -50,7 +50,7 @@ internal sealed class ClusterLab(
                 return await LeadAsync(server, cancellationToken).ConfigureAwait(false);
             }
 
-            // Reported before its consequences are, unless it fails at once.
+            // Report the action before its effects are reported, unless it fails immediately.
             Task acting = BeginAsync(action, server);
             if (!acting.IsFaulted)
             {

@@ -1,29 +1,29 @@
 namespace RaftSim.Http.Lab;
 
-/// <summary>What can be done to the servers of a cluster that runs in one process.</summary>
+/// <summary>An action on a server of an in-process cluster.</summary>
 internal enum LabAction
 {
     /// <summary>Stops a server as a crash would.</summary>
     Kill,
 
-    /// <summary>Starts it again with its data.</summary>
+    /// <summary>Restarts the server with its data.</summary>
     Start,
 
     /// <summary>Pauses the server.</summary>
     Pause,
 
-    /// <summary>Ends a pause.</summary>
+    /// <summary>Resumes a paused server.</summary>
     Resume,
 
-    /// <summary>Cuts the network between it and all others.</summary>
+    /// <summary>Partitions the server from all others.</summary>
     CutOff,
 
-    /// <summary>Lets the others reach it again.</summary>
+    /// <summary>Heals the partition.</summary>
     Reconnect,
 
     /// <summary>Adds a server to the cluster.</summary>
     Add,
 
-    /// <summary>Moves leadership to it.</summary>
+    /// <summary>Transfers leadership to the server.</summary>
     Lead,
 }

@@ -12,7 +12,7 @@ using static RaftSim.Http.ApiCalls;
 
 namespace RaftSim.Http.Lab;
 
-/// <summary><c>/ui/lab</c>: the servers of a lab, and what can be done to them.</summary>
+/// <summary><c>/ui/lab</c>: lists the servers of a lab and executes actions on them.</summary>
 internal sealed class LabApi(ApiCalls calls, BodyReader bodies, ClusterLab lab)
 {
     private const string Example = """must be an object such as {"Action":"kill","Server":"s2"}""";
@@ -29,7 +29,7 @@ internal sealed class LabApi(ApiCalls calls, BodyReader bodies, ClusterLab lab)
         ["lead"] = LabAction.Lead,
     };
 
-    /// <summary><c>GET</c>: how the servers are. <c>POST</c>: does something to one, and answers the same.</summary>
+    /// <summary><c>GET</c> returns the servers' states. <c>POST</c> executes an action and returns the same response.</summary>
     public Task LabAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
     {
         "GET" => Task.FromResult(Refusal(request) ?? Servers(request)),
@@ -125,12 +125,12 @@ internal sealed class LabApi(ApiCalls calls, BodyReader bodies, ClusterLab lab)
 /// <summary>The body of a request to the lab.</summary>
 internal sealed record LabBody(string? Action, string? Server);
 
-/// <summary>Puts the lab into a web server.</summary>
+/// <summary>Maps the lab's endpoint.</summary>
 internal static class LabEndpoints
 {
     /// <summary>
-    /// Adds <c>/ui/lab</c> if a lab is among the services. Returns the server that the live page asks: the given one, or
-    /// another one while it is killed.
+    /// Maps <c>/ui/lab</c> if a lab is registered. Returns the server for the web UI to poll: the given one, with failover to
+    /// another while it is killed.
     /// </summary>
     public static IOperator MapClusterLab(this IEndpointRouteBuilder endpoints, IOperator server)
     {

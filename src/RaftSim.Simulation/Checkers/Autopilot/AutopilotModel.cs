@@ -5,8 +5,8 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// The one model of autopilot's checkers. It tells the steps of autopilot from other changes, describes the members as a
-/// leader knows them, and counts the voters for itself. It never reports a violation, and it must observe a step before the
+/// The model that all autopilot checkers share. It distinguishes autopilot's actions from other changes, describes the members
+/// as a leader sees them, and keeps its own voter count. It never reports a violation, and it must observe a step before the
 /// checkers that read it.
 /// </summary>
 /// <param name="settings">The history of the autopilot settings.</param>
@@ -30,7 +30,10 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
         is EventAction.Promote or EventAction.Demote or EventAction.RemoveStale or EventAction.RemoveFailed
         or EventAction.TransferLeadership;
 
-    /// <summary>Returns whether an autopilot has run for so short a time that it requires no stability.</summary>
+    /// <summary>
+    /// Returns whether an autopilot has run for no longer than the stabilization time, and so does not require servers to be
+    /// stable.
+    /// </summary>
     public static bool IsYoung(AutopilotState state, AutopilotConfig config, WallTime now) =>
         now - state.FirstStateTime <= config.ServerStabilizationTime;
 
@@ -56,7 +59,7 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
             return;
         }
 
-        // An action is announced before it is carried out, so this is the state that it was decided on.
+        // An action is announced before it is executed, so this is the state that it was decided on.
         Leading leader = _leaders[server];
         MonoTime now = contacts.Look(server).Now;
         if (raised.Code.Phase == EventPhase.Issued)
@@ -109,7 +112,7 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
         WallTime wall = contacts.Look(shown.Server).Wall;
         Elector[] members = [.. MembersOf(shown.State, shown.Config, wall)];
 
-        // A change that is pending may be younger than the state.
+        // An uncommitted configuration change may be newer than the state.
         bool isPending = shown.Status.ConfigurationIndex > shown.Status.Commit;
         Headcount count = isPending ? Headcount.Unknown : Census.Of(shown.Status, shown.Log);
         if (leader.Shown is not { } last || !ReferenceEquals(last.View.Config, shown.Config) || last.Count != count
@@ -150,7 +153,7 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
                 self, config, count)),
         ];
 
-        // No checker has seen this state, so the votes come from the configuration, and signs of life from the network.
+        // No checker has seen this state, so suffrage comes from the configuration, and liveness from the network.
         Elector? Corrected(Elector one)
         {
             if (!before.TryFind(one.Id, out ConfiguredServer listed))

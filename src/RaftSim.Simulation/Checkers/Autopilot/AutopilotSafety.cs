@@ -4,11 +4,11 @@ using RaftSim.Raft;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that each configuration change by autopilot is within its rules at the moment when its leader makes it. It
-/// removes a server only after the failure timeout without contact, and only while the clean-up is on. It never removes
-/// itself, and it leaves MinQuorum voters and a majority of them alive. It promotes only servers that are no read
-/// replicas and were healthy for as long as the settings ask. It never takes its own vote, and a demotion leaves a
-/// majority alive. Source: docs/AUTOPILOT.md, decision 4.
+/// Checks that each configuration change by autopilot is within its rules at the moment when its leader makes it. It removes a
+/// server only after the failure timeout without contact, and only while CleanupDeadServers is on. It never removes itself, and
+/// it leaves MinQuorum voters and a majority of them alive. It promotes only servers that are not read replicas and were
+/// healthy for the stabilization time. It never demotes itself, and a demotion leaves a majority alive. Source:
+/// docs/AUTOPILOT.md, decision 4.
 /// </summary>
 /// <param name="model">The model of autopilot.</param>
 /// <param name="settings">The history of the autopilot settings.</param>
@@ -51,7 +51,7 @@ internal sealed class AutopilotSafety(
         }
     }
 
-    // A server that the leader has not heard may be in any zone.
+    // A server that the leader has not heard from may be in any zone.
     private static string? WhyZoneIsGivenUp(Electorate view, Elector removed) =>
         !removed.IsReplica && view.ZoneOf(removed).Length == 1 && Array.TrueForAll(view.Members, static one => one.IsKnown)
             ? $"the last server of zone {removed.Zone}"
@@ -101,9 +101,8 @@ internal sealed class AutopilotSafety(
         AutopilotState? state = contacts.Look(observation.Server).State;
         MonoTime? since = health.HealthySince(observation.Server, promoted);
 
-        // An autopilot that has run for less than the stabilization time promotes servers without waiting. It may then
-        // promote a server in the very step in which the server answers again, before any state has shown it as
-        // healthy.
+        // An autopilot that has run for less than the stabilization time promotes servers without waiting. It may then promote
+        // a server in the very step in which the server responds again, before any state has shown it as healthy.
         int leader = observation.Server;
         bool isAllowed = SettingsAt(observation).Any(config => since is { } healthy
             ? IsYoung(leader, now, config) || now - healthy >= config.ServerStabilizationTime

@@ -2,7 +2,7 @@ using RaftSim.Raft;
 
 namespace RaftSim.Simulation.Checkers;
 
-/// <summary>The things that an autopilot can do.</summary>
+/// <summary>The kinds of autopilot action.</summary>
 internal enum AutopilotAct : byte
 {
     /// <summary>It did nothing.</summary>
@@ -11,29 +11,33 @@ internal enum AutopilotAct : byte
     /// <summary>It removed a server.</summary>
     Removal,
 
-    /// <summary>It gave a server a vote.</summary>
+    /// <summary>It promoted a server to voter.</summary>
     Promotion,
 
-    /// <summary>It took a server's vote.</summary>
+    /// <summary>It demoted a voter.</summary>
     Demotion,
 
     /// <summary>It began to transfer leadership.</summary>
     Transfer,
 }
 
-/// <summary>One thing that the autopilot of a leader has done.</summary>
+/// <summary>One action by a leader's autopilot.</summary>
 /// <param name="Leader">The number of the leader.</param>
 /// <param name="Term">Its term.</param>
 /// <param name="Act">What it did.</param>
 /// <param name="Subject">The affected server, as it was configured before.</param>
-/// <param name="Views">The members before, as the leader knew them, by each of the settings that it may have used.</param>
+/// <param name="Views">
+/// The leader's view of the members before the action, once for each version of the settings that it may have used.
+/// </param>
 /// <param name="BeginsRound">Whether this is certainly the first action of its round.</param>
 internal sealed record AutopilotStep(
     int Leader, Term Term, AutopilotAct Act, ConfiguredServer Subject, Electorate[] Views, bool BeginsRound)
 {
-    /// <summary>Fails if a rule objects to this step, whichever settings the leader used.</summary>
+    /// <summary>Throws if this step violates a rule under every version of the settings that the leader may have used.</summary>
     /// <param name="checker">The name of the checker.</param>
-    /// <param name="objection">Returns what is wrong, given the members and the subject; null for nothing.</param>
+    /// <param name="objection">
+    /// Returns the violation message, given the members and the subject; null if there is none.
+    /// </param>
     public void Require(string checker, Func<Electorate, Elector, string?> objection)
     {
         string?[] found = Array.ConvertAll(Views, view => view.Find(Subject.Id) is { } subject ? objection(view, subject) : null);

@@ -4,13 +4,13 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that autopilot acts, even during faults: no change stays <see cref="DueChange">due</see> for longer than the time
-/// between two rounds. An attempt is enough, because Raft may refuse it, for example a vote for a server that has not caught
-/// up. Source: docs/AUTOPILOT.md, "Cadence".
+/// Checks autopilot's liveness, even during faults: it must attempt an <see cref="DueChange">expected change</see> within
+/// one reconcile interval. An attempt is enough, because Raft may reject it, for example the promotion of a server that has
+/// not caught up. Source: docs/AUTOPILOT.md, "Cadence".
 /// </summary>
 /// <param name="model">The model of autopilot.</param>
 /// <param name="contacts">Provides the clocks of a server.</param>
-/// <param name="roundOf">Returns the time between a server's rounds; null while its autopilot must not act.</param>
+/// <param name="roundOf">Returns a server's reconcile interval; null while its autopilot must not act.</param>
 internal sealed class ChangesDue(AutopilotModel model, Contacts contacts, Func<int, Duration?> roundOf) : IChecker
 {
     private readonly PerServer<Wait> _waits = new(_ => new Wait());
@@ -24,7 +24,7 @@ internal sealed class ChangesDue(AutopilotModel model, Contacts contacts, Func<i
     /// <inheritdoc/>
     public void Raised(int server, in ServerEvent raised)
     {
-        // A server may fail and return between two states, and a round may have seen that.
+        // A server may fail and recover between two states, and a round may have seen that.
         if (raised.Code.Action == EventAction.Contact
             || (raised.Code.Phase == EventPhase.Issued && AutopilotModel.IsAction(raised)))
         {
@@ -41,14 +41,14 @@ internal sealed class ChangesDue(AutopilotModel model, Contacts contacts, Func<i
     {
         NoteAdmission(_waits[observation.Server], observation);
 
-        // A vote that is given at once was due, too.
+        // An immediate promotion also counts as coverage.
         if (HasJudged == false && model.Step is { Act: AutopilotAct.Promotion, Views: [var view] })
         {
             HasJudged = DueChange.MissingVote(view) is not null;
         }
     }
 
-    /// <summary>Judges a leader's new state.</summary>
+    /// <summary>Checks a leader's new state.</summary>
     public void Judge(in ShownState shown, Electorate view)
     {
         Wait wait = _waits[shown.Server];
@@ -99,7 +99,7 @@ internal sealed class ChangesDue(AutopilotModel model, Contacts contacts, Func<i
         }
     }
 
-    // What was due in a leader's latest state, and since when autopilot could have done it.
+    // The change expected in a leader's latest state, and since when autopilot could have made it.
     private sealed class Wait
     {
         public Electorate? View { get; set; }
@@ -112,7 +112,7 @@ internal sealed class ChangesDue(AutopilotModel model, Contacts contacts, Func<i
 
         public bool IsAdmitting { get; set; }
 
-        // The entry that has admitted a server, and the removal that was due when it was committed.
+        // The entry that has admitted a server, and the removal that was expected when it was committed.
         public (Term Term, LogIndex Index)? Admission { get; set; }
 
         public string? Dead { get; set; }

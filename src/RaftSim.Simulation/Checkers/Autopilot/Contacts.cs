@@ -16,13 +16,12 @@ internal readonly record struct ServerSight(
     /// <summary>How long a request may wait on this server.</summary>
     public Duration RequestTimeout { get; init; }
 
-    /// <summary>The time between two states of the server's autopilot.</summary>
+    /// <summary>The interval between autopilot state updates on this server.</summary>
     public Duration StateInterval { get; init; }
 }
 
 /// <summary>
-/// Records when servers have answered each other, by the messages that the world delivered, and since when leaders
-/// lead.
+/// Tracks the last response between each pair of servers, based on delivered messages, and when each leader was elected.
 /// </summary>
 /// <param name="look">Returns the current state of a running server, by its number.</param>
 /// <param name="stateOf">
@@ -39,17 +38,17 @@ internal sealed class Contacts(Func<int, ServerSight> look, Func<int, AutopilotS
     /// <summary>Returns the current state of a running server.</summary>
     public ServerSight Look(int server) => look(server);
 
-    /// <summary>Returns the latest state of a leader's autopilot, updated with what it has heard since.</summary>
+    /// <summary>Returns the latest state of a leader's autopilot, updated with the responses received since.</summary>
     public AutopilotState? StateOf(int leader) => stateOf is null ? look(leader).State : stateOf(leader);
 
     /// <summary>
-    /// Records a message that is delivered to a server. Only an answer proves that messages pass both ways. Messages
-    /// from other clusters, or for an earlier server with another id or disk, are no sign of life.
+    /// Records a message delivered to a server. Only a response proves two-way connectivity. Messages from other clusters, or
+    /// addressed to an earlier server with another id or disk, do not count as contact.
     /// </summary>
     /// <param name="server">The number of the receiver.</param>
     /// <param name="node">The receiver itself.</param>
     /// <param name="envelope">The message.</param>
-    /// <param name="isOfCopy">Whether the sender runs on a copy of a server's disk.</param>
+    /// <param name="isOfCopy">Whether the sender runs on a clone of a server's disk.</param>
     public void Deliver(int server, ServerNode node, in Envelope envelope, bool isOfCopy = false)
     {
         bool isForIt = (envelope.To.IsNone || envelope.To == node.Id) && (envelope.ToDisk.IsNone || envelope.ToDisk == node.Disk);
@@ -71,14 +70,17 @@ internal sealed class Contacts(Func<int, ServerSight> look, Func<int, AutopilotS
         }
     }
 
-    /// <summary>Records that another server has answered a server.</summary>
+    /// <summary>Records that a server received a response from another server.</summary>
     public void Heard(int server, ServerId from, DiskId disk, ServerAddress address)
     {
         ServerSight sight = look(server);
         _ears[server].Hear(sight.Incarnation, (disk, address), from, sight.Now);
     }
 
-    /// <summary>Records the servers that a leader has added. Each has as long to answer as if it had just done so.</summary>
+    /// <summary>
+    /// Records the servers that a leader has added. Each is treated as if it had just responded, so it gets a full failure
+    /// timeout.
+    /// </summary>
     public void NoteAdmissions(int leader, Configuration before, Configuration now)
     {
         foreach (ConfiguredServer server in ReferenceEquals(before, now) ? [] : now.Servers)
@@ -90,7 +92,7 @@ internal sealed class Contacts(Func<int, ServerSight> look, Func<int, AutopilotS
         }
     }
 
-    /// <summary>Records that a server leads a term.</summary>
+    /// <summary>Records that a server is the leader of a term.</summary>
     public void Leads(int server, Term term)
     {
         ServerSight sight = look(server);
@@ -101,9 +103,9 @@ internal sealed class Contacts(Func<int, ServerSight> look, Func<int, AutopilotS
     }
 
     /// <summary>
-    /// Returns whether a leader may treat a server as alive. This is so for the leader itself, for every server at
-    /// first, and for those that answered recently with the configured disk and address. The address matters because
-    /// another process may run with a copy of the disk.
+    /// Returns whether a leader may treat a server as alive: the leader itself, any server for one failure timeout after the
+    /// election, and servers that responded recently from the configured disk and address. The address matters because
+    /// another process may run on a clone of the disk.
     /// </summary>
     public bool IsAlive(int leader, ServerId self, in ConfiguredServer server)
     {
@@ -113,7 +115,10 @@ internal sealed class Contacts(Func<int, ServerSight> look, Func<int, AutopilotS
                 && heard.From == server.Id && sight.Now - heard.At <= sight.FailureTimeout);
     }
 
-    /// <summary>Returns whether a server counts as alive without an answer: the leader, and every server at first.</summary>
+    /// <summary>
+    /// Returns whether a server counts as alive without a response: the leader itself, and any server for one failure timeout
+    /// after the election.
+    /// </summary>
     public bool IsAliveUnheard(int leader, ServerId self, in ConfiguredServer server)
     {
         ServerSight sight = look(leader);
@@ -121,7 +126,7 @@ internal sealed class Contacts(Func<int, ServerSight> look, Func<int, AutopilotS
     }
 
     /// <summary>
-    /// Returns whether a server itself, and not a copy of it, answered a leader recently, from any address. A server
+    /// Returns whether a server itself, and not a clone of it, responded to a leader recently, from any address. A server
     /// that has moved may count at its new address before the configuration names it.
     /// </summary>
     public bool HasAnswered(int leader, in ConfiguredServer server)
@@ -131,7 +136,7 @@ internal sealed class Contacts(Func<int, ServerSight> look, Func<int, AutopilotS
             && sight.Now - heard <= sight.FailureTimeout;
     }
 
-    // The answers that a server has received in its current incarnation, by the sender's disk and address. A disk
+    // The responses that a server has received in its current incarnation, by the sender's disk and address. A disk
     // identifies a server, whatever its id is.
     private sealed class Ear
     {
@@ -139,7 +144,7 @@ internal sealed class Contacts(Func<int, ServerSight> look, Func<int, AutopilotS
         private readonly Lookup<DiskId, MonoTime> _originals = new();
         private int _incarnation;
 
-        // The last sender, kept for speed: followers hear hardly any server except their leader.
+        // Caches the last sender, because followers rarely hear from any server except their leader.
         private Voice? _last;
 
         public void Hear(int incarnation, (DiskId Disk, ServerAddress Address) place, ServerId from, MonoTime at)
@@ -179,7 +184,7 @@ internal sealed class Contacts(Func<int, ServerSight> look, Func<int, AutopilotS
         }
     }
 
-    // The identities of data folders are random, so they serve as hashes, and the addresses need not be read.
+    // Disk ids are random, so they serve as hash codes, and the address need not be hashed.
     private sealed class ByDisk : IEqualityComparer<(DiskId Disk, ServerAddress Address)>
     {
         public bool Equals((DiskId Disk, ServerAddress Address) x, (DiskId Disk, ServerAddress Address) y) => x == y;

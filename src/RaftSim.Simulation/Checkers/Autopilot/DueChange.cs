@@ -1,17 +1,17 @@
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// A reason why autopilot must not leave a cluster as it is. The rules say what is wrong, not which server autopilot should
-/// choose. In doubt nothing is due. Source: docs/AUTOPILOT.md, "Rules" and "The whole policy".
+/// A change that autopilot is expected to make. The rules state what is wrong, not which server autopilot should choose. In
+/// ambiguous cases no change is expected. Source: docs/AUTOPILOT.md, "Rules" and "The whole policy".
 /// </summary>
-/// <param name="Checker">The name under which the reason is reported.</param>
+/// <param name="Checker">The checker name under which a violation is reported.</param>
 /// <param name="Why">The reason.</param>
 internal sealed record DueChange(string Checker, string Why)
 {
-    /// <summary>The name under which upgrades are judged.</summary>
+    /// <summary>The checker name for upgrades.</summary>
     public const string Upgrade = "upgrade-ends";
 
-    /// <summary>Returns a change that is due; <see langword="null"/> if the cluster may stay as it is.</summary>
+    /// <summary>Returns an expected change; <see langword="null"/> if the cluster may stay as it is.</summary>
     public static DueChange? In(Electorate view)
     {
         // A healthy server may keep its vote until those that could replace it are stable.
@@ -34,12 +34,12 @@ internal sealed record DueChange(string Checker, string Why)
         return DeadServer(view) is { } dead ? new("dead-removed", dead) : null;
     }
 
-    /// <summary>Returns why a server is due a vote; <see langword="null"/> if none is.</summary>
+    /// <summary>Returns why a server must be promoted; <see langword="null"/> if none must.</summary>
     public static string? MissingVote(Electorate view) => view.Eligible.Where(static one => one.IsCandidate)
         .Select(one => WhyVotes(view, one) is { } why ? $"{one.Id} is stable and {why}" : null)
         .FirstOrDefault(static why => why is not null);
 
-    /// <summary>Returns why an unhealthy server is due to lose its vote; <see langword="null"/> if none is.</summary>
+    /// <summary>Returns why an unhealthy server must be demoted; <see langword="null"/> if none must.</summary>
     public static string? UnhealthyVote(Electorate view)
     {
         return view.IsAboveMinQuorum && !view.AreVotesMoving
@@ -88,7 +88,7 @@ internal sealed record DueChange(string Checker, string Why)
             return $"{replica.Id} is a read replica and votes";
         }
 
-        // A server that the leader has not heard yet may turn out to be another zone without a healthy voter.
+        // A server that the leader has not heard from yet may turn out to be another zone without a healthy voter.
         int unknown = view.Members.Count(static one => !one.IsKnown);
         if (view.AreVotesMoving || view.Substitutes <= view.ZonesWithoutVoter + unknown)
         {
@@ -109,7 +109,7 @@ internal sealed record DueChange(string Checker, string Why)
             return null;
         }
 
-        // With zones, MinQuorum protects only unhealthy voters. It never keeps leadership from moving.
+        // With zones, MinQuorum protects only unhealthy voters. It never blocks a leadership transfer.
         bool areAllHealthy = view.HealthyVoters == view.Voters.Length;
         bool isFree = view.IsAboveMinQuorum
             || (areAllHealthy && (view.Config.EnableRedundancyZones || view.Leader is { IsBehind: true }));
@@ -119,10 +119,10 @@ internal sealed record DueChange(string Checker, string Why)
             : null;
     }
 
-    /// <summary>Returns why a server is due to be removed; <see langword="null"/> if none is.</summary>
+    /// <summary>Returns why a server must be removed; <see langword="null"/> if none must.</summary>
     public static string? DeadServer(Electorate view)
     {
-        // A round removes fewer than half of the voters, so neither of two.
+        // A round removes fewer than half of the voters, so with two voters it removes none.
         bool mayVoterGo = view.IsAboveMinQuorum && view.Voters.Length > 2
             && view.Voters.Count(static one => one.IsAlive) >= Rulebook.Majority(view.Voters.Length - 1);
         return view.Config.CleanupDeadServers && Array.Find(

@@ -4,9 +4,11 @@ namespace RaftSim.Simulation.Checkers;
 
 /// <summary>A member of the cluster.</summary>
 /// <param name="Id">The server's id.</param>
-/// <param name="Version">The version that decides upgrades; empty if the leader has not heard the server's properties.</param>
+/// <param name="Version">
+/// The version used for upgrade migration; empty if the leader has not received the server's metadata.
+/// </param>
 /// <param name="Zone">Its zone; empty if it has none, or if zones are off.</param>
-/// <param name="IsReplica">Whether it must never vote.</param>
+/// <param name="IsReplica">Whether it is a read replica, which must never vote.</param>
 internal sealed record Elector(ServerId Id, string Version, string Zone, bool IsReplica)
 {
     public bool Votes { get; init; }
@@ -15,7 +17,7 @@ internal sealed record Elector(ServerId Id, string Version, string Zone, bool Is
 
     public bool IsHealthy { get; init; } = true;
 
-    /// <summary>Whether it has had its health for long enough to get a vote.</summary>
+    /// <summary>Whether its health has been stable for long enough to be promoted.</summary>
     public bool IsStable { get; init; } = true;
 
     /// <summary>Whether another member runs a newer version. <see cref="Electorate"/> sets this.</summary>
@@ -31,14 +33,14 @@ internal sealed record Elector(ServerId Id, string Version, string Zone, bool Is
 
     public bool IsReady => IsHealthyVoter || IsCandidate;
 
-    /// <summary>Returns a healthy, stable server without a vote.</summary>
+    /// <summary>Returns a healthy, stable non-voter.</summary>
     public static Elector Of(ServerId id, TrueServer what, AutopilotConfig config) =>
         new(id, what.VersionBy(config), what.ZoneBy(config), what.IsReplica);
 }
 
 /// <summary>
-/// The members of a cluster at one moment, counted in the terms of docs/AUTOPILOT.md, "The whole policy". It plans
-/// nothing: the checkers state their rules with these numbers.
+/// A point-in-time view of the cluster's members, counted in the terms of docs/AUTOPILOT.md, "The whole policy". It makes no
+/// decisions: the checkers express their rules with these counts.
 /// </summary>
 internal sealed class Electorate
 {
@@ -46,7 +48,7 @@ internal sealed class Electorate
     /// <param name="members">The members.</param>
     /// <param name="leader">The leader.</param>
     /// <param name="config">The settings.</param>
-    /// <param name="census">What <see cref="VoterCensus"/> has counted up to this configuration.</param>
+    /// <param name="census">The bounds that <see cref="VoterCensus"/> has computed for this configuration.</param>
     public Electorate(IReadOnlyList<Elector> members, ServerId leader, AutopilotConfig config, Headcount census)
     {
         string[] versions =
@@ -65,7 +67,7 @@ internal sealed class Electorate
         Newer = Array.FindAll(Eligible, one => !IsOlder(one));
         Zones = [.. ByZone(Eligible)];
 
-        // A voter of unknown version may keep an earlier upgrade going, and the present one then begins later.
+        // A voter of unknown version may keep an earlier upgrade going, so that the current one starts later.
         bool isCertain = behind.Length > 0 && Array.TrueForAll(Voters, static one => one.IsKnown);
         Census = census.Continued(isCertain ? $"{behind[0]} {Newest}" : null, Voters.Length);
     }
@@ -74,7 +76,7 @@ internal sealed class Electorate
 
     public Elector[] Members { get; }
 
-    /// <summary>The leader; <see langword="null"/> if it is no member.</summary>
+    /// <summary>The leader; <see langword="null"/> if it is not a member.</summary>
     public Elector? Leader { get; }
 
     public Elector[] Voters { get; }
@@ -94,7 +96,7 @@ internal sealed class Electorate
     /// <summary>The newest version, even if only a read replica runs it.</summary>
     public string Newest { get; }
 
-    /// <summary>How many voters an upgrade must keep.</summary>
+    /// <summary>The bounds on the number of voters that an upgrade must keep.</summary>
     public Headcount Census { get; }
 
     public int HealthyVoters => Voters.Count(static one => one.IsHealthy);
@@ -105,30 +107,30 @@ internal sealed class Electorate
 
     public int ReadyNewer => Newer.Count(static one => one.IsReady);
 
-    /// <summary>The votes that zones hold beyond their own.</summary>
+    /// <summary>The number of healthy voters beyond one per zone.</summary>
     public int Substitutes => Zones.Sum(static zone => Math.Max(0, zone.Count(static one => one.IsHealthyVoter) - 1));
 
     public int LostZones => Zones.Count(IsLost);
 
     public int ZonesWithoutVoter => Zones.Count(static zone => !zone.Any(static one => one.IsHealthyVoter));
 
-    /// <summary>Whether MinQuorum lets a voter go.</summary>
+    /// <summary>Whether MinQuorum allows removing or demoting a voter.</summary>
     public bool IsAboveMinQuorum => (ulong)Voters.Length > Config.MinQuorum;
 
     /// <summary>Whether there is a newer server for each older voter, and a ready one in each of their zones.</summary>
     public bool MayTakeOver => Math.Max(ReadyNewer, Newer.Count(static one => one.Votes)) >= OlderVoters
         && ByZone(Older.Where(static one => one.Votes)).All(zone => In(Newer, zone.Key).Any(static one => one.IsReady));
 
-    /// <summary>Whether the newer servers are due votes. Older zones that lack a voter may delay that.</summary>
+    /// <summary>Whether the newer servers must be promoted. Older zones that lack a voter may delay that.</summary>
     public bool MustTakeOver => MayTakeOver && ReadyNewer >= Math.Max(OlderVoters, Rulebook.VotersNeeded(ByZone(Older).Count()));
 
-    /// <summary>Whether the newer servers are certainly enough to do without the older ones.</summary>
+    /// <summary>Whether the newer servers are certain to be enough to replace the older ones.</summary>
     public bool AreEnough => MustTakeOver && (Zones.Length > 0 || ReadyNewer >= Rulebook.VotersNeeded(Census.Most));
 
     /// <summary>Whether a zone may have two voters because votes are moving to newer servers.</summary>
     public bool AreVotesMoving => OlderVoters > 0 && MayTakeOver;
 
-    /// <summary>Whether the leader is older, and no other older server has a vote that MinQuorum lets go.</summary>
+    /// <summary>Whether the leader is older, and MinQuorum allows no other older voter to be demoted.</summary>
     public bool IsLeaderNext => Leader is { IsReplica: false, IsBehind: true } && !Array.Exists(
         Older, one => one.Votes && one != Leader && (IsAboveMinQuorum || (one.IsHealthy && Config.EnableRedundancyZones)));
 
@@ -151,7 +153,7 @@ internal sealed class Electorate
     /// <summary>Returns whether an upgrade replaces a server.</summary>
     public bool IsOlder(Elector server) => server.IsBehind && !Config.DisableUpgradeMigration;
 
-    /// <summary>Returns whether most of the other voters are healthy.</summary>
+    /// <summary>Returns whether a majority of the other voters is healthy.</summary>
     public bool CanSpare(Elector voter) => HealthyVoters - (voter.IsHealthy ? 1 : 0) >= Rulebook.Majority(Voters.Length - 1);
 
     private static IEnumerable<IGrouping<string, Elector>> ByZone(IEnumerable<Elector> servers) => servers

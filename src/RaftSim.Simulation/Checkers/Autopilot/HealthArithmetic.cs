@@ -3,13 +3,13 @@ using RaftSim.Autopilot;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// The documented rules of health, implemented a second time for the checkers. Source: docs/AUTOPILOT.md, Rules.
+/// An independent implementation of the documented health rules, for the checkers. Source: docs/AUTOPILOT.md, Rules.
 /// </summary>
 internal static class HealthArithmetic
 {
     /// <summary>
-    /// Returns whether the values for the whole cluster follow from the servers in the state, and whether the time
-    /// since which each server has its health follows from the state before.
+    /// Returns whether the cluster-wide values are consistent with the servers in the state, and whether each server's
+    /// StableSince is consistent with the previous state.
     /// </summary>
     /// <param name="state">The state to check.</param>
     /// <param name="before">The previous state under the same leader; <see langword="null"/> for the first one.</param>
@@ -36,8 +36,8 @@ internal static class HealthArithmetic
         before?.Find(one.Server.Id)?.Health is { } old && old.Healthy == one.Health.Healthy ? old.StableSince : wall;
 
     /// <summary>
-    /// Returns whether each server's health follows from its report, the leader's report and the settings. Returns true
-    /// if the leader is not in the list, because then it is unknown what the reports were compared with.
+    /// Returns whether each server's health follows from its stats, the leader's stats and the settings. Returns true if the
+    /// leader is not in the list, because then it is unknown what the stats were compared with.
     /// </summary>
     public static bool Follows(AutopilotState state, AutopilotConfig config) =>
         state.Find(state.Leader) is not { } leader

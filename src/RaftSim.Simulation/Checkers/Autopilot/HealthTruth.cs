@@ -6,16 +6,16 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that autopilot reports the true health of servers. Each server has made the report that is shown for it,
-/// under this leader; the leader has heard each server that it lists as alive; and all results follow by the documented
-/// rules. Callers get a state that some leader had between request and reply. Source: docs/AUTOPILOT.md.
+/// Checks that autopilot reports server health accurately: each server really sent the stats shown for it, under this leader;
+/// the leader has heard from each server that it lists as alive; and all derived values follow the documented rules. Clients
+/// get a state that some leader held between request and reply. Source: docs/AUTOPILOT.md.
 /// </summary>
 internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) : IChecker
 {
     private readonly PerServer<Run?> _runs = new(_ => null);
 
-    // The last step of the world in which each report was true. The report of a server's copy is kept with the copy's
-    // address, because a leader may accept it only for a server that is listed at that address.
+    // The last simulation step in which each stats report was accurate. A clone's report is keyed by the clone's address,
+    // because a leader may accept it only for a server that is configured at that address.
     private readonly Lookup<(ServerId Server, ServerAddress Copy, ServerStats Stats), long> _reports = new();
     private readonly PerServer<Reign?> _leading = new(_ => null);
     private readonly Lookup<ulong, Held> _states = new();
@@ -29,7 +29,7 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; } = false;
 
-    /// <summary>Receives each new state that has passed, unless the settings changed in the same step.</summary>
+    /// <summary>Receives each new state that passed the checks, unless the settings changed in the same step.</summary>
     public Action<ShownState>? Shown { get; set; }
 
     /// <summary>
@@ -42,8 +42,7 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
     public MonoTime? FirstState(int leader) => _runs[leader]?.First;
 
     /// <summary>
-    /// Records that a server reports these values about itself. If it is a copy of a server, the copy's address is
-    /// given, too.
+    /// Records the stats that a server reports about itself. For a clone of a server, also pass the clone's address.
     /// </summary>
     public void Reported(ServerId server, in ServerStats stats, ServerAddress copy = default) =>
         _reports[(server, copy, stats)] = _steps;
@@ -105,13 +104,13 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
         }
         else
         {
-            // Servers that left in an earlier step were certainly gone when the leader computed this state.
+            // Servers that left in an earlier step had certainly been removed when the leader computed this state.
             AutopilotState? earlier = _runs[server]?.Remembered;
             NoteDepartures(server, status);
             CheckState(server, state, earlier, status, log);
 
-            // A server may leave in the step of the leader's first state, after that state was computed. There was no
-            // run to record this in before, so check again.
+            // A server may leave in the step of the leader's first state, after that state was computed. There was no history
+            // to record this in before, so check again.
             NoteDepartures(server, status);
         }
 
@@ -147,7 +146,10 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
         Hold(run, state);
     }
 
-    /// <summary>Accepts the times in a leader's latest state, which the simulator has set to those of a described past.</summary>
+    /// <summary>
+    /// Accepts the timestamps in a leader's latest state, which the simulator has seeded from a scenario's initial
+    /// conditions.
+    /// </summary>
     public void Assumed(int server)
     {
         ServerSight sight = contacts.Look(server);
@@ -229,7 +231,7 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
         }
     }
 
-    // From now on the leader has this state, and no longer the one before.
+    // Makes this the leader's current state, and ends the validity of the previous one.
     private void Hold(Run run, AutopilotState state)
     {
         run.Held.Until = _steps;
@@ -285,7 +287,7 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
             RaftState standing = one.Suffrage == Suffrage.Voter ? RaftState.Voter : RaftState.NonVoter;
             bool isAlive = contacts.IsAlive(server, self, one);
 
-            // A late answer from an address that the server has left need not count.
+            // A late response from an address that the server has left need not count.
             if (state.Find(one.Id) is not { } listed || listed.Server.Address != one.Address
                 || (listed.Server.NodeStatus == NodeStatus.Alive
                     ? !isAlive && !contacts.HasAnswered(server, one)
@@ -311,7 +313,7 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
 
     private ViolationException Wrong(int server, string what) => new(Name, $"an autopilot state of server {server} {what}");
 
-    // Hashes what callers see of the cluster and of each server.
+    // Hashes what clients see of the cluster and of each server.
     private static ulong Gist(AutopilotState state)
     {
         ulong gist = Mix(0, state.FirstStateTime.UnixNanos, state.FailureTolerance, state.Healthy ? 1 : 0);
@@ -368,7 +370,7 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
 
     private static ulong Mix(ulong gist, string? text) => TraceHash.Of(MemoryMarshal.AsBytes(text.AsSpan()), gist);
 
-    // When a server became leader, in steps of the world, and its status at the last observation.
+    // When a server became leader, in simulation steps, and its status at the last observation.
     private sealed class Reign(long since)
     {
         public long Since { get; } = since;
@@ -418,7 +420,7 @@ internal sealed class HealthTruth(SettingsHistory settings, Contacts contacts) :
         }
     }
 
-    // The last step of the world in which a leader had a state.
+    // The last simulation step in which a leader held a state.
     private sealed class Held
     {
         public long Until { get; set; }

@@ -3,12 +3,12 @@ using RaftSim.Raft;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that autopilot never loses a quorum by its own actions: if a majority of the voters is present before a
-/// removal, a promotion or a demotion, a majority is present after it. A server is present if it is up, or if the
-/// leader has heard it recently and so cannot know better.
+/// Checks that autopilot's actions never cause quorum loss: if a majority of the voters is available before a removal,
+/// promotion or demotion, a majority is available after it. A server counts as available if it is up, or if the leader heard
+/// from it recently and so cannot know that it is down.
 /// </summary>
-/// <param name="model">The model of autopilot.</param>
-/// <param name="contacts">The contacts between the servers.</param>
+/// <param name="model">The reference model of autopilot.</param>
+/// <param name="contacts">Tracks the last contact between servers.</param>
 /// <param name="registry">Knows which servers are up.</param>
 internal sealed class QuorumKept(AutopilotModel model, Contacts contacts, ServerRegistry registry) : IChecker
 {

@@ -3,7 +3,7 @@ using RaftSim.Raft;
 
 namespace RaftSim.Simulation.Checkers;
 
-/// <summary>The actual properties of a server, independent of what other servers have heard.</summary>
+/// <summary>The actual properties of a server, independent of what other servers know about it.</summary>
 /// <param name="Number">The server's number in the world.</param>
 /// <param name="Version">The server's build version.</param>
 /// <param name="Meta">The server's tags.</param>
@@ -21,7 +21,7 @@ internal sealed record TrueServer(int Number, string Version, IReadOnlyDictionar
     /// <summary>Returns the server's zone; empty if it has none, or if zones are off.</summary>
     public string ZoneBy(AutopilotConfig config) => Rulebook.ZoneOf(Meta, config);
 
-    /// <summary>Returns the version that decides upgrades.</summary>
+    /// <summary>Returns the version used for upgrade migration.</summary>
     public string VersionBy(AutopilotConfig config) => Rulebook.VersionOf(Version, Meta, config);
 }
 

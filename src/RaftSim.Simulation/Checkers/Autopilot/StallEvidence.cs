@@ -3,18 +3,18 @@ using RaftSim.Autopilot;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks by the successive states of one leader which servers it may show as stalled, and which it must. Source:
-/// docs/AUTOPILOT.md, Rules.
+/// Uses the successive autopilot states of one leader to check which servers it may report as stalled, and which it must.
+/// Source: docs/AUTOPILOT.md, Rules.
 /// </summary>
 internal sealed class StallEvidence
 {
-    // The round of the first report after a state may have begun before the commit. The leader's count then begins when the
-    // second has ended, so the third may add almost nothing.
+    // The polling round of the first report after a state may have started before the commit. The leader then starts counting
+    // when the second round ends, so the third may add almost no time.
     private const int UncountedReports = 3;
 
     private SortedDictionary<ServerId, Lag> _lags = [];
 
-    /// <summary>Records a new state. Returns what is wrong with it; <see langword="null"/> for nothing.</summary>
+    /// <summary>Records a new state. Returns an error message, or <see langword="null"/> if the state is valid.</summary>
     /// <param name="state">The state.</param>
     /// <param name="before">The previous state, without the servers that have left since.</param>
     /// <param name="commit">The leader's commit index after the step.</param>
@@ -29,7 +29,7 @@ internal sealed class StallEvidence
             Lag lag = new(stats.LastIndex, leader.Now, 0);
             if (_lags.TryGetValue(id, out Lag known) && known.Index == stats.LastIndex)
             {
-                // A report is certainly new if its last contact is another.
+                // A report is certainly new if its LastContact differs.
                 lag = before.Find(id) is { } old
                     ? known with { Reports = known.Reports + (old.Stats.LastContact == stats.LastContact ? 0 : 1) }
                     : known with { Reports = 0 };

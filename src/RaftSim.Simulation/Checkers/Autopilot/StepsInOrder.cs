@@ -2,10 +2,10 @@ namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
 /// Checks the order of autopilot's steps: promotions come before demotions, except that one unhealthy voter of an odd number
-/// goes first; unhealthy voters go before healthy ones; and leadership moves last, to a server that stays. Source:
-/// docs/AUTOPILOT.md, "Rules" and "Upgrade migration".
+/// of voters is demoted first; unhealthy voters are demoted before healthy ones; and leadership is transferred last, to a
+/// server that remains a voter. Source: docs/AUTOPILOT.md, "Rules" and "Upgrade migration".
 /// </summary>
-/// <param name="model">The model of autopilot.</param>
+/// <param name="model">The reference model of autopilot.</param>
 internal sealed class StepsInOrder(AutopilotModel model) : IChecker
 {
     /// <inheritdoc/>
@@ -47,7 +47,7 @@ internal sealed class StepsInOrder(AutopilotModel model) : IChecker
     {
         if (!successor.IsHealthyVoter || successor.IsReplica)
         {
-            return "that server is not fit to lead";
+            return "that server is not eligible to lead";
         }
 
         if (view.Leader is not { IsReplica: false } leader)

@@ -1,11 +1,11 @@
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that no demotion leaves less failure tolerance than there was before it and than there will be in the end. In the
-/// end each zone with a healthy server has a vote, and so has each healthy server without a zone. Source:
-/// docs/AUTOPILOT.md, "Upgrade migration".
+/// Checks that no demotion lowers the failure tolerance below both its previous and its final value. In the final state, each
+/// zone with a healthy server has a voter, and each healthy server without a zone is a voter. Source: docs/AUTOPILOT.md,
+/// "Upgrade migration".
 /// </summary>
-/// <param name="model">The model of autopilot.</param>
+/// <param name="model">The reference model of autopilot.</param>
 internal sealed class ToleranceKept(AutopilotModel model) : IChecker
 {
     /// <inheritdoc/>
@@ -35,7 +35,7 @@ internal sealed class ToleranceKept(AutopilotModel model) : IChecker
         int With(int healthy) => Math.Max(0, healthy - Rulebook.Majority(healthy + unhealthy));
     }
 
-    // The healthy voters in the end, whether an upgrade completes or goes on waiting.
+    // Returns the final number of healthy voters, whether the upgrade completes or keeps waiting.
     private static int FinalVotes(Electorate view)
     {
         Elector[] alone =

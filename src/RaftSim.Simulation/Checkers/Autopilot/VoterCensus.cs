@@ -3,17 +3,17 @@ using RaftSim.Raft;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Bounds the number of voters that an upgrade must keep. The exact number depends on what each leader had heard.
+/// Bounds the number of voters that an upgrade must keep. The exact number depends on what each leader knew.
 /// </summary>
 /// <param name="Least">The lower bound. With fewer successors, older servers must keep their votes.</param>
-/// <param name="Most">The upper bound. With that many, they must give them up.</param>
+/// <param name="Most">The upper bound. With that many, they must be demoted.</param>
 /// <param name="Upgrade">The oldest and the newest version; <see langword="null"/> if they are the same.</param>
 internal readonly record struct Headcount(int Least, int Most, string? Upgrade = null)
 {
-    /// <summary>The count after a change that no checker has seen.</summary>
+    /// <summary>The bounds after a change that no checker observed.</summary>
     public static Headcount Unknown => new(0, int.MaxValue);
 
-    /// <summary>Returns the count at a later moment. Another upgrade may begin with all voters that there are.</summary>
+    /// <summary>Returns the bounds at a later time. A new upgrade may start with all current voters.</summary>
     public Headcount Continued(string? upgrade, int voters) =>
         upgrade is not null && string.Equals(upgrade, Upgrade, StringComparison.Ordinal)
             ? this
@@ -21,8 +21,8 @@ internal readonly record struct Headcount(int Least, int Most, string? Upgrade =
 }
 
 /// <summary>
-/// Counts the voters that an upgrade must keep, from the changes that leaders make and not from the number that they
-/// record. Each configuration entry has its own count, so a new leader continues from the entry in its log. Source:
+/// Derives the number of voters that an upgrade must keep from the changes that leaders make, not from the number that they
+/// record. Each configuration entry has its own bounds, so a new leader continues from the entry in its log. Source:
 /// docs/AUTOPILOT.md, "Upgrade in place".
 /// </summary>
 /// <param name="registry">The actual properties of the servers.</param>
@@ -31,7 +31,7 @@ internal sealed class VoterCensus(ServerRegistry registry)
     private readonly Lookup<(LogIndex Index, Term Term), Headcount> _counts = new();
     private bool _hasBegun;
 
-    /// <summary>Returns the count for the configuration of a leader.</summary>
+    /// <summary>Returns the bounds for the configuration of a leader.</summary>
     public Headcount Of(in RaftStatus status, ReplicaLog log)
     {
         if (!_hasBegun && status.Configuration.VoterCount > 0)
@@ -44,11 +44,11 @@ internal sealed class VoterCensus(ServerRegistry registry)
         return _counts.TryFind(KeyOf(status, log), out Headcount count) ? count : Headcount.Unknown;
     }
 
-    /// <summary>Counts a change that a leader has made.</summary>
+    /// <summary>Records a configuration change that a leader has made.</summary>
     /// <param name="observation">The step with the change.</param>
-    /// <param name="act">What autopilot did.</param>
-    /// <param name="subject">The server that autopilot did it to.</param>
-    /// <param name="before">The members before the change; <see langword="null"/> if the leader's view is in doubt.</param>
+    /// <param name="act">Autopilot's action.</param>
+    /// <param name="subject">The target of the action.</param>
+    /// <param name="before">The members before the change; <see langword="null"/> if the leader's view is uncertain.</param>
     public void Count(in ServerObservation observation, AutopilotAct act, ServerId subject, Electorate? before)
     {
         (Configuration old, Configuration now) = (observation.Before.Configuration, observation.Now.Configuration);
@@ -59,16 +59,17 @@ internal sealed class VoterCensus(ServerRegistry registry)
         {
             _ when HasVotingReplica(old) => 0,
 
-            // A zone needs only one voter, so the votes that it gives up are not missing.
+            // A zone needs only one voter, so demotions within a zone lower the bound.
             AutopilotAct.Demotion when registry.Find(subject) is not { HasZone: false } => Math.Min(count.Least, now.VoterCount),
 
-            // A server has left, or an operator has removed it or given it up, and no other one can take its place.
+            // A server has left, or an operator has removed it (or its absent-server record), and no other server can replace
+            // it.
             AutopilotAct.None when Eligible(now) + Missed(now) < Eligible(old) + Missed(old) && Eligible(now) < count.Least =>
                 count.Least - 1,
             _ => count.Least,
         };
 
-        // Outside of an upgrade, every voter counts. Only for autopilot's own steps is it certain what the leader had heard.
+        // Outside of an upgrade, every voter counts. Only for autopilot's own steps is it certain what the leader knew.
         bool isOutside = act != AutopilotAct.None && !HasVotingReplica(now)
             && before?.Members.All(static one => one is { IsKnown: true, IsBehind: false }) == true;
         _counts[KeyOf(observation.Now, observation.Log)] = count with { Least = Math.Max(least, isOutside ? now.VoterCount : 0) };

@@ -3,10 +3,10 @@ using RaftSim.Raft;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that no change of the configuration records too few voters for an upgrade. A later leader knows only that number,
-/// so the next upgrade would lose voters. Source: docs/AUTOPILOT.md, "Upgrade in place".
+/// Checks that no configuration change records too few voters for an upgrade. A later leader knows only that number, so the
+/// next upgrade would lose voters. Source: docs/AUTOPILOT.md, "Upgrade in place".
 /// </summary>
-/// <param name="model">The model of autopilot.</param>
+/// <param name="model">The reference model of autopilot.</param>
 internal sealed class VotersRecorded(AutopilotModel model) : IChecker
 {
     /// <inheritdoc/>

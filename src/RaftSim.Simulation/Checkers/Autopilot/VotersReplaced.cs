@@ -1,11 +1,11 @@
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that votes move only for a reason. A server gives up its vote only if it is a read replica, or if another one takes
-/// its place in its zone or in an upgrade. It gets a vote only if its zone or the upgrade needs one. Source:
+/// Checks that every promotion and demotion is justified. A server is demoted only if it is a read replica, or if another
+/// server replaces it in its zone or in an upgrade. It is promoted only if its zone or the upgrade needs a voter. Source:
 /// docs/AUTOPILOT.md, "The whole policy".
 /// </summary>
-/// <param name="model">The model of autopilot.</param>
+/// <param name="model">The reference model of autopilot.</param>
 internal sealed class VotersReplaced(AutopilotModel model) : IChecker
 {
     /// <inheritdoc/>
@@ -29,7 +29,7 @@ internal sealed class VotersReplaced(AutopilotModel model) : IChecker
         }
     }
 
-    /// <summary>Returns why a stable server must not get a vote; <see langword="null"/> if it may.</summary>
+    /// <summary>Returns why a stable server must not be promoted; <see langword="null"/> if it may.</summary>
     public static string? WhyNotPromoted(Electorate view, Elector promoted)
     {
         Elector[] zone = view.ZoneOf(promoted);
@@ -79,7 +79,7 @@ internal sealed class VotersReplaced(AutopilotModel model) : IChecker
         bool areTooFew = view.Zones.Length == 0 && successors < Rulebook.VotersNeeded(view.Census.Least);
         if (!view.IsOlder(demoted))
         {
-            return "although no other server takes its place";
+            return "although no other server replaces it";
         }
 
         if (areTooFew)
@@ -90,7 +90,7 @@ internal sealed class VotersReplaced(AutopilotModel model) : IChecker
         return !view.MayTakeOver || !view.HaveNewerMajority ? "although the newer voters cannot take over" : null;
     }
 
-    // An unhealthy voter may go before its successor is promoted.
+    // An unhealthy voter may be demoted before its successor is promoted.
     private static string? WhyTooFewAreLeft(Electorate view, Elector demoted)
     {
         int left = view.Voters.Length - 1 + (demoted.IsHealthy ? 0 : view.Members.Count(static one => one.IsCandidate));

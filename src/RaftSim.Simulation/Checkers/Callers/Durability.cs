@@ -4,8 +4,8 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that an acknowledged write is never lost: it was committed when its caller got the reply, and every later
-/// leader has it in its log.
+/// Checks that an acknowledged write is never lost: it was committed when its client got the reply, and every later leader
+/// has it in its log.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Durability(CommitHistory history) : IChecker
@@ -16,7 +16,7 @@ public sealed class Durability(CommitHistory history) : IChecker
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; } = false;
 
-    /// <summary>The highest index that was acknowledged to a caller.</summary>
+    /// <summary>The highest index that was acknowledged to a client.</summary>
     public LogIndex LastAcknowledged { get; private set; }
 
     /// <inheritdoc/>
@@ -68,5 +68,5 @@ public sealed class Durability(CommitHistory history) : IChecker
         log.LastIndex >= index && log.HashAt(index) == history.HashAt(index);
 
     private ViolationException Lost(int server, ReplicaLog log) => new(Name, $"server {server} leads, but an acknowledged "
-        + $"write is gone: {history.FirstDifference(log, LastAcknowledged)}");
+        + $"write is lost: {history.FirstDifference(log, LastAcknowledged)}");
 }

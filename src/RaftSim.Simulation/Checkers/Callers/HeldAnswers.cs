@@ -1,7 +1,7 @@
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Keeps replies until the step in which they were given is over. Only then is it known what that step has committed.
+/// Buffers replies until the end of the step that produced them, because only then is it known what that step committed.
 /// </summary>
 internal sealed class HeldAnswers
 {

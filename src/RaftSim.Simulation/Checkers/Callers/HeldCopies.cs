@@ -2,7 +2,9 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Checkers;
 
-/// <summary>The copies of the state that one incarnation of a server has made, as its apply stage sees them.</summary>
+/// <summary>
+/// Tracks the state copies (for snapshot saves) that one server incarnation has captured, as seen by its apply stage.
+/// </summary>
 internal sealed class HeldCopies
 {
     private readonly List<Copy> _copies = [];
@@ -10,7 +12,7 @@ internal sealed class HeldCopies
     /// <summary>How many copies are not released.</summary>
     public int Count { get; private set; }
 
-    /// <summary>Notes a step that the server hands to the apply stage, or that the stage has carried out.</summary>
+    /// <summary>Records an operation that the server submits to the apply stage, or that the stage has completed.</summary>
     public void Note(in SnapshotOp op, bool isDone, Duration now)
     {
         ulong number = op.Number;
@@ -57,7 +59,7 @@ internal sealed class HeldCopies
     {
         public ulong Number { get; } = number;
 
-        /// <summary>When its last step ended; <see langword="null"/> during a step.</summary>
+        /// <summary>When its last operation ended; <see langword="null"/> while one is in progress.</summary>
         public Duration? UsedAt { get; set; }
 
         public bool IsReleased { get; set; }

@@ -3,26 +3,26 @@ using System.Runtime.InteropServices;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Searches for an order that makes a recorded history linearizable, for systems without a log that gives the order.
-/// The search is fast if few operations are concurrent: its time is about proportional to the history. The problem is
-/// NP-complete, so a search that takes too long is given up. Source: Wing and Gong, 1993, with a memory of the states
-/// reached before as in Lowe, 2017.
+/// Searches for an order that makes a recorded history linearizable, for systems without a log that gives the order. The
+/// search is fast if few operations are concurrent: its running time is roughly linear in the length of the history. The
+/// problem is NP-complete, so a search that takes too long is aborted. Source: Wing and Gong, 1993, with memoization of
+/// visited states as in Lowe, 2017.
 /// </summary>
 public static class HistorySearch
 {
-    /// <summary>The default limit for the number of attempts to place an operation: one million.</summary>
+    /// <summary>The default limit for the number of attempts to linearize an operation: one million.</summary>
     public const long TriesMaxDefault = 1_000_000;
 
     /// <summary>Determines whether a history is linearizable.</summary>
     /// <typeparam name="TState">The state of one object.</typeparam>
     /// <typeparam name="TOperation">The operations.</typeparam>
-    /// <param name="model">The behaviour of the objects without concurrency.</param>
+    /// <param name="model">The sequential specification of the objects.</param>
     /// <param name="history">The operations, in any order. Leave out operations that certainly failed.</param>
     /// <param name="triesMax">
-    /// The maximum number of attempts to place an operation, for all objects together; at least 1. Default
+    /// The maximum number of attempts to linearize an operation, for all objects together; at least 1. Default
     /// <see cref="TriesMaxDefault"/>. The memory grows with it, by at most about 100 bytes per attempt.
     /// </param>
-    /// <exception cref="ArgumentException">An operation was answered before it was called.</exception>
+    /// <exception cref="ArgumentException">An operation returned before it was called.</exception>
     public static HistoryVerdict Judge<TState, TOperation>(
         ISequentialModel<TState, TOperation> model,
         IReadOnlyList<RecordedOperation<TOperation>> history,
@@ -37,7 +37,7 @@ public static class HistorySearch
         {
             if (history[i].ReturnedAt < history[i].CalledAt)
             {
-                throw new ArgumentException($"operation {i} was answered before it was requested", nameof(history));
+                throw new ArgumentException($"operation {i} returned before it was called", nameof(history));
             }
 
             string about = model.ObjectOf(history[i].Operation);
@@ -62,9 +62,8 @@ public static class HistorySearch
         return new HistoryVerdict(IsDecided: true, null);
     }
 
-    // Searches the history of one object: a list of calls and returns, ordered by time. An operation that has its place
-    // in the order is removed from the list. The next operation can be any that was called before the first remaining
-    // return.
+    // Searches the history of one object: a list of calls and returns, ordered by time. A linearized operation is removed
+    // from the list. The next operation can be any that was called before the first remaining return.
     private sealed class Search<TState, TOperation>
         where TState : notnull
     {
@@ -79,7 +78,7 @@ public static class HistorySearch
         private readonly ulong[] _placed;
 
         // For each operation with an unknown outcome, the previous one that is otherwise equal. Equal operations are
-        // placed in the order of their calls.
+        // linearized in the order of their calls.
         private readonly int?[] _twins;
         private readonly Lookup<(TState State, int From, string Placed), bool> _reached = new();
         private readonly Stack<(int Operation, TState Before)> _order = new();
@@ -147,8 +146,8 @@ public static class HistorySearch
                     (furthest, stuck) = (_order.Count, at - _operations.Length);
                 }
 
-                // Takes back operations up to and including the last one that changed the state. An operation without
-                // effect is best placed as soon as it fits, so other places need not be tried.
+                // Backtracks up to and including the last operation that changed the state. An operation without effect is
+                // best linearized as early as possible, so other positions need not be tried.
                 int last;
                 bool isChange;
                 do
@@ -194,7 +193,7 @@ public static class HistorySearch
                 .ThenBy(happened => happened);
         }
 
-        // Places an operation if it fits here and leads to a new state. Returns whether it did.
+        // Linearizes an operation next if the model allows it and it leads to an unvisited state. Returns whether it did.
         private bool TryPlace(int operation)
         {
             TriesLeft--;
@@ -239,8 +238,8 @@ public static class HistorySearch
             return operation;
         }
 
-        // Omits the part where all operations are placed and the part where none is, so that the key stays short for
-        // long histories.
+        // Builds the memoization key. Trims the all-ones prefix and the all-zeros suffix of the bit set, so that the key
+        // stays short for long histories.
         private (TState State, int From, string Placed) Reached(TState state)
         {
             int from = 0;

@@ -3,17 +3,18 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// A checker that <see cref="TrueAnswers"/> consults about the requests whose row in <see cref="RequestKinds"/> names it. It
-/// gets results, and the refusals of that row. It returns why a reply is false, or <see langword="null"/>.
+/// A checker that <see cref="TrueAnswers"/> calls for the request kinds that list it in <see cref="RequestKinds"/>. It
+/// receives successful replies, and the rejections listed for that kind. It returns why a reply is invalid, or
+/// <see langword="null"/>.
 /// </summary>
 internal interface IJudge : IChecker
 {
-    /// <summary>Called before a server handles a request, from a caller or from another server.</summary>
+    /// <summary>Called before a server handles a request, from a client or from another server.</summary>
     void Taken(TakenRequest taken) { }
 
-    /// <summary>Judges a reply that the server has decided itself, at that moment.</summary>
+    /// <summary>Checks a reply that this server produced itself, at the moment it does so.</summary>
     string? Decided(TakenRequest taken, ServerReply reply) => null;
 
-    /// <summary>Judges a reply that a caller gets, whichever server has decided it.</summary>
+    /// <summary>Checks a reply delivered to a client, whichever server produced it.</summary>
     string? Delivered(TakenRequest taken, ServerReply reply) => null;
 }

@@ -1,10 +1,10 @@
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Describes how an object behaves without concurrent operations. Histories are compared with this behaviour.
+/// The sequential specification of an object: how it behaves without concurrency. Histories are checked against it.
 /// </summary>
 /// <typeparam name="TState">The state of one object, compared by value.</typeparam>
-/// <typeparam name="TOperation">An operation and, if it is known, its answer.</typeparam>
+/// <typeparam name="TOperation">An operation and, if it is known, its result.</typeparam>
 public interface ISequentialModel<TState, TOperation>
     where TState : notnull
 {
@@ -12,8 +12,8 @@ public interface ISequentialModel<TState, TOperation>
     TState Initial { get; }
 
     /// <summary>
-    /// Applies an operation to a state. Returns false if the object would have given another answer. An operation with
-    /// an unknown answer always succeeds.
+    /// Applies an operation to a state. Returns false if the object would have returned a different result. An operation with
+    /// an unknown result always succeeds.
     /// </summary>
     bool TryApply(TState state, TOperation operation, out TState after);
 
@@ -25,12 +25,11 @@ public interface ISequentialModel<TState, TOperation>
 }
 
 /// <summary>One operation of a recorded history.</summary>
-/// <typeparam name="TOperation">An operation and, if it is known, its answer.</typeparam>
+/// <typeparam name="TOperation">An operation and, if it is known, its result.</typeparam>
 /// <param name="Operation">The operation.</param>
-/// <param name="CalledAt">When the operation was called. One clock of any unit serves the whole history.</param>
+/// <param name="CalledAt">When the operation was called. The whole history must use one clock, in any unit.</param>
 /// <param name="ReturnedAt">
-/// When the operation was answered. An operation that is called at this very moment is concurrent.
-/// <see langword="null"/> if the outcome is unknown: the operation may take effect at any time after the call, or
-/// never.
+/// When the operation returned. An operation that is called at this very moment is concurrent. <see langword="null"/> if the
+/// outcome is unknown: the operation may take effect at any time after the call, or never.
 /// </param>
 public readonly record struct RecordedOperation<TOperation>(TOperation Operation, long CalledAt, long? ReturnedAt);

@@ -4,9 +4,9 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks the replies to joins against the answers that the server has received. An address counts only if a server has
-/// accepted there, and does count if none objected. Without a warning, both servers are in the configuration. The server gives
-/// up early only for an objection. Source: docs/HTTP_API.md, "Join".
+/// Checks join replies against the responses that the server received. An address may count as joined only if a server there
+/// accepted, and must count if nothing rejected the join. Without a warning, both servers are in the configuration. The
+/// server aborts before the timeout only on a rejection. Source: docs/HTTP_API.md, "Join".
 /// </summary>
 internal sealed class JoinAnswers : IJudge
 {
@@ -64,10 +64,10 @@ internal sealed class JoinAnswers : IJudge
 
         if (!isComplete)
         {
-            return taken.IsLate || (mayFail && joined < asked.Length) ? null : "there is time left, and no server has objected";
+            return taken.IsLate || (mayFail && joined < asked.Length) ? null : "there is time left, and nothing rejected it";
         }
 
-        // The address that was settled last is settled in this moment.
+        // The last pending address completed at this moment, so the current status applies.
         RaftStatus now = taken.Status;
         bool isAdmitted = !now.Leader.IsNone && now.Configuration.Contains(now.Self) && join.Accepted.Exists(answer =>
             asked.Contains(answer.Address) && now.Configuration.TryFind(answer.Id, out ConfiguredServer server)
@@ -81,7 +81,7 @@ internal sealed class JoinAnswers : IJudge
 
         public List<PeerIdentity> Accepted { get; } = [];
 
-        /// <summary>Whether anything was heard that may prevent the join. A server that has not started hears nothing.</summary>
+        /// <summary>Whether any received message may prevent the join. A server that has not started receives none.</summary>
         public bool HasObjection { get; private set; } = !taken.Server.IsObserved || taken.Committed == LogIndex.Zero;
 
         public void Hear(in Envelope envelope, Announcement heard)

@@ -1,6 +1,6 @@
 namespace RaftSim.Simulation.Checkers;
 
-/// <summary>What has happened in a world to the requests of one <see cref="RequestKind"/>.</summary>
+/// <summary>The cases that a world has covered for the requests of one <see cref="RequestKind"/>.</summary>
 [Flags]
 internal enum KindUse
 {
@@ -9,12 +9,12 @@ internal enum KindUse
     /// <summary>A leader has received one.</summary>
     AtLeader = 1,
 
-    /// <summary>Another server has received one.</summary>
+    /// <summary>A non-leader has received one.</summary>
     AtFollower = 2,
 
-    /// <summary>One got a result.</summary>
+    /// <summary>One got a successful reply.</summary>
     Served = 4,
 
-    /// <summary>One got a refusal of its kind.</summary>
+    /// <summary>One got a rejection specific to its kind.</summary>
     Refused = 8,
 }

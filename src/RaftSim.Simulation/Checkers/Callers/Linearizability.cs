@@ -5,18 +5,17 @@ using RaftSim.Wire;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that all answered commands and queries are linearizable. The committed log provides the order, so the check
-/// takes linear time: a command takes effect at its index, and a query at the last index that its state machine had
-/// applied. This index must lie between request and reply, and the result must be the one at this index. A command with
-/// an unknown outcome is applied at most once, a refused one never. Source: Herlihy and Wing, 1990; dissertation §6.3,
-/// §6.4.
+/// Checks that all completed commands and queries are linearizable. The committed log provides the order, so the check takes
+/// linear time: a command takes effect at its index, and a query at the last index that its state machine had applied. This
+/// index must lie between request and reply, and the result must be the one at this index. A command with an unknown outcome
+/// is applied at most once, a rejected one never. Source: Herlihy and Wing, 1990; dissertation §6.3, §6.4.
 /// </summary>
 internal sealed class Linearizability(CommitHistory history, LastObservedIndex shown) : IChecker
 {
-    // For each request, the highest index that any caller had observed when the request was made.
+    // For each request, the highest index that any client had observed when the request was made.
     private readonly Lookup<ServerRequest, LogIndex> _calls = new(ReferenceEqualityComparer.Instance);
 
-    // Commands by session and number. Those without a session are identified by a hash of their bytes.
+    // Commands by session and sequence number. Those without a session are identified by a hash of their bytes.
     private readonly Lookup<(LogIndex Session, ulong Command), Operation> _operations = new();
     private readonly Lookup<LogIndex, Place> _places = new();
     private readonly List<LogIndex> _order = [];
@@ -126,7 +125,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
     /// <summary>Returns whether bytes are the state of a <see cref="TallyMachine"/> after an applied index.</summary>
     public bool IsStateAt(LogIndex index, ReadOnlySpan<byte> state)
     {
-        // The state repeats the answer to the last command.
+        // The state contains the result of the last command twice.
         const int answerBytes = 2 * sizeof(ulong);
         FollowRestores(index);
 
@@ -147,15 +146,15 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
                 if (!_places.TryFind(reply.Index, out Place place)
                     || place.Key != key || (place.Result != TraceHash.Of(reply.Result.Span, 0) && !AnswersMayDiffer))
                 {
-                    throw new ViolationException(Name, $"server {observation.Server} answered that a command was applied at "
+                    throw new ViolationException(Name, $"server {observation.Server} replied that a command was applied at "
                         + $"index {reply.Index}, but that is not what was applied there");
                 }
 
-                // A repeated command of a session is one operation, which begins with the first request.
+                // A retried session command is one operation, which begins with the first request.
                 bool isOnce = propose.Session is not null;
                 if (place.IsTold && !isOnce)
                 {
-                    throw new ViolationException(Name, $"server {observation.Server} answered a second caller with the result of "
+                    throw new ViolationException(Name, $"server {observation.Server} sent a second client the result of "
                         + $"a command that was applied only once, at index {reply.Index}");
                 }
 
@@ -169,13 +168,13 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
                 operation.Refused++;
                 if (IsAppliedTooOften(operation, isOnce: false))
                 {
-                    throw AppliedTooOften(operation, $"when server {observation.Server} answered \"{error.Text}\"");
+                    throw AppliedTooOften(operation, $"when server {observation.Server} replied \"{error.Text}\"");
                 }
 
                 break;
             default:
                 throw new ViolationException(
-                    Name, $"server {observation.Server} answered a command with {observation.Reply.GetType().Name}");
+                    Name, $"server {observation.Server} replied to a command with {observation.Reply.GetType().Name}");
         }
     }
 
@@ -185,7 +184,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
             (TraceHash.Of(query.Query.Span, 0), TraceHash.Of(reply.Result.Span, 0), PlaceOf(reply.Index));
         if (!_seen.Contains(said))
         {
-            throw new ViolationException(Name, $"server {observation.Server} answered a query as of index {reply.Index} with a "
+            throw new ViolationException(Name, $"server {observation.Server} served a query as of index {reply.Index} with a "
                 + "result that no state machine gave at that index");
         }
 
@@ -198,7 +197,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
 
         if (reply.Index < floor)
         {
-            throw new ViolationException(Name, $"server {observation.Server} answered a query as of index {reply.Index}, but "
+            throw new ViolationException(Name, $"server {observation.Server} served a query as of index {reply.Index}, but "
                 + $"{floor} was already visible before the request");
         }
 
@@ -228,7 +227,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
             && WireCodec.DecodeCommand(entry.Payload) is SessionCommand { Use.Verb: SessionVerb.Open };
         if (!isThere || !_opened.Add(session, true))
         {
-            throw new ViolationException(Name, $"server {observation.Server} answered that session {session} was opened, but "
+            throw new ViolationException(Name, $"server {observation.Server} replied that session {session} was opened, but "
                 + (isThere ? "had already reported that" : "no such entry was committed"));
         }
 
@@ -239,15 +238,15 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
     {
         if (place <= floor)
         {
-            throw new ViolationException(Name, $"server {observation.Server} answered that something was done at index {place}, "
+            throw new ViolationException(Name, $"server {observation.Server} replied that a write took effect at index {place}, "
                 + $"but {floor} was already visible before the request");
         }
 
         shown.Note(place);
     }
 
-    // Limits how often a command is applied. If callers sent equal commands without a session, it is unknown whose
-    // command was applied, but not how many may be.
+    // Bounds how often a command is applied. If clients sent identical commands without a session, it is unknown whose
+    // command was applied, but the maximum count is still known.
     private static bool IsAppliedTooOften(Operation operation, bool isOnce) =>
         operation.Applied > operation.Calls - operation.Refused || (isOnce && operation.Applied > 1);
 
@@ -261,7 +260,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
         _tally.Apply(observation.Entry, _result);
         if (KnowsAnswers && !AnswersMayDiffer && !observation.Result.Span.SequenceEqual(_result.WrittenSpan))
         {
-            throw new ViolationException(Name, $"server {observation.Server} answered index {observation.Entry.Index} with a "
+            throw new ViolationException(Name, $"server {observation.Server} applied index {observation.Entry.Index} with a "
                 + "result that differs from the committed log");
         }
     }
@@ -293,7 +292,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex s
         public int Applied { get; set; }
 
         /// <summary>
-        /// Whether callers used one number for different commands, so that it is unknown which one is applied.
+        /// Whether clients used one sequence number for different commands, so that it is unknown which one is applied.
         /// </summary>
         public bool IsMixed { get; set; }
     }

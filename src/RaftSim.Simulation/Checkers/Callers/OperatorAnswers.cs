@@ -5,10 +5,10 @@ using RaftSim.Wire;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that operators get true replies. If a server is reported as removed, a configuration without it was committed
-/// after everything that callers had seen before the request. If leadership is reported as moved, the new leader led at
-/// some time between request and reply, or led a newer term than the old leader, which may learn late that it was
-/// deposed.
+/// Checks that replies to operators are accurate. If a server is reported as removed, a configuration without it was
+/// committed after everything that clients had seen before the request. If leadership is reported as transferred, the new
+/// leader led at some time between request and reply, or led a newer term than the old leader, which may learn late that it
+/// was deposed.
 /// </summary>
 internal sealed class OperatorAnswers(CommitHistory history, LastObservedIndex shown) : IChecker
 {
@@ -43,7 +43,7 @@ internal sealed class OperatorAnswers(CommitHistory history, LastObservedIndex s
 
     /// <inheritdoc/>
     /// <remarks>
-    /// The reply is judged after the step in which it is given, when it is known what that step has committed.
+    /// The reply is checked after the step in which it is given, when it is known what that step has committed.
     /// </remarks>
     public void Replied(in ReplyObservation observation)
     {
@@ -109,7 +109,7 @@ internal sealed class OperatorAnswers(CommitHistory history, LastObservedIndex s
             }
         }
 
-        // An operator can also give up a server that autopilot has removed.
+        // An operator can also permanently remove an absent server, which autopilot had removed.
         foreach (AbsentServer server in _latest.Absent)
         {
             if (!next.Contains(server.Id) && !next.Absent.Any(still => still.Id == server.Id))
@@ -138,7 +138,7 @@ internal sealed class OperatorAnswers(CommitHistory history, LastObservedIndex s
             int at = _removals.FindIndex(removal => removal.Index > floor && IsMeant(remove, removal.Server));
             if (at < 0)
             {
-                throw new ViolationException(Name, $"server {answer.Server} answered that {remove.Id ?? remove.Address} was "
+                throw new ViolationException(Name, $"server {answer.Server} replied that {remove.Id ?? remove.Address} was "
                     + $"removed, but no configuration after index {floor} removed it");
             }
 
@@ -152,7 +152,7 @@ internal sealed class OperatorAnswers(CommitHistory history, LastObservedIndex s
             if (at < 0 || (_removals[at].Index <= floor && !isOut && _latest.Contains(left)))
             {
                 throw new ViolationException(Name,
-                    $"server {answer.Server} answered that it has left, but no configuration removed it");
+                    $"server {answer.Server} replied that it has left, but no configuration removed it");
             }
 
             shown.Note(_removals[at].Index);
@@ -162,7 +162,7 @@ internal sealed class OperatorAnswers(CommitHistory history, LastObservedIndex s
             && _lastLed.GetValueOrDefault(moved.To) <= _lastLed.GetValueOrDefault(moved.From))
         {
             throw new ViolationException(
-                Name, $"server {answer.Server} answered that leadership moved to {moved.To}, which was not the leader at "
+                Name, $"server {answer.Server} replied that leadership moved to {moved.To}, which was not the leader at "
                     + "any time during the request");
         }
     }

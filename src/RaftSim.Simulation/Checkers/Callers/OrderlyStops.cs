@@ -4,12 +4,12 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks graceful stops. A server stops only if it was asked to or has left, and then within an election timeout. A leader
-/// that is in contact with another voter begins a transfer. Until the time is up, it waits for the next leader, and a server
-/// waits for the replies that it can still get for its callers. Source: docs/RAFT.md.
+/// Checks graceful shutdown. A server stops only on request or after leaving the cluster, and then within an election
+/// timeout. A leader in contact with another voter starts a leadership transfer. Until the timeout, it waits for the next
+/// leader, and any server waits for the client replies that it can still obtain. Source: docs/RAFT.md.
 /// </summary>
 /// <param name="world">The world.</param>
-/// <param name="voices">What each server has heard.</param>
+/// <param name="voices">The last contacts of each server.</param>
 /// <param name="isTaken">Returns whether a request has reached its server, and no longer waits for a batch.</param>
 internal sealed class OrderlyStops(SimWorld world, PerServer<Voices> voices, Func<ulong, bool> isTaken) : IJudge
 {
@@ -38,7 +38,7 @@ internal sealed class OrderlyStops(SimWorld world, PerServer<Voices> voices, Fun
     /// <inheritdoc/>
     public void Stopped(int server) => _stops[server] = null;
 
-    /// <summary>Judges whether a server goes on or stops after a step.</summary>
+    /// <summary>Checks, after a step, that the server is right to keep running or to stop.</summary>
     public void Stepped(SimServer server)
     {
         bool ends = server.Node!.IsReadyToStop;
@@ -77,7 +77,7 @@ internal sealed class OrderlyStops(SimWorld world, PerServer<Voices> voices, Fun
 
         bool canAnswer = leads ? Rulebook.Voters(status.Configuration) == 1 : !status.Leader.IsNone;
         return ends && canAnswer && server.Open.Find(open => open.Request is not WaitRequest && isTaken(open.Id)) is { } left
-            ? $"stops before it has answered request {left.Id}, although there is time left"
+            ? $"stops before it has replied to request {left.Id}, although there is time left"
             : null;
     }
 
@@ -85,7 +85,7 @@ internal sealed class OrderlyStops(SimWorld world, PerServer<Voices> voices, Fun
     {
         public MonoTime Since => since;
 
-        /// <summary>The last term that the server has led since then.</summary>
+        /// <summary>The last term that the server has led since the shutdown began.</summary>
         public Term Led { get; set; }
 
         public bool HasSuccessor { get; set; }

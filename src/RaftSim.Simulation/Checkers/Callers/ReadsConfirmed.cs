@@ -4,19 +4,19 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that a query that is not stale is answered only after a majority has vouched for the leader (dissertation §6.4). A
-/// voter vouches if it sends something after the query has begun, or if its promise for a lease lasted until then, in true
-/// time. A read without that is seldom stale, so the proof is checked and not only the answer.
+/// Checks that a non-stale query is served only after a majority has confirmed the leader (dissertation §6.4). A voter
+/// confirms by sending any message after the query began, or by a lease promise that lasted until then, in true time. An
+/// unconfirmed read is rarely stale, so this checks the confirmation itself, not only the result.
 /// </summary>
 internal sealed class ReadsConfirmed(SimWorld world) : IChecker
 {
-    // The true time up to which each server has vouched.
+    // The true time up to which each server has confirmed the leader.
     private readonly PerServer<long> _until = new(_ => -1);
 
-    // The id under which it has done so. A promise outlasts the disk of the server that gave it.
+    // The id under which it has done so. A lease promise outlasts the disk of the server that gave it.
     private readonly PerServer<ServerId> _ids = new(_ => default);
 
-    // The last time at which it was not clear which voters count: a configuration or an id changed, or a copy took part.
+    // The last time at which it was ambiguous which voters count: a configuration or an id changed, or a clone took part.
     private long _unclearAt;
 
     /// <inheritdoc/>
@@ -78,7 +78,7 @@ internal sealed class ReadsConfirmed(SimWorld world) : IChecker
         HasJudged = true;
         if (vouchers < Rulebook.Majority(configuration))
         {
-            throw new ViolationException(Name, $"server {asked.Number} answered a query, but only {vouchers} of "
+            throw new ViolationException(Name, $"server {asked.Number} served a query, but only {vouchers} of "
                 + $"{configuration.VoterCount} voters have sent anything or were bound by a lease since it began");
         }
     }

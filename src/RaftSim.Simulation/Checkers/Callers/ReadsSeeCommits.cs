@@ -3,10 +3,9 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that a query that is not stale is answered as of an index that covers everything committed before the query,
-/// even if no caller knew of it (dissertation §6.4: the read index of a leader that has committed in its term, and
-/// still leads). This is stricter than what callers can observe, so it finds reads from a deposed leader even if there
-/// were no writes.
+/// Checks that a non-stale query is served as of an index that covers everything committed before the query, even if no
+/// client knew of it (dissertation §6.4: the read index of a leader that has committed in its term, and still leads). This is
+/// stricter than what clients can observe, so it finds reads from a deposed leader even if there were no writes.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReadsSeeCommits(CommitHistory history) : IChecker
@@ -40,7 +39,7 @@ public sealed class ReadsSeeCommits(CommitHistory history) : IChecker
         HasJudged |= committed > LogIndex.Zero;
         if (reply.Index < committed)
         {
-            throw new ViolationException(Name, $"server {observation.Server} answered a query as of index {reply.Index}, but "
+            throw new ViolationException(Name, $"server {observation.Server} served a query as of index {reply.Index}, but "
                 + $"{committed} was committed before the request");
         }
     }

@@ -5,8 +5,9 @@ using RaftSim.Wire;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Compares the records of every server, and every reply about records, with <see cref="RecordModel"/>. Tokens and policies are
-/// such records. A read includes everything that was committed before it; a stale one everything that its server had applied.
+/// Compares the records of every server, and every reply about records, with <see cref="RecordModel"/>. Tokens and policies
+/// are such records. A read includes everything that was committed before it; a stale read includes everything that its
+/// server had applied.
 /// </summary>
 internal sealed class RecordHistory(SimWorld world, CommitHistory history) : IChecker
 {
@@ -86,7 +87,7 @@ internal sealed class RecordHistory(SimWorld world, CommitHistory history) : ICh
     public void Ended(int server, in RaftStatus status, ReplicaLog log) => Compare(server, status, isForced: true);
 
     /// <summary>
-    /// Returns the version that something claims to be. Requires that it exists, and that no later one was in force at
+    /// Returns the version at a claimed index. Requires that it exists, and that no later version was current at
     /// <paramref name="floor"/>.
     /// </summary>
     public RecordModel.Version RequireVersion(LogIndex index, LogIndex floor, string claim, string checker = Name)
@@ -98,7 +99,7 @@ internal sealed class RecordHistory(SimWorld world, CommitHistory history) : ICh
         }
 
         return Model.AsOf(floor).Index is var owed && owed > index
-            ? throw new ViolationException(checker, $"{claim} the records of index {index}, but owes the change at {owed}")
+            ? throw new ViolationException(checker, $"{claim} the records of index {index}, but misses the change at {owed}")
             : version;
     }
 
@@ -167,7 +168,7 @@ internal sealed class RecordHistory(SimWorld world, CommitHistory history) : ICh
         if (reply.Index <= _floors[request] || !_unreported.TryTake(reply.Index, out (string, bool) logged)
             || logged != (write, reply.Applied))
         {
-            throw new ViolationException(Name, $"server {server} answered that {write} was {(reply.Applied ? "" : "not ")}"
+            throw new ViolationException(Name, $"server {server} replied that {write} was {(reply.Applied ? "" : "not ")}"
                 + $"applied at index {reply.Index}, but the log says otherwise");
         }
     }
@@ -182,19 +183,19 @@ internal sealed class RecordHistory(SimWorld world, CommitHistory history) : ICh
         {
             Require(claim, hasNews == reply.Records is not null
                 ? null
-                : $"{(hasNews ? "no " : "")}records of index {reply.Index} to a caller that has those of {request.Known}");
+                : $"{(hasNews ? "no " : "")}records of index {reply.Index} to a client that has those of {request.Known}");
             return;
         }
 
         IEnumerable<ClusterRecord> expected = version.Below(request.Prefix);
         if (reply.Deleted is { } deleted)
         {
-            // A name that came and went in between may be listed, too.
+            // A record that was created and deleted in between may be listed, too.
             string? wrong = deleted.FirstOrDefault(name =>
                 version.Records.ContainsKey(name) || !name.StartsWith(request.Prefix, StringComparison.Ordinal));
             string? missing = Model.AsOf(request.Known).Below(request.Prefix).Select(static record => record.Name)
                 .FirstOrDefault(name => !version.Records.ContainsKey(name) && !deleted.Contains(name, StringComparer.Ordinal));
-            Require(claim, hasCopy && request.OnlyChanges ? null : "changes to a caller that asked for all records");
+            Require(claim, hasCopy && request.OnlyChanges ? null : "changes to a client that requested all records");
             Require(claim, wrong is null ? null : $"{wrong} as deleted at index {reply.Index}");
             Require(claim, missing is null ? null : $"the changes since index {request.Known} without the deletion of {missing}");
             expected = expected.Where(record => record.ModifyIndex > request.Known);

@@ -16,7 +16,7 @@ internal sealed class RecordModel
     /// <summary>The index of the last change; 0 for none.</summary>
     public LogIndex LastChange => _versions[^1].Index;
 
-    /// <summary>Returns the version that is in force after a committed index.</summary>
+    /// <summary>Returns the version that is current after a committed index.</summary>
     public Version AsOf(LogIndex index)
     {
         int at = _versions.Count - 1;
@@ -28,7 +28,7 @@ internal sealed class RecordModel
         return _versions[at];
     }
 
-    /// <summary>Carries out all writes of the next entry, or none. Returns whether they were carried out.</summary>
+    /// <summary>Applies the writes of the next entry atomically. Returns whether they were applied.</summary>
     public bool TryWrite(IReadOnlyList<RecordWrite> writes, LogIndex index, long bytesMax)
     {
         ImmutableSortedDictionary<string, ClusterRecord> before = _versions[^1].Records;
@@ -55,7 +55,7 @@ internal sealed class RecordModel
         return true;
     }
 
-    /// <summary>Takes the records of a restored state, unless that would allow a second bootstrap.</summary>
+    /// <summary>Adopts the records of a restored state, unless that would allow a second bootstrap.</summary>
     public void Restore(IReadOnlyList<ClusterRecord> saved, LogIndex index)
     {
         ImmutableSortedDictionary<string, ClusterRecord> restored = saved.ToImmutableSortedDictionary(

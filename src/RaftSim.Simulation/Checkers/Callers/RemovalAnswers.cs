@@ -5,13 +5,14 @@ using RaftSim.Wire;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks removals on request: remove, force-leave and leave. A leader removes a server for good only while a request names it,
-/// and a voter only if a majority of the others has answered since. Force-leave spares a server that answers. A refusal has a
-/// true cause, and the server stays. <see cref="OperatorAnswers"/> checks that a reported removal was committed.
+/// Checks requested removals: remove, force-leave and leave. A leader removes a server permanently only while an open request
+/// targets it, and a voter only if a majority of the other voters has responded since the request. Force-leave must not
+/// remove a server that responds. A rejection must have a valid cause, and the server must remain a member.
+/// <see cref="OperatorAnswers"/> checks that a reported removal was committed.
 /// </summary>
 internal sealed class RemovalAnswers(SimWorld world, CommitHistory history, PerServer<Voices> voices) : IJudge
 {
-    // The requests that servers may be serving, and those of callers that were not refused as far as is known.
+    // The requests that servers may be serving, and the client requests that are not known to be rejected.
     private readonly List<TakenRequest> _open = [];
     private readonly List<(TakenRequest Taken, Duration At)> _asked = [];
     private readonly List<(LogPosition Entry, ConfiguredServer Server, Duration At)> _removals = [];
@@ -41,13 +42,14 @@ internal sealed class RemovalAnswers(SimWorld world, CommitHistory history, PerS
         ConfiguredServer? named = Find(taken.Request, now.Self, now.Configuration);
         if (reply is ErrorReply { Kind: ServerErrorKind.NotFound })
         {
-            // Until its removal is committed, a server is a member. One that autopilot has removed can be given up.
+            // Until its removal is committed, a server is a member. One that autopilot has removed can still be removed
+            // permanently.
             bool isKnown = named is not null || Find(taken.Request, now.Self, Committed(taken.Server, now)) is not null
                 || (taken.Request is RemoveServerRequest { Id: { } id } && IsAbsent(new ServerId(id), now.Configuration));
             return isKnown || now.Role != RaftRole.Leader ? "the cluster has that server" : null;
         }
 
-        // A request waits for a majority, a transfer or another change, and is refused when its time is up.
+        // A request waits for a majority, a transfer or another change, and is rejected when it times out.
         bool isLast = named is { Suffrage: Suffrage.Voter } && Rulebook.Voters(now.Configuration) == 1;
         bool isSpared = IsForced(taken) && named is { Id: var spared }
             && (spared == now.Self || voices[taken.Server.Number].IsHeardSince(spared, taken.At));
@@ -83,7 +85,7 @@ internal sealed class RemovalAnswers(SimWorld world, CommitHistory history, PerS
 
         foreach (ConfiguredServer server in before.Configuration.Servers)
         {
-            // A server that is removed for any other reason is remembered as absent.
+            // A server that is removed for any other reason is recorded as absent.
             if (!now.Configuration.Contains(server.Id) && !IsAbsent(server.Id, now.Configuration))
             {
                 _removals.Add((new LogPosition(now.ConfigurationIndex, now.Term), server, world.Now));
@@ -132,7 +134,7 @@ internal sealed class RemovalAnswers(SimWorld world, CommitHistory history, PerS
         ];
         if (Array.TrueForAll(objections, static objection => objection is not null))
         {
-            throw new ViolationException(Name, $"server {leader} removes {removed.Id} for good, but {objections[0]}");
+            throw new ViolationException(Name, $"server {leader} removes {removed.Id} permanently, but {objections[0]}");
         }
     }
 
@@ -144,21 +146,21 @@ internal sealed class RemovalAnswers(SimWorld world, CommitHistory history, PerS
         int alive = others.Count(one => one.Id == before.Self || heard.IsHeardSince(one.Id, taken.At));
         if (removed.Suffrage == Suffrage.Voter && alive < Rulebook.Majority(others.Length))
         {
-            return $"only {alive} of the {others.Length} other voters have answered since the request";
+            return $"only {alive} of the {others.Length} other voters have responded since the request";
         }
 
         ServerOptions options = taken.Server.Options;
         MonoTime? answered = heard.AnsweredAt(removed, taken.Now);
         MonoTime recent = taken.Now + (options.FailureTimeout * -1);
 
-        // Servers answer only their leader, so silence from before its election means nothing.
+        // Servers respond only to their leader, so silence from before its election means nothing.
         bool isSilent = taken.Now - MonoTime.Max(taken.At, heard.Leads.Since) >= options.ElectionTimeout;
         bool isAlive = removed.Id == before.Self || answered > taken.At
             || (!isSilent && (answered >= recent || heard.Leads.Since >= recent));
-        return IsForced(taken) && isAlive ? "force-leave must spare it: it has neither failed nor been silent since" : null;
+        return IsForced(taken) && isAlive ? "force-leave must not remove it: it has neither failed nor been silent since" : null;
     }
 
-    // Every committed removal needs an earlier request that was not refused.
+    // Every committed removal needs an earlier request that was not rejected.
     private void RequireAsked()
     {
         foreach ((LogPosition entry, ConfiguredServer server, Duration at) in _removals)

@@ -5,8 +5,8 @@ using static RaftSim.Server.ServerErrorKind;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Names the judges of each kind of request. A test fails if a type of request has no row, or if default worlds leave a row
-/// unused.
+/// Lists the reply checkers for each kind of request. A test fails if a type of request has no row, or if default worlds
+/// leave a row unused.
 /// </summary>
 internal static class RequestKinds
 {

@@ -4,13 +4,13 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks every step of a restore against the committed log. A step is reported as done only if the log has it, in order, and as
-/// refused only if it is missing, out of order or unfit for the state machine. Only a state that was verified is committed. A
-/// leader drops a restore after a pause of 30 s, and no sooner. Source: docs/STORAGE.md, "Restoring".
+/// Checks every step of a restore against the committed log. A step is reported as done only if the log has it, in order, and
+/// as rejected only if it is missing, out of order or invalid for the state machine. Only a state that was verified is
+/// committed. A leader drops a restore after it has been idle for 30 s, and no sooner. Source: docs/STORAGE.md, "Restoring".
 /// </summary>
 internal sealed class RestoreAnswers(SimWorld world, CommitHistory history, SavedStates saves) : IChecker
 {
-    // The real time in which 30 s pass on a server's clock, at least and at most.
+    // Lower and upper bounds, in true time, for 30 s on a server's clock.
     private static readonly Duration _patienceMin = Duration.Seconds(24);
     private static readonly Duration _patienceMax = Duration.Seconds(38);
 
@@ -60,8 +60,8 @@ internal sealed class RestoreAnswers(SimWorld world, CommitHistory history, Save
             && (done.Index <= _calls[request].Floor || !_unreported.TryTake(done.Index, out string logged)
                 || !string.Equals(logged, step, StringComparison.Ordinal)))
         {
-            throw new ViolationException(Name, $"server {observation.Server} answered that {step} was done at index "
-                + $"{done.Index}, but it is not there, is out of order, or is unfit for the state machine");
+            throw new ViolationException(Name, $"server {observation.Server} replied that {step} was done at index "
+                + $"{done.Index}, but it is not there, is out of order, or is invalid for the state machine");
         }
 
         if (observation.Reply is ErrorReply { Kind: not ServerErrorKind.OutcomeUnknown } error)
@@ -73,7 +73,7 @@ internal sealed class RestoreAnswers(SimWorld world, CommitHistory history, Save
                 && world.Options.UpgradedStateMachine is null
                 && (error.Forwarded || world.At(observation.Server).Status.Role == RaftRole.Leader))
             {
-                // The step that has refused may also have committed the end of the restore.
+                // The step that rejected it may also have committed the end of the restore.
                 _answers.Add(observation);
             }
         }
@@ -109,7 +109,7 @@ internal sealed class RestoreAnswers(SimWorld world, CommitHistory history, Save
     {
         while (_answers.TryTake(server, out _))
         {
-            // What its last step has committed is not known.
+            // Discard: it is unknown what the server's last step committed.
         }
     }
 
@@ -135,7 +135,7 @@ internal sealed class RestoreAnswers(SimWorld world, CommitHistory history, Save
 
         if (step.Verb == RestoreVerb.Commit && open.Verified?.Parts != step.Number)
         {
-            throw new ViolationException(Name, $"restore {open.Name} was committed at index {taken.Index} without a check");
+            throw new ViolationException(Name, $"restore {open.Name} was committed at index {taken.Index} without verification");
         }
 
         if (step.Verb == RestoreVerb.Abandon && !_abandoned.Contains(open.Name)
@@ -212,7 +212,7 @@ internal sealed class RestoreAnswers(SimWorld world, CommitHistory history, Save
         }
     }
 
-    // A leader counts a pause from the time at which it has applied a step.
+    // A leader measures idle time from when it applied a step.
     private void Watch(Progress open, int leader, in RaftStatus status)
     {
         while (open.Seen < open.Steps.Count && open.Steps[open.Seen] <= status.HandedOut)
@@ -248,10 +248,12 @@ internal sealed class RestoreAnswers(SimWorld world, CommitHistory history, Save
         /// <summary>How many of the steps the leader has applied.</summary>
         public int Seen { get; private set; }
 
-        /// <summary>The latest number of parts that may have passed a check, and the index of its first check.</summary>
+        /// <summary>
+        /// The latest number of parts that may have passed verification, and the index of its first verification.
+        /// </summary>
         public (ulong Parts, LogIndex Index)? Verified { get; set; }
 
-        /// <summary>Whether the state machine may have refused a step.</summary>
+        /// <summary>Whether the state machine may have rejected a step.</summary>
         public bool IsDoubtful { get; set; }
 
         public Duration? IdleSince { get; set; }

@@ -6,17 +6,17 @@ using RaftSim.Wire;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that the parts of a save are exactly one committed state: that of the index which they name. It includes everything
-/// that was committed before the request; a stale one everything that its server had applied. A server keeps its four latest
-/// copies for 30 s after their last use, and no others.
+/// Checks that the parts of a snapshot save form exactly one committed state, that of the index they report. The state
+/// includes everything committed before the request; for a stale save, everything that its server had applied. A server keeps
+/// its four latest state copies for 30 s after their last use, and no others.
 /// </summary>
 internal sealed class SavedStates(
     SimWorld world, CommitHistory history, SettingsHistory settings, RecordHistory records, Linearizability tally) : IChecker
 {
     private const int CopiesMax = 4;
 
-    // The real time in which 30 s pass on a server's clock, at least and at most. The latter allows for a pause before the
-    // server begins to count.
+    // Lower and upper bounds, in true time, for 30 s on a server's clock. The upper bound allows for a pause before the
+    // server starts its timer.
     private static readonly Duration _patienceMin = Duration.Seconds(24);
     private static readonly Duration _patienceMax = Duration.Seconds(50);
 
@@ -36,7 +36,7 @@ internal sealed class SavedStates(
     /// <summary>The states that were saved completely.</summary>
     public IReadOnlyList<byte[]> Whole => _whole;
 
-    /// <summary>Notes a step that a server hands to its apply stage, or that the stage has carried out.</summary>
+    /// <summary>Records an operation that a server submits to its apply stage, or that the stage has completed.</summary>
     public void Note(int server, in SnapshotOp op, bool isDone)
     {
         _copies[server].Note(op, isDone, world.Now);
@@ -104,7 +104,7 @@ internal sealed class SavedStates(
         }
     }
 
-    // Returns the copies of the server that has answered, if that is certain.
+    // Returns the copies of the server that replied, if that is certain.
     private HeldCopies? HolderOf(int server, SaveSnapshotRequest request, Call call)
     {
         if (request.Stale)
@@ -126,7 +126,7 @@ internal sealed class SavedStates(
             return false;
         }
 
-        // A reader that waits for a copy is refused just before the copy that replaces it is made.
+        // A reader that waits for a copy is rejected just before the copy that replaces it is made.
         int room = isRefused ? CopiesMax - 1 : CopiesMax;
         if (request.Save == 0)
         {
@@ -140,7 +140,7 @@ internal sealed class SavedStates(
             return false;
         }
 
-        // The newest part may be repeated until the next one is asked for.
+        // The newest part may be requested again until the next one is requested.
         bool isDue = !save.AskedAt.ContainsKey(request.Part + 1)
             && (request.Part == call.Newest || (request.Part == call.Newest + 1 && !save.Parts[call.Newest].IsLast));
         Duration usedAt = save.AskedAt[call.Newest];
@@ -158,14 +158,14 @@ internal sealed class SavedStates(
 
         if (last.Index < call.Floor)
         {
-            throw Broken(observation.Server, $"saved the state of index {last.Index}, but owes that of {call.Floor}");
+            throw Broken(observation.Server, $"saved the state of index {last.Index}, but must include index {call.Floor}");
         }
 
         Save save = new(first, holder);
         save.AskedAt.Add(0, observation.AskedAt);
         return first.Save != 0 && _saves.Add(first.Save, save)
             ? save
-            : throw Broken(observation.Server, $"gave a new save the name {first.Save}, which is not free");
+            : throw Broken(observation.Server, $"gave a new save the id {first.Save}, which is not free");
     }
 
     private void JudgePart(int server, SaveSnapshotRequest request, Call call, Save? save, SavedPartReply part)
@@ -177,7 +177,7 @@ internal sealed class SavedStates(
             || save.Parts.Values.Any(known => known.IsLast && known.Part < wanted)
             || (part.Save, part.Last, part.StateMachine) != (save.First.Save, save.First.Last, save.First.StateMachine))
         {
-            throw Broken(server, $"answered a request for part {wanted} of save {request.Save} with part {part.Part} of save "
+            throw Broken(server, $"replied to a request for part {wanted} of save {request.Save} with part {part.Part} of save "
                 + $"{part.Save} and index {part.Last.Index}, which is neither its next part nor its latest");
         }
 
@@ -203,7 +203,7 @@ internal sealed class SavedStates(
         }
     }
 
-    // A state consists of the manifest, the sessions and an empty block, each after its length, and then the state machine.
+    // A state consists of the manifest, the sessions and an empty block, each length-prefixed, and then the state machine.
     private string? Mistake(ReadOnlyMemory<byte> state, LogIndex index)
     {
         List<ReadOnlyMemory<byte>> blocks = [];
@@ -248,7 +248,7 @@ internal sealed class SavedStates(
     {
         public SortedDictionary<ulong, SavedPartReply> Parts { get; } = [];
 
-        /// <summary>When each part was first asked for.</summary>
+        /// <summary>When each part was first requested.</summary>
         public SortedDictionary<ulong, Duration> AskedAt { get; } = [];
     }
 }

@@ -4,15 +4,15 @@ using RaftSim.Wire;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Follows the client sessions in the committed log. A session is open until it is closed or has been unused for more than its
-/// lifetime, and it forgets the numbers below the oldest open one. Every reply must be the outcome of an entry that was
-/// committed after the request, and only commands of open sessions are applied. Source: dissertation §6.3.
+/// Tracks the client sessions in the committed log. A session is open until it is closed or has been unused for more than its
+/// lifetime, and it evicts the sequence numbers below the oldest open one. Every reply must be the outcome of an entry that
+/// was committed after the request, and only commands of open sessions are applied. Source: dissertation §6.3.
 /// </summary>
 internal sealed class SessionAnswers(SimWorld world, CommitHistory history) : IJudge
 {
     private readonly Lookup<LogIndex, Session> _sessions = new();
 
-    // The last entry for each use of a session and each outcome. The outcome is the reason for a refusal, or none.
+    // The last entry for each use of a session and each outcome. The outcome is the rejection reason, or none.
     private readonly Lookup<(SessionVerb Verb, SessionNumber Target, ReasonCode Outcome), LogIndex> _entries = new();
     private readonly Lookup<LogIndex, ReasonCode> _refused = new();
     private readonly WireDecoder _decoder = new();
@@ -54,7 +54,7 @@ internal sealed class SessionAnswers(SimWorld world, CommitHistory history) : IJ
             KeepSessionRequest keep => Has(SessionVerb.Keep, new(keep.Session, 0, keep.OldestOpen), outcome),
             CloseSessionRequest close => Has(SessionVerb.Close, new(close.Session, 0, 0), outcome),
 
-            // Long answers are forgotten early, and only a state machine of the user has those.
+            // Large results are evicted early, and only a user-supplied state machine produces them.
             ProposeRequest { Session: { } number } => Has(SessionVerb.Propose, number, outcome)
                 || (outcome == ReasonCode.NumberForgotten && world.HasUserMachine
                     && Has(SessionVerb.Propose, number, ReasonCode.None)),

@@ -3,7 +3,7 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that a session that its caller has not closed expires only after a lifetime without use.
+/// Checks that a session that its client has not closed expires only after it has been idle for its whole lifetime.
 /// </summary>
 /// <param name="lifetime">The lifetime of the session.</param>
 /// <param name="driftPpmMax">How much faster than true time a clock may run.</param>

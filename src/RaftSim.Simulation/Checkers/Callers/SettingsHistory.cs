@@ -7,11 +7,11 @@ using RaftSim.Wire;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that the built-in state is linearizable, with the committed log as the witness. A reply to a write of the
-/// autopilot settings is true to what happened in the log (with check-and-set: that there was no other write in
-/// between). A write with an unknown outcome takes effect at most once, and a refused one never. Reads return the
-/// settings of a position between request and reply. Reads of the Raft configuration return one that was in a log, and
-/// none that is older than what callers had already seen.
+/// Checks that the built-in state is linearizable, with the committed log as the witness. A reply to a write of the autopilot
+/// settings matches what happened in the log (with check-and-set: that there was no other write in between). A write with an
+/// unknown outcome takes effect at most once, and a rejected one never. Reads return the settings of a log index between
+/// request and reply. Reads of the Raft configuration return one that was in a log, and none that is older than what clients
+/// had already seen.
 /// </summary>
 internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex shown) : IChecker
 {
@@ -26,7 +26,7 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex s
     private readonly HeldAnswers _answers = new();
     private readonly WireDecoder _decoder = new();
 
-    // Where the logs of deposed leaders ended. What such a leader appended in the same step is gone before it can be
+    // Where the logs of deposed leaders ended. What such a leader appended in the same step is truncated before it can be
     // observed.
     private readonly List<LogIndex> _deposed = [];
     private LogIndex _followed;
@@ -184,7 +184,7 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex s
             case (GetAutopilotConfigRequest { Stale: false }, ErrorReply { Kind: ServerErrorKind.NotFound }):
                 if (_versions.Count > 0 && _versions[0].Index <= floor)
                 {
-                    throw new ViolationException(Name, $"server {answer.Server} answered that there are no settings, but {floor} "
+                    throw new ViolationException(Name, $"server {answer.Server} replied that there are no settings, but {floor} "
                         + "was already visible before the request");
                 }
 
@@ -195,14 +195,14 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex s
         }
     }
 
-    // If several writes are equal, it is unknown which reply belongs to which. The earliest match leaves the most for
-    // later replies.
+    // If several writes are equal, it is unknown which reply belongs to which. Taking the earliest match leaves the most
+    // candidates for later replies.
     private void JudgeWrite(int server, Writes writes, bool isDone, LogIndex floor)
     {
         int at = writes.Done.FindIndex(done => done.Index > floor && done.IsDone == isDone);
         if (at < 0)
         {
-            throw new ViolationException(Name, $"server {server} answered that settings were {(isDone ? "" : "not ")}written, "
+            throw new ViolationException(Name, $"server {server} replied that settings were {(isDone ? "" : "not ")}written, "
                 + $"but no write after index {floor} had that result");
         }
 
@@ -306,8 +306,7 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex s
         public int Told { get; set; }
 
         /// <summary>
-        /// The indexes of these writes in the log and whether they took effect, except those already reported to a
-        /// caller.
+        /// The indexes of these writes in the log and whether they took effect, except those already reported to a client.
         /// </summary>
         public List<(LogIndex Index, bool IsDone)> Done { get; } = [];
     }

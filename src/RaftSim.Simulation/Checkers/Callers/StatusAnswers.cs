@@ -5,7 +5,7 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks the replies in which a server describes its present state: the Raft configuration, the agent's status, autopilot's
+/// Checks the replies in which a server describes its current state: the Raft configuration, the agent's status, autopilot's
 /// explanation, a read index, and that it has no settings or no health yet.
 /// </summary>
 internal sealed class StatusAnswers(SettingsHistory settings) : IJudge
@@ -21,7 +21,7 @@ internal sealed class StatusAnswers(SettingsHistory settings) : IJudge
     /// <inheritdoc/>
     public void Raised(int server, in ServerEvent raised)
     {
-        // What a server finds about its own checksums does not come from autopilot.
+        // Events about a server's own checksums do not come from autopilot.
         if (raised.Kind is ServerEventKind.Autopilot or ServerEventKind.HealthChanged
             && raised.Code.Action != EventAction.CompareState)
         {

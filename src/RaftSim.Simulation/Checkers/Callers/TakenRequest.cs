@@ -3,7 +3,9 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Checkers;
 
-/// <summary>A request that one incarnation of a server has received, and how things were then. Times are by its clock.</summary>
+/// <summary>
+/// A request that one server incarnation has received, and the state at that time. Times use that server's clock.
+/// </summary>
 internal sealed class TakenRequest(SimWorld world, SimServer server, ServerRequest request, RequestKind kind)
 {
     private readonly int _incarnation = server.Incarnation;
@@ -20,7 +22,9 @@ internal sealed class TakenRequest(SimWorld world, SimServer server, ServerReque
     /// <summary>The highest index that any server had committed.</summary>
     public LogIndex Committed { get; init; } = world.Committed;
 
-    /// <summary>The term for which another server has forwarded the request; <see langword="null"/> for a caller's.</summary>
+    /// <summary>
+    /// The term for which another server has forwarded the request; <see langword="null"/> if it came directly from a client.
+    /// </summary>
     public Term? ForwardedIn { get; init; }
 
     public bool IsAnswered { get; set; }
@@ -37,6 +41,6 @@ internal sealed class TakenRequest(SimWorld world, SimServer server, ServerReque
 
     public Duration Waited => Now - At;
 
-    /// <summary>Whether the request has waited so long that the server may give up.</summary>
+    /// <summary>Whether the request has waited so long that the server may time it out.</summary>
     public bool IsLate => Waited >= server.Options.RpcHoldTimeout || Waited >= server.Options.RequestTimeout;
 }

@@ -3,9 +3,9 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks the copy of the records by which the API of a server accepts or denies a token. The copy is one committed version, and
-/// includes what the server has applied, and what was committed of the log that it started with. Unless the leader could not be
-/// asked, a follower denies a request or allows a change by the latest version. Source: docs/SECURITY.md.
+/// Checks the record cache that a server's API uses to accept or deny a token. The cache is one committed version. It
+/// includes what the server has applied, and the committed part of the log that it started with. Unless the leader was
+/// unreachable, a follower denies a request or allows a write based on the latest version. Source: docs/SECURITY.md.
 /// </summary>
 internal sealed class TokenChecks(CommitHistory history, RecordHistory records) : IChecker
 {
@@ -39,19 +39,19 @@ internal sealed class TokenChecks(CommitHistory history, RecordHistory records) 
     /// <inheritdoc/>
     public void Stopped(int server) => _servers[server] = default;
 
-    /// <summary>Notes that the API of a server begins to check a token.</summary>
+    /// <summary>Records that the API of a server begins to check a token.</summary>
     public Check Begin(int server) => new(server, history.Last, _servers[server].HandedOut);
 
-    /// <summary>Judges a check that has ended.</summary>
+    /// <summary>Validates a completed token check.</summary>
     /// <param name="check">The check.</param>
-    /// <param name="copy">The copy that has decided.</param>
+    /// <param name="copy">The cache on which the decision was based.</param>
     /// <param name="isAllowedRead">Whether it has allowed a request that changes nothing.</param>
     public void Decided(Check check, RecordCopy<RecordSet> copy, bool isAllowedRead)
     {
         string claim = $"the API of server {check.Server} decided about a token by";
         if (!copy.IsComplete && !check.HasFailed)
         {
-            throw new ViolationException(Name, $"{claim} no records, although each of its reads was answered");
+            throw new ViolationException(Name, $"{claim} no records, although each of its reads succeeded");
         }
 
         // A leader that fails in the step in which it commits is not observed.
@@ -76,10 +76,10 @@ internal sealed class TokenChecks(CommitHistory history, RecordHistory records) 
     /// <param name="HandedOut">The last index that the server had applied then.</param>
     internal sealed record Check(int Server, LogIndex Committed, LogIndex HandedOut)
     {
-        /// <summary>Whether a request of the check got an error, or no answer in time.</summary>
+        /// <summary>Whether a request of the check failed or timed out.</summary>
         public bool HasFailed { get; set; }
 
-        /// <summary>Whether the server said that it leads, or knows no leader.</summary>
+        /// <summary>Whether the server reported that it is the leader, or knows no leader.</summary>
         public bool HasNoOtherLeader { get; set; }
     }
 }

@@ -4,9 +4,9 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks the replies to transfers of leadership. A result names the server that was asked for, which leads now. A refusal has a
-/// true cause: the server is unknown, was removed or has no vote, no voter is in contact, another one was elected, or three
-/// attempts of an election timeout each have failed.
+/// Checks replies to leadership transfers. A successful reply names the requested server, which is now the leader. A
+/// rejection must have a valid cause: the server is unknown, was removed or is a non-voter, no voter is in contact, another
+/// server was elected, or three attempts of one election timeout each have failed.
 /// </summary>
 internal sealed class TransferAnswers(PerServer<Voices> voices) : IJudge
 {
@@ -59,7 +59,7 @@ internal sealed class TransferAnswers(PerServer<Voices> voices) : IJudge
         };
         return isTrue
             ? null
-            : $"it was asked for {request.Id ?? request.Address ?? "any voter"}, knows {now.Leader} as the leader of term "
+            : $"the target was {request.Id ?? request.Address ?? "any voter"}, it knows {now.Leader} as the leader of term "
                 + $"{now.Term}, and has the configuration of index {now.ConfigurationIndex}";
     }
 

@@ -5,14 +5,14 @@ using RaftSim.Simulation.Recording;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Follows every request to its reply, on the server that was asked and on the leader that it is forwarded to. It checks what
-/// all kinds of requests share: the type of the result, and that an error has a true cause. The judges in
-/// <see cref="RequestKinds"/> check the rest. A reply is judged in the moment of the decision, because the cause of a refusal
-/// may be gone when the caller learns of it.
+/// Tracks every request until its reply, on the receiving server and on the leader that it is forwarded to. Checks what all
+/// request kinds share: the reply type, and that an error has a valid cause. The checkers in <see cref="RequestKinds"/> check
+/// the rest. A reply is checked when it is produced, because the cause of a rejection may no longer hold when the client
+/// receives it.
 /// </summary>
 internal sealed class TrueAnswers : IChecker
 {
-    // A leader also limits the bytes that wait, to about as many of the longest commands.
+    // A leader also limits its pending bytes, to about this many maximum-size commands.
     private const int LongestCommandsMax = 1_000;
 
     private readonly SimWorld _world;
@@ -27,7 +27,8 @@ internal sealed class TrueAnswers : IChecker
     // The replies of leaders that the server receives in the current step.
     private readonly List<ServerReply> _received = [];
 
-    // The first false reply of the current step. It is excused if the server fails in that step, and so answers all callers.
+    // The first invalid reply of the current step. It is ignored if the server fails in that step, because it then replies to
+    // all clients.
     private ViolationException? _violation;
 
     public TrueAnswers(SimWorld world, CommitHistory history, SettingsHistory settings)
@@ -52,10 +53,10 @@ internal sealed class TrueAnswers : IChecker
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; } = false;
 
-    /// <summary>The judges. The world must let them watch, like all checkers.</summary>
+    /// <summary>The per-kind reply checkers. The world must register them like all other checkers.</summary>
     public IReadOnlyList<IJudge> Judges { get; }
 
-    /// <summary>Returns what has happened to requests of a kind.</summary>
+    /// <summary>Returns the cases covered so far for a request kind.</summary>
     public KindUse UseOf(RequestKind kind) => _kinds[kind].Use;
 
     /// <summary>Called for each input of a server, before its step.</summary>
@@ -79,7 +80,7 @@ internal sealed class TrueAnswers : IChecker
         }
     }
 
-    /// <summary>Called when a server answers a caller.</summary>
+    /// <summary>Called when a server replies to a client.</summary>
     public void Answers(ulong request, ServerReply reply)
     {
         if (_asked.TryTake(request, out TakenRequest taken))
@@ -197,7 +198,7 @@ internal sealed class TrueAnswers : IChecker
     {
         if (objection is not null)
         {
-            _violation ??= new ViolationException(judge.Name, $"server {taken.Server.Number} answered \"{taken.Kind.Name}\" "
+            _violation ??= new ViolationException(judge.Name, $"server {taken.Server.Number} replied to \"{taken.Kind.Name}\" "
                 + $"after {taken.Waited.Rounded()} with \"{RequestWords.Gist(reply)}\", but {objection}");
         }
     }
@@ -221,7 +222,7 @@ internal sealed class TrueAnswers : IChecker
         if (isRelayed)
         {
             bool isSaid = _received.OfType<ErrorReply>().Any(said => (said.Kind, said.Reason) == (error.Kind, error.Reason));
-            return isSaid && error.Kind != ServerErrorKind.NotLeader ? null : "no leader has given this answer for a caller";
+            return isSaid && error.Kind != ServerErrorKind.NotLeader ? null : "no leader has sent this reply for a client";
         }
 
         return taken.Kind.Refusals.Contains(error.Kind) || HasCause(taken, error) ? null : "that has no cause";
@@ -236,7 +237,7 @@ internal sealed class TrueAnswers : IChecker
             ServerErrorKind.NotReady => taken.IsLate && now.Role == RaftRole.Leader,
             ServerErrorKind.NotLeader => taken.ForwardedIn is { } term && (now.Role != RaftRole.Leader || now.Term != term),
 
-            // An installed snapshot hides what was applied. After a repetition, no refusal is certain.
+            // An installed snapshot hides what was applied. After a retry, no rejection is definitive.
             ServerErrorKind.OutcomeUnknown => taken.Kind.IsWrite && (taken.IsLate || now.Term != taken.Before.Term
                 || now.LogStart != taken.Before.LogStart || taken.Request is ProposeRequest { Session: not null }),
 

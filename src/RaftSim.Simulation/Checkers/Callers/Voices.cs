@@ -4,8 +4,8 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Records which processes one incarnation of a server has heard, by its clock. A rule that permits something uses every
-/// message. A rule that requires something uses only the answers that the server cannot have ignored.
+/// Tracks when one server incarnation last heard from each process, by its own clock. Rules that permit something count every
+/// message. Rules that require something count only the responses that the server cannot have ignored.
 /// </summary>
 internal sealed class Voices
 {
@@ -30,19 +30,21 @@ internal sealed class Voices
         voice.Answer = new Answer(now, envelope.Message.Raft.Term, envelope.Message.Raft.AddedAt);
     }
 
-    /// <summary>Returns whether any message of a process with an id has arrived since a time.</summary>
+    /// <summary>Returns whether any message from a process with an id has arrived since a time.</summary>
     public bool IsHeardSince(ServerId id, MonoTime since) => _all.Exists(voice => voice.Id == id && voice.HeardAt >= since);
 
-    /// <summary>Returns whether a process with an id was heard at an address.</summary>
+    /// <summary>Returns whether a message from a process with an id has arrived from an address.</summary>
     public bool IsHeardAt(ServerId id, ServerAddress address) => _all.Exists(voice => voice.Id == id && voice.Address == address);
 
     /// <summary>
-    /// Returns when a configured server last answered; <see langword="null"/> if it never did, or has used other addresses.
-    /// Answers of this very moment do not count, because they may come after the decision that is judged.
+    /// Returns when a configured server last responded; <see langword="null"/> if it never did, or has used other addresses.
+    /// Responses at the current instant do not count, because they may arrive after the decision being checked.
     /// </summary>
     public MonoTime? AnsweredAt(in ConfiguredServer server, MonoTime now) => LastAnswer(server, now)?.At;
 
-    /// <summary>Returns whether another voter has answered a leader in its term, and within an election timeout.</summary>
+    /// <summary>
+    /// Returns whether another voter has responded to a leader in its term, and within an election timeout.
+    /// </summary>
     public bool HasSuccessor(in RaftStatus leader, Duration timeout, MonoTime now)
     {
         foreach (ConfiguredServer server in leader.Configuration.Servers)
@@ -100,7 +102,7 @@ internal sealed class Voices
 
         public Answer? Answer { get; set; }
 
-        /// <summary>The last answer before the moment of <see cref="Answer"/>.</summary>
+        /// <summary>The last response strictly earlier than <see cref="Answer"/>.</summary>
         public Answer? Earlier { get; set; }
     }
 }

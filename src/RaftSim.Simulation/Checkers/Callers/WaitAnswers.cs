@@ -3,8 +3,8 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks when a watch or a wait for an index ends: as soon as the server has what the caller waits for, and otherwise only
-/// when the time is up. <see cref="Watches"/> checks the content.
+/// Checks when a blocking query (a watch, or a wait for an index) returns: as soon as the server has what the client waits
+/// for, and otherwise only on timeout. <see cref="Watches"/> checks the content.
 /// </summary>
 internal sealed class WaitAnswers(CommitHistory history) : IJudge
 {
@@ -15,10 +15,10 @@ internal sealed class WaitAnswers(CommitHistory history) : IJudge
     public string Name => "wait-answers";
 
     /// <inheritdoc/>
-    /// <remarks>A state machine that publishes nothing has no readers.</remarks>
+    /// <remarks>A state machine that publishes nothing has no watchers.</remarks>
     public bool? HasJudged { get; private set; }
 
-    /// <summary>Records that a server learns how far its state machine is.</summary>
+    /// <summary>Records that a server learns its state machine's applied index.</summary>
     public void NoteApplied(int server, LogIndex through, MonoTime now) =>
         _applied[server] = (through, now, AppliedBefore(server, now));
 
@@ -37,10 +37,10 @@ internal sealed class WaitAnswers(CommitHistory history) : IJudge
         };
         if (awaited is null && !watched.IsLost && taken.Waited < taken.Server.Options.RequestTimeout)
         {
-            return "the caller has nothing of what it waits for";
+            return "the client's wait condition is not met";
         }
 
-        // After a restore, callers count indexes differently.
+        // After a restore, clients count indexes differently.
         bool isOverdue = taken.Waited > Duration.Zero && history.Restores.Committed.Count == 0
             && awaited <= AppliedBefore(taken.Server.Number, taken.Now);
         return isOverdue ? $"it had applied index {awaited} earlier" : null;

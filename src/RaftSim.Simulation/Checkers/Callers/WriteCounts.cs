@@ -1,8 +1,8 @@
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Requires that a write takes effect at most once, and a refused one never. If callers have sent equal writes, it is unknown
-/// whose write is in the log, but not how many may be.
+/// Requires that a write takes effect at most once, and a rejected one never. If clients sent identical writes, it is unknown
+/// whose write is in the log, but the maximum count is still known.
 /// </summary>
 /// <param name="checker">The name of the checker that reports a violation.</param>
 internal sealed class WriteCounts(string checker)
@@ -13,7 +13,7 @@ internal sealed class WriteCounts(string checker)
     /// <summary>Counts a request.</summary>
     public void Sent(string write) => _left[write] = _left.TryFind(write, out int left) ? left + 1 : 1;
 
-    /// <summary>Counts an entry of the log, or an answer that nothing was done.</summary>
+    /// <summary>Counts a log entry for the write, or a reply that rejected it.</summary>
     public void Settled(string write)
     {
         if (!_left.TryFind(write, out int left) || left == 0)

@@ -4,9 +4,9 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that callers do not wait too long for a write that was sent to a leader that is gone. The server that was
-/// asked must report an unknown outcome within one election timeout of following the next leader, by its own clock.
-/// Only a write that waits for the state machine may take longer.
+/// Checks that clients do not wait too long for a write that was sent to a leader that has since been replaced. The receiving
+/// server must report an unknown outcome within one election timeout of following the next leader, by its own clock. Only a
+/// write that waits for the state machine may take longer.
 /// </summary>
 /// <param name="clock">Returns a server's clock, by its number.</param>
 /// <param name="timeoutOf">Returns a server's election timeout.</param>
@@ -88,7 +88,7 @@ public sealed class CallersAnswered(
             return;
         }
 
-        // Only an unknown outcome can be late: for any other answer it was worth waiting.
+        // Only an unknown outcome can be late: any other reply justifies the wait.
         HasJudged = true;
         if (observation.Reply is not ErrorReply { Kind: ServerErrorKind.OutcomeUnknown })
         {

@@ -33,7 +33,7 @@ internal sealed class CommitsOwed(Func<int, MonoTime> clock) : IChecker
         MonoTime at = clock(server);
         if (at > leader.HeardAt)
         {
-            // The step of the last answer is over, so the last observed status is the result of that step.
+            // The step of the last response is over, so the last observed status is the result of that step.
             Require(server, leader);
         }
 
@@ -98,7 +98,7 @@ internal sealed class CommitsOwed(Func<int, MonoTime> clock) : IChecker
 
         /// <summary>
         /// Records an observation. A configuration change can turn the servers that have an entry into a majority. No
-        /// answer has completed such a majority, so no commit is due for it.
+        /// response completed that majority, so no commit is expected for it.
         /// </summary>
         public void Stand(in ServerObservation seen)
         {

@@ -4,11 +4,10 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that a voter that hears no leader starts an election, at the latest in its first step after two election
-/// timeouts of its own clock (dissertation §3.4). A server is a voter by its latest configuration or, while the latest
-/// change is not known to be committed, by the one before (§4.2.2; docs/RAFT.md, "Differences from the
-/// dissertation"). A cluster that makes no progress seldom reveals this defect, because another server may start the
-/// election instead.
+/// Checks that a voter that hears from no leader starts an election, at the latest in its first step after two election
+/// timeouts of its own clock (dissertation §3.4). A server is a voter by its latest configuration or, while the latest change
+/// is not known to be committed, by the one before (§4.2.2; docs/RAFT.md, "Differences from the dissertation"). A cluster
+/// that makes no progress rarely reveals this defect, because another server may start the election instead.
 /// </summary>
 /// <param name="clock">Returns a server's clock, by its number.</param>
 /// <param name="timeoutOf">Returns a server's election timeout.</param>
@@ -36,13 +35,13 @@ public sealed class ElectionsBegin(Func<int, MonoTime> clock, Func<int, Duration
     /// <inheritdoc/>
     public void Received(int server, in Envelope envelope)
     {
-        // Each of these messages restarts the wait, even if the server does not accept the leader or grant its vote.
+        // Each of these messages resets the election timer, even if the server does not accept the leader or grant its vote.
         bool isCall = envelope.Message.Kind == ServerMessageKind.Raft && envelope.Message.Raft.Kind is RaftMessageKind.Append
             or RaftMessageKind.Heartbeat or RaftMessageKind.Snapshot or RaftMessageKind.Vote or RaftMessageKind.TimeoutNow;
         NoteStep(server, isCall);
     }
 
-    // A server that is cut off shows its steps only by its announcements.
+    // The steps of a partitioned server are visible only through its announcements.
     void IChecker.Sent(int server, in Envelope envelope)
     {
         if (envelope.Message.Kind == ServerMessageKind.Announcement)
@@ -136,7 +135,7 @@ public sealed class ElectionsBegin(Func<int, MonoTime> clock, Func<int, Duration
         /// <summary>The configuration before the latest one; null if it is not known.</summary>
         public Configuration? Previous { get; set; }
 
-        /// <summary>When the server last heard a leader, was asked for its vote, or changed.</summary>
+        /// <summary>When the server last heard from a leader, received a vote request, or changed its status.</summary>
         public MonoTime QuietSince { get; set; }
 
         public MonoTime SteppedAt { get; set; }
@@ -146,7 +145,7 @@ public sealed class ElectionsBegin(Func<int, MonoTime> clock, Func<int, Duration
         public bool MayCampaign => VotesIn(Status.Configuration)
             || (Status.ConfigurationIndex > Status.Commit && Previous is not null && VotesIn(Previous));
 
-        // The vote of a former self with another data folder does not count.
+        // A voter with the same id but a previous data directory does not count.
         private bool VotesIn(Configuration configuration) =>
             configuration.TryFind(Status.Self, out ConfiguredServer own) && own.Suffrage == Suffrage.Voter && own.Disk == Disk;
     }

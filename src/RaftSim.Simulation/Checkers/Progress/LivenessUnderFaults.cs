@@ -5,26 +5,26 @@ using RaftSim.Simulation.Ending;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that the cluster makes progress even during faults. Something must be committed within a bound while one
-/// server exchanges messages with a majority of its voters, has a log at least as new as theirs, and all of them are
-/// up, undisturbed and have working disks. These servers need no others, so no other server may stop them (Howard and
-/// Abraham, "Raft does not guarantee liveness in the face of network faults", 2020).
+/// Checks that the cluster makes progress even during faults. Something must be committed within a bound while one server
+/// exchanges messages with a majority of its voters, has a log at least as up to date as theirs, and all of them are up,
+/// fault-free and have working disks. These servers need no others, so no other server may stop them (Howard and Abraham,
+/// "Raft does not guarantee liveness in the face of network faults", 2020).
 /// </summary>
 /// <param name="world">
-/// The world, in which callers must be asking for writes. If there is a leader without anything of its own to commit,
-/// the time counts from the third write that a server of that majority was asked for.
+/// The world, in which clients must be sending writes. If there is a leader with nothing left to commit, the bound starts at
+/// the third write that a server of that majority received.
 /// </param>
 internal sealed class LivenessUnderFaults(SimWorld world)
 {
     public const string Name = "liveness-under-faults";
 
-    // The number of pairs grows with the square, so worlds of many servers are not checked.
+    // The number of pairs grows quadratically, so worlds of many servers are not checked.
     private const int ServersMax = 15;
 
     // Votes may split repeatedly, and each attempt takes up to two election timeouts.
     public const int ElectionTimeouts = 20;
 
-    // One or two writes that are on their way to a leader may be lost when it goes.
+    // One or two in-flight writes may be lost when the leader changes.
     private const int WritesWanted = 3;
 
     private static readonly Duration _lookEvery = Duration.Milliseconds(100);
@@ -40,7 +40,7 @@ internal sealed class LivenessUnderFaults(SimWorld world)
     private readonly long[] _followedAt = new long[world.ServerCount];
     private readonly Quorum[] _quorums = new Quorum[world.ServerCount];
 
-    // The last term in which each server, as its leader, has asked another one to take over.
+    // The last term in which each server started a leadership transfer.
     private readonly Term[] _calledIn = new Term[world.ServerCount];
     private readonly Duration _bound = world.Servers[0].Options.ElectionTimeout * ElectionTimeouts;
     private Term _newestTerm;
@@ -59,7 +59,7 @@ internal sealed class LivenessUnderFaults(SimWorld world)
     private long _badAt;
     private int _requests = world.Requests.Count;
 
-    /// <summary>Whether a majority was undisturbed for a whole bound in which it had something to commit.</summary>
+    /// <summary>Whether a majority was fault-free for a whole bound in which it had something to commit.</summary>
     public bool HasJudged { get; private set; }
 
     /// <summary>Whether a server could exchange messages with a leader for a whole bound.</summary>
@@ -68,11 +68,11 @@ internal sealed class LivenessUnderFaults(SimWorld world)
     /// <summary>Whether a leader was protected from being deposed.</summary>
     public bool HasJudgedLeaders { get; private set; }
 
-    /// <summary>Whether it has judged all three.</summary>
+    /// <summary>Whether all three conditions above were exercised.</summary>
     public bool HasJudgedAll => HasJudged && HasJudgedFollowers && HasJudgedLeaders;
 
     /// <summary>
-    /// Checks the world, if it is time to. Must be called before anything happens at <paramref name="now"/>.
+    /// Checks the world, if the poll interval has elapsed. Must be called before anything happens at <paramref name="now"/>.
     /// </summary>
     public void Look(long now)
     {
@@ -111,10 +111,9 @@ internal sealed class LivenessUnderFaults(SimWorld world)
     }
 
     /// <summary>
-    /// Checks an observation: a leader followed by an undisturbed majority must not be deposed by a server that was not
-    /// already in a newer term (§4.2.3, §9.6), unless the leader itself has asked another one to take over. The new
-    /// leader must first be known, because a server that has just learned that it could win an election goes on to hold
-    /// it.
+    /// Checks an observation: a leader followed by a fault-free majority must not be deposed by a server that was not already
+    /// in a newer term (§4.2.3, §9.6), unless the leader itself has started a leadership transfer. The new leader must first
+    /// be known, because a server that has just learned that it could win an election goes on to hold it.
     /// </summary>
     public void Observe(in ServerObservation seen)
     {
@@ -150,8 +149,8 @@ internal sealed class LivenessUnderFaults(SimWorld world)
         }
     }
 
-    // Requires that no server is left out: an undisturbed voter that exchanges messages with a leader must follow it,
-    // too, within the bound, if a majority follows that leader.
+    // Requires that no server is left out: a fault-free voter that exchanges messages with a leader must follow it, too,
+    // within the bound, if a majority follows that leader.
     private void RequireFollowers(SimServer leader, long quiet, long now)
     {
         foreach (SimServer other in world.Servers)
@@ -193,7 +192,7 @@ internal sealed class LivenessUnderFaults(SimWorld world)
             leader is null ? null : (leader.Number, leader.Incarnation, leader.Status.ConfigurationIndex, configuration!);
         if (progressOf != _progressOf)
         {
-            // The leader or the voters are others, so the values cannot be compared.
+            // The leader or the voters have changed, so the values cannot be compared.
             bool hasCommitted = world.Committed > _committed;
             (_progressOf, _progress) = (progressOf, hasCommitted ? 0 : progress);
         }
@@ -206,8 +205,8 @@ internal sealed class LivenessUnderFaults(SimWorld world)
         }
     }
 
-    // Counts the writes that each server could commit. A write counts only if the server that was asked belongs to the
-    // majority that needs no others.
+    // Counts the writes that each server could commit. A write counts only if the receiving server belongs to the majority
+    // that needs no others.
     private void CountWrites(long now)
     {
         for (; _requests < world.Requests.Count; _requests++)
@@ -232,8 +231,8 @@ internal sealed class LivenessUnderFaults(SimWorld world)
     private long WantedSince(SimServer server, long now) =>
         _writes[server.Number] >= WritesWanted ? _wantedAt[server.Number] : now;
 
-    // Returns since when a majority of voters, including the server itself, has been undisturbed and in contact with
-    // the server; the current time if there is no such majority.
+    // Returns since when a majority of voters, including the server itself, has been fault-free and in contact with the
+    // server; the current time if there is no such majority.
     private long QuietSince(SimServer server, long now)
     {
         Configuration configuration = server.Status.Configuration;
@@ -267,8 +266,8 @@ internal sealed class LivenessUnderFaults(SimWorld world)
         return Math.Max(Math.Max(own, _badAt), quorum.SinceWhen(quiet));
     }
 
-    // Records the progress of the slowest server of the majority. It may have a lot to catch up on, in small steps,
-    // before more entries are on most disks.
+    // Records the progress of the slowest server of the majority. It may have a lot to catch up on, in small steps, before
+    // more entries are on a majority of disks.
     private void NoteCatchUp(SimServer server, ulong slowest, long now)
     {
         if (slowest > _slowest[server.Number])
@@ -315,8 +314,8 @@ internal sealed class LivenessUnderFaults(SimWorld world)
         }
 
         /// <summary>
-        /// Returns since when there has been a majority, given the times since which servers are undisturbed, the
-        /// earliest first.
+        /// Returns since when there has been a majority, given the times since which servers are fault-free, the earliest
+        /// first.
         /// </summary>
         public long SinceWhen(ReadOnlySpan<long> quiet)
         {

@@ -4,15 +4,15 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that a leader and a server of its configuration hear each other again within five election timeouts after the
-/// connection between them works again. This holds for servers with and without a vote, whatever the other servers do.
-/// A server that runs at another address than configured must wait until the leader is sure that it is no copy of a
-/// data folder. The rules of liveness cover whether such a server ever gets in.
+/// Checks that a leader and a server of its configuration hear from each other again within five election timeouts after the
+/// connection between them heals. This holds for voters and non-voters, whatever the other servers do. A server that runs at
+/// another address than configured must wait until the leader is sure that it does not run on a cloned data directory. The
+/// liveness checks cover whether such a server is ever admitted.
 /// </summary>
 /// <param name="world">The world.</param>
 internal sealed class Reconnections(SimWorld world) : IChecker
 {
-    // The number of pairs grows with the square.
+    // The number of pairs grows quadratically.
     private const int ServersMax = 15;
     private const int ElectionTimeouts = 5;
     private static readonly Duration _lookEvery = Duration.Milliseconds(100);
@@ -51,7 +51,7 @@ internal sealed class Reconnections(SimWorld world) : IChecker
     }
 
     /// <summary>
-    /// Checks the leader, if it is time to. Must be called before anything happens at <paramref name="now"/>.
+    /// Checks the leader, if the poll interval has elapsed. Must be called before anything happens at <paramref name="now"/>.
     /// </summary>
     public void Look(long now)
     {

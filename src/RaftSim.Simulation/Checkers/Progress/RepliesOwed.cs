@@ -4,16 +4,15 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that a running server answers everything that it receives and that the rules do not let it drop. It answers
-/// an Append or a heartbeat of the leader that it follows within one election timeout of its own clock, unless its disk
-/// is still busy. The same holds for a heartbeat of an earlier term. It answers a caller's request within twice the time
-/// after which the request is given up.
+/// Checks that a running server responds to every message that the rules do not let it drop. It responds to an Append or a
+/// heartbeat from its current leader within one election timeout of its own clock, unless its disk is still busy. The same
+/// holds for a heartbeat of an earlier term. It replies to a client request within twice the request timeout.
 /// </summary>
 /// <param name="clock">Returns a server's clock, by its number.</param>
 /// <param name="timeoutOf">Returns a server's election timeout.</param>
-/// <param name="couldAnswer">Returns whether a server's disk has nothing to do, and its messages can leave.</param>
+/// <param name="couldAnswer">Returns whether a server's disk is idle, and its messages can be sent.</param>
 /// <param name="isCallerForgotten">
-/// Returns whether a caller has waited for a server for more than twice the longest time.
+/// Returns whether a client has waited for a server for more than twice the request timeout.
 /// </param>
 internal sealed class RepliesOwed(
     Func<int, MonoTime> clock, Func<int, Duration> timeoutOf, Func<int, bool> couldAnswer, Func<int, bool> isCallerForgotten)
@@ -58,7 +57,7 @@ internal sealed class RepliesOwed(
         {
             follower.Heartbeat ??= at;
 
-            // The leader knows this server's log up to here, although the network may have refused an answer.
+            // The leader knows this server's log up to here, although the network may have refused to send a response.
             follower.Append = message.Commit >= follower.Append?.Last ? null : follower.Append;
         }
         else if (message.Kind == RaftMessageKind.Append)
@@ -103,7 +102,7 @@ internal sealed class RepliesOwed(
         follower.Configuration = now.Configuration;
         if (follower.Incarnation != observation.Incarnation || follower.Term != now.Term || follower.Leader != now.Leader)
         {
-            // Messages of another term, or from another leader, no longer need an answer.
+            // Messages of another term, or from another leader, no longer need a response.
             _followers[observation.Server] = new Follower
             {
                 Incarnation = observation.Incarnation, Disk = observation.Disk, Self = now.Self, Term = now.Term,
@@ -112,7 +111,7 @@ internal sealed class RepliesOwed(
         }
     }
 
-    // Once time has passed, the last step is over. An answer that was due by then should have been sent in it.
+    // Once time has passed, the last step is over. A response expected by then should have been sent in it.
     private void Require(int server, Follower follower, MonoTime at)
     {
         if (follower.Incarnation == 0 || at <= follower.SteppedAt)
@@ -125,7 +124,7 @@ internal sealed class RepliesOwed(
             || (follower.Append is { } append && follower.SteppedAt >= append.At + bound);
         if (isLate && couldAnswer(server))
         {
-            throw new ViolationException(Name, $"server {server} has not answered {follower.Leader}, which it follows in term "
+            throw new ViolationException(Name, $"server {server} has not replied to {follower.Leader}, which it follows in term "
                 + $"{follower.Term}, for {bound}, although its disk is idle");
         }
 
@@ -138,7 +137,7 @@ internal sealed class RepliesOwed(
 
         if (follower.IsCallerForgotten && isCallerForgotten(server))
         {
-            throw new ViolationException(Name, $"server {server} is running but has not answered a caller");
+            throw new ViolationException(Name, $"server {server} is running but has not replied to a client");
         }
 
         (follower.SteppedAt, follower.IsCallerForgotten) = (at, isCallerForgotten(server));
@@ -159,18 +158,18 @@ internal sealed class RepliesOwed(
 
         public Configuration Configuration { get; set; } = Configuration.Empty;
 
-        /// <summary>When the first unanswered heartbeat came.</summary>
+        /// <summary>When the first unacknowledged heartbeat arrived.</summary>
         public MonoTime? Heartbeat { get; set; }
 
-        /// <summary>When the first unanswered Append came, and the last index that it covers.</summary>
+        /// <summary>When the first unacknowledged Append arrived, and the last index that it covers.</summary>
         public (MonoTime At, LogIndex Last)? Append { get; set; }
 
-        /// <summary>When the first unanswered heartbeat of an earlier term came, and its sender.</summary>
+        /// <summary>When the first unacknowledged heartbeat of an earlier term arrived, and its sender.</summary>
         public (MonoTime At, ServerId From)? Outdated { get; set; }
 
         public MonoTime SteppedAt { get; set; }
 
-        /// <summary>Whether a caller had already waited too long in the last step.</summary>
+        /// <summary>Whether a client had already waited too long in the last step.</summary>
         public bool IsCallerForgotten { get; set; }
     }
 }

@@ -4,9 +4,9 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that a voter grants its vote in the step in which a candidate with a log at least as new asks for it, if the
-/// voter is up, has a free vote and hears no leader (dissertation §3.4, §3.6.1). A server that never voted would break
-/// no other rule: elections would just take long.
+/// Checks that a voter grants its vote in the same step in which a candidate with an up-to-date log requests it, if the voter
+/// is up, has not voted in that term and hears from no leader (dissertation §3.4, §3.6.1). A server that never voted would
+/// violate no other invariant: elections would just be slow.
 /// </summary>
 /// <param name="clock">Returns a server's clock, by its number.</param>
 /// <param name="timeoutOf">Returns a server's election timeout.</param>
@@ -89,7 +89,8 @@ internal sealed class VotesOwed(Func<int, MonoTime> clock, Func<int, Duration> t
             || (message.Term == status.Term && status.Vote.IsNone && status.Leader.IsNone);
         bool isUpToDate = Rulebook.IsUpToDate(new(message.Index, message.LogTerm), status);
 
-        // §4.2.3: a leader that is heard must not be deposed, unless it has asked for the election itself (§3.10).
+        // §4.2.3: a leader that the voter still hears from must not be deposed, except by its own leadership transfer
+        // (§3.10).
         bool isUnled = at >= voter.LedAt + timeoutOf(server) || (status.Leader.IsNone && !hasLeases(server));
         return isFree && isUpToDate && (message.IsTransfer || (status.Role != RaftRole.Leader && isUnled));
     }
@@ -104,7 +105,7 @@ internal sealed class VotesOwed(Func<int, MonoTime> clock, Func<int, Duration> t
         voter.Request = null;
         if (!Rulebook.IsUpToDate(request.Last, now))
         {
-            // A leader that was asked to vote may have written an entry first, in the same step.
+            // A leader that received a vote request may have written an entry first, in the same step.
             return;
         }
 
@@ -134,7 +135,7 @@ internal sealed class VotesOwed(Func<int, MonoTime> clock, Func<int, Duration> t
         /// <summary>When the server last received a Raft message.</summary>
         public MonoTime HeardAt { get; set; }
 
-        /// <summary>When the server last heard a leader, or started.</summary>
+        /// <summary>When the server last heard from a leader, or started.</summary>
         public MonoTime LedAt { get; set; }
 
         /// <summary>The request of the current step that the server must grant.</summary>

@@ -3,9 +3,9 @@ using RaftSim.Raft;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that everything a leader considers committed is on the disks of a majority of its voters (dissertation
-/// §3.6.2). A disk counts with what was known to be durable on it, even while its server is down or after the disk was
-/// wiped: the promise was kept when it was given.
+/// Checks that everything a leader considers committed is on the disks of a majority of its voters (dissertation §3.6.2). A
+/// disk counts with what was known to be durable on it, even while its server is down or after the disk was wiped: the
+/// acknowledgement was valid when it was sent.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CommittedOnQuorum : IChecker

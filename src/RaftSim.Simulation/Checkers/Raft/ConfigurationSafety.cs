@@ -3,10 +3,10 @@ using RaftSim.Raft;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks the changes of configuration. Consecutive configurations of a log differ in one server and keep at least one
-/// voter, so that majorities overlap. A server uses the last configuration in its log, committed or not. A leader
-/// begins a change only after the one before is committed and it has committed an entry of its own term (dissertation
-/// §4.1 and the amendment of 2015).
+/// Checks configuration changes. Consecutive configurations of a log differ in one server and keep at least one voter, so
+/// that majorities overlap. A server uses the last configuration in its log, committed or not. A leader begins a change only
+/// after the one before is committed and it has committed an entry of its own term (dissertation §4.1 and the amendment of
+/// 2015).
 /// </summary>
 /// <param name="decode">Reads a configuration from an entry.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -106,7 +106,8 @@ public sealed class ConfigurationSafety(Func<ReadOnlyMemory<byte>, Configuration
         }
     }
 
-    // A member keeps the name under which it joined, and its index unless it moves. One that returns has a name if it had one.
+    // A member keeps the name under which it joined, and its AddedAt index unless its address changes. A server that rejoins
+    // has a name if it had one before.
     private static bool IsRemembered(ConfiguredServer server, Configuration old) =>
         old.TryFind(server.Id, out ConfiguredServer was) && was.Disk == server.Disk
             ? string.Equals(was.JoinedAs, server.JoinedAs, StringComparison.Ordinal)

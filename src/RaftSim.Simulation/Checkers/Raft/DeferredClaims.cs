@@ -3,7 +3,7 @@ using RaftSim.Raft;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// What a server has claimed in its messages during the current step. These claims can be judged only after the step,
+/// What a server has claimed in its messages during the current step. These claims can be checked only after the step,
 /// because the step may have changed what they refer to.
 /// </summary>
 internal sealed class DeferredClaims
@@ -13,21 +13,21 @@ internal sealed class DeferredClaims
     /// <summary>Whether there are any claims.</summary>
     public bool IsAny { get; private set; }
 
-    /// <summary>The index up to which the server has acknowledged its log; 0 if there is no such claim to judge.</summary>
+    /// <summary>The index up to which the server has acknowledged its log; 0 if there is no such claim to check.</summary>
     public LogIndex Acknowledged { get; private set; }
 
     /// <summary>The index up to which the server has reported the log as committed.</summary>
     public LogIndex Commit { get; private set; }
 
-    /// <summary>Whether the server has spoken as a leader, after it was a candidate before the step.</summary>
+    /// <summary>Whether the server has sent a message as leader, after it was a candidate before the step.</summary>
     public bool Leads { get; private set; }
 
     /// <summary>
-    /// A server that was asked to campaign although it may lack entries. A leader does this only when it leaves.
+    /// A server that was sent TimeoutNow although it may lack entries. A leader does this only when it steps down.
     /// </summary>
     public ServerId Called { get; private set; }
 
-    /// <summary>The end of the log with which the server has asked for pre-votes.</summary>
+    /// <summary>The last log position in the server's pre-vote requests.</summary>
     public LogPosition? Asked { get; private set; }
 
     /// <summary>Entries that the server has sent, but that were not in its log before the step.</summary>
@@ -44,8 +44,7 @@ internal sealed class DeferredClaims
     public void Ask(LogPosition last) => (IsAny, Asked) = (true, last);
 
     /// <summary>
-    /// Records sent entries; the same entries for several servers count once. Entries for which there is no room are
-    /// not judged.
+    /// Records sent entries; the same entries for several servers count once. Appends beyond the capacity are not checked.
     /// </summary>
     public void Append(in RaftMessage append)
     {

@@ -4,9 +4,9 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that a leader has the votes of a majority of its voters, each granted to it in its term and by the disk that
-/// the configuration names (dissertation §3.4). A leader without a majority seldom leads to a second leader, so this
-/// checker looks for the cause instead of the consequence.
+/// Checks that a leader has the votes of a majority of its voters, each granted to it in its term and by the disk that the
+/// configuration names (dissertation §3.4). A leader without a majority rarely leads to a second leader, so this checker
+/// looks for the cause instead of the consequence.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ElectedByMajority : IChecker

@@ -1,14 +1,14 @@
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// The latest hash of a prefix that any log has had, by index. Most logs have the same entries, and a server reads all of its
-/// own again at each start. To compare them is faster than to hash them again.
+/// Caches, by index, the latest prefix hash of any log. Most logs have the same entries, and a server rereads its whole log
+/// at each start. Comparing entries is faster than rehashing them.
 /// </summary>
 internal sealed class KnownPrefixes
 {
     private readonly PagedList<Known> _known = new();
 
-    // The entries that another one has replaced in that list, by the hash of the prefix before them and their term.
+    // The entries that were overwritten in that list, keyed by the hash of the prefix before them and their term.
     private readonly Lookup<(ulong Before, Term Term), LogEntry> _replaced = new();
 
     /// <summary>Finds the entry of a term that any log has had after a prefix.</summary>

@@ -4,14 +4,15 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that a leader that is of no use stops its heartbeats, which keep the others from electing a better one. It is of no
-/// use if no majority answers it (dissertation §6.2), or if its disk hangs while those of other voters move on.
+/// Checks that a leader that cannot make progress steps down, because its heartbeats prevent the election of a better one.
+/// That is the case if no majority responds to it (dissertation §6.2), or if its disk hangs while those of other voters
+/// advance.
 /// </summary>
 /// <param name="clock">Returns a server's clock, by its number.</param>
 /// <param name="timeoutOf">Returns a server's election timeout.</param>
 internal sealed class LeadersResign(Func<int, MonoTime> clock, Func<int, Duration> timeoutOf) : IChecker
 {
-    // A leader is examined this often in an election timeout, when it sends a heartbeat.
+    // A leader is checked this many times per election timeout, when it sends a heartbeat.
     private const int LooksPerTimeout = 4;
 
     private readonly PerServer<Leader?> _leaders = new(_ => null);
@@ -37,7 +38,7 @@ internal sealed class LeadersResign(Func<int, MonoTime> clock, Func<int, Duratio
         else if (_leaders[server] is not { } leader || observation.BecameLeader
             || now.ConfigurationIndex != observation.Before.ConfigurationIndex)
         {
-            // New voters have a whole timeout to answer.
+            // New voters have a whole timeout to respond.
             _leaders[server] = new Leader(now.Self, now.Term, now.Configuration, clock(server)) { Durable = now.DurableIndex };
         }
         else if (now.DurableIndex > leader.Durable)
@@ -78,7 +79,7 @@ internal sealed class LeadersResign(Func<int, MonoTime> clock, Func<int, Duratio
             return;
         }
 
-        // The step in which a bound runs out may still send a heartbeat, so only a later one fails.
+        // The step in which a timeout expires may still send a heartbeat, so only a later one fails.
         (MonoTime now, Duration timeout, string? before) = (clock(server), timeoutOf(server), leader.Flaw);
         (leader.LookAt, leader.Flaw) = (now + (timeout / LooksPerTimeout), FlawOf(leader, now, timeout));
         HasJudged |= now - leader.Since > timeout;
@@ -99,7 +100,7 @@ internal sealed class LeadersResign(Func<int, MonoTime> clock, Func<int, Duratio
 
         if (heard < Rulebook.Majority(leader.Configuration))
         {
-            return $"no majority has answered it for {timeout}";
+            return $"no majority has responded to it for {timeout}";
         }
 
         return now - leader.BehindSince > timeout ? $"its disk has not moved for {timeout}, and another voter is ahead" : null;
@@ -116,7 +117,7 @@ internal sealed class LeadersResign(Func<int, MonoTime> clock, Func<int, Duratio
 
         public MonoTime LookAt { get; set; }
 
-        /// <summary>Why it had to resign when it was last examined; <see langword="null"/> for no reason.</summary>
+        /// <summary>The reason to step down found by the last check; <see langword="null"/> if there was none.</summary>
         public string? Flaw { get; set; }
     }
 }

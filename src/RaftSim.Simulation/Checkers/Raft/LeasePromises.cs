@@ -4,10 +4,10 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks the promise behind leases: a server that follows a leader neither votes nor campaigns for one election
-/// timeout of its own clock after it last heard that leader, and after its start (dissertation §6.4.1; docs/RAFT.md,
-/// "Leases"). Requests from the leader itself and elections that it has asked for are allowed. A single broken promise
-/// does no harm and seldom leads to a stale read, so it is checked directly.
+/// Checks the promise behind leases: a server that follows a leader neither votes nor campaigns for one election timeout of
+/// its own clock after it last heard from that leader, and after its start (dissertation §6.4.1; docs/RAFT.md, "Leases").
+/// Requests from the leader itself and elections caused by its leadership transfer are allowed. A single broken promise does
+/// no harm and rarely leads to a stale read, so it is checked directly.
 /// </summary>
 /// <param name="clock">Returns a server's clock, by its number.</param>
 /// <param name="promiseOf">Returns how long a server's promise lasts; <see langword="null"/> without leases.</param>
@@ -128,8 +128,8 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
         // once the server is known to have accepted it.
         private (Term Term, ServerId From, MonoTime At)? _heard;
 
-        // The elections that a leader has asked for, which means that it holds no lease any more. One step may bring
-        // several, including late copies.
+        // The elections that a leader has triggered by a transfer, which means that it holds no lease any more. One step may
+        // bring several, including late duplicates.
         private readonly List<(Term Term, ServerId Candidate)> _allowed = [];
 
         public int Incarnation { get; private set; }
@@ -141,10 +141,10 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
         /// <summary>The messages that arrived before the start was complete. The first step may handle them.</summary>
         public List<Envelope> Early { get; } = [];
 
-        /// <summary>When the server last heard a leader in a completed step; null if it has made no promise.</summary>
+        /// <summary>When the server last heard from a leader in a completed step; null if it has made no promise.</summary>
         public MonoTime? Since { get; private set; }
 
-        /// <summary>The leader that the server heard; none if the promise comes from the start of the server.</summary>
+        /// <summary>The leader that the server heard from; none if the promise comes from the start of the server.</summary>
         public ServerId Leader { get; private set; }
 
         public void Start(in ServerObservation seen, MonoTime at)
@@ -184,7 +184,7 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
 
         public bool IsTo(ServerId candidate) => candidate == Leader || candidate == _follows || candidate == _heard?.From;
 
-        /// <summary>Ends the promise, because the leader itself asks for a vote and so no longer leads.</summary>
+        /// <summary>Ends the promise, because the leader itself requests a vote and so no longer leads.</summary>
         public void Release() => (Since, _heard) = (null, null);
 
         public void Allow(Term term, ServerId candidate) => _allowed.Add((term, candidate));

@@ -3,8 +3,8 @@ using RaftSim.Raft;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// The reference model's view of one server: its last observed status, the messages that it has received since, and
-/// what it may send. All of this follows from messages and observations; the model never asks the server itself.
+/// The reference model's view of one server: its last observed status, the messages that it has received since, and what it
+/// may send. All of this follows from messages and observations; the model never queries the server itself.
 /// </summary>
 internal sealed class ModelServer(int number)
 {
@@ -43,15 +43,15 @@ internal sealed class ModelServer(int number)
     /// <summary>Whether the server has sent something since it was last observed or received something.</summary>
     public bool HasSpoken { get; private set; }
 
-    /// <summary>The newest term that a stopped server may have on disk: its own, or one that it had heard of.</summary>
+    /// <summary>The newest term that a stopped server may have on disk: its own, or one that it had received.</summary>
     public Term Newest { get; private set; }
 
     /// <summary>How far the log is known to match that of its term's leader, by what that leader has sent.</summary>
     public LogIndex Matched { get; private set; }
 
     /// <summary>
-    /// Whether the server campaigns because the previous leader asked it to. Null if it did not campaign, or if it had
-    /// also asked for pre-votes.
+    /// Whether the server campaigns because of a leadership transfer (TimeoutNow). Null if it did not campaign, or if it had
+    /// also requested pre-votes.
     /// </summary>
     public bool? IsCalled { get; private set; }
 
@@ -69,8 +69,8 @@ internal sealed class ModelServer(int number)
         EnterTerm();
         Stand(seen);
 
-        // The server may have handled messages that came during its start in this very step. One of them may have asked
-        // it to campaign, which the model does not know.
+        // The server may have handled messages that came during its start in this very step. One of them may have been a
+        // TimeoutNow, which the model does not know.
         LogIndex told = _ackedIn == Status.Term ? _acked : LogIndex.Zero;
         Matched = LogIndex.Min(Heard.IsIncomplete ? Status.LastIndex : told, Status.LastIndex);
         Match();
@@ -82,14 +82,14 @@ internal sealed class ModelServer(int number)
         HasSpoken = false;
     }
 
-    /// <summary>Takes over the observed status, after the step was explained.</summary>
+    /// <summary>Adopts the observed status, after the model has accounted for the step.</summary>
     public void Advance(in ServerObservation seen, in RaftStatus now)
     {
         LogPosition before = new(Status.LastIndex, Status.LastTerm);
         bool hasCampaigned = now.Term > Status.Term && now.Vote == now.Self;
 
-        // A newer term ends the pre-vote of the one before, so a server that is a pre-candidate in both has asked
-        // again.
+        // A newer term ends the pre-vote of the one before, so a server that is a pre-candidate in both has started a new
+        // pre-vote.
         bool asks = now.Role == RaftRole.PreCandidate
             && (Status.Role != RaftRole.PreCandidate || now.Term != Status.Term);
         bool hasMoved = before.Index != now.LastIndex || before.Term != now.LastTerm;
@@ -101,7 +101,7 @@ internal sealed class ModelServer(int number)
         Stand(seen);
         if (hasCampaigned || asks)
         {
-            // The server may have asked with the end of its log at any moment of this step.
+            // The server may have sent a vote request with its last log position at any moment of this step.
             Ask(before);
             _isAskedIncomplete |= hasMoved && Heard.Appends.Count > 0;
             _askedIn = now.Configuration;
@@ -129,7 +129,7 @@ internal sealed class ModelServer(int number)
         HasSpoken = false;
     }
 
-    /// <summary>Records why the server campaigns: because it was asked to, or because it had asked for pre-votes.</summary>
+    /// <summary>Records why the server campaigns: because of a leadership transfer, or after a pre-vote.</summary>
     public void Campaigns(bool isCalled, bool hasAsked) => IsCalled = isCalled == hasAsked ? null : isCalled;
 
     /// <summary>Handles the stop of the server.</summary>
@@ -188,7 +188,7 @@ internal sealed class ModelServer(int number)
     /// <summary>Returns whether a request for votes or pre-votes may state that the log ends at a position.</summary>
     public bool HasAskedWith(in LogPosition last) => _isAskedIncomplete || _asked.Contains(last);
 
-    /// <summary>Returns whether a majority of a configuration has answered that it would vote for the server.</summary>
+    /// <summary>Returns whether a majority of a configuration has granted the server its pre-vote.</summary>
     public bool IsWantedBy(Configuration configuration)
     {
         int votes = configuration.IsVoter(Status.Self) ? 1 : 0;
@@ -200,7 +200,7 @@ internal sealed class ModelServer(int number)
         return votes >= Rulebook.Majority(configuration);
     }
 
-    /// <summary>Whether the same holds for the configuration in which the server began to ask.</summary>
+    /// <summary>Whether the same holds for the configuration in which the server began to campaign.</summary>
     public bool IsWanted => IsWantedBy(_askedIn);
 
     /// <summary>Returns how far another server has acknowledged, in this term, that its log matches.</summary>
@@ -261,7 +261,9 @@ internal sealed class ModelServer(int number)
         }
     }
 
-    /// <summary>Returns whether a log ending there is at least as new as the server's own (dissertation §3.6.1).</summary>
+    /// <summary>
+    /// Returns whether a log ending there is at least as up to date as the server's own (dissertation §3.6.1).
+    /// </summary>
     public bool IsUpToDate(in LogPosition last) => Rulebook.IsUpToDate(last, Status);
 
     private bool IsUpToDate(in RaftMessage vote) => IsUpToDate(new LogPosition(vote.Index, vote.LogTerm));
@@ -325,7 +327,7 @@ internal sealed class ModelServer(int number)
         }
     }
 
-    // §3.5, and docs/RAFT.md (5): an answer counts only if it comes from the disk that was added to the configuration.
+    // §3.5, and docs/RAFT.md (5): a response counts only if it comes from the disk that was added to the configuration.
     private bool IsOfItsDisk(ServerId server, DiskId disk) =>
         !Status.Configuration.TryFind(server, out ConfiguredServer known) || known.Disk == disk;
 
@@ -337,8 +339,8 @@ internal sealed class ModelServer(int number)
         }
     }
 
-    // Extends the known match by what a leader of this term has sent and the log contains, in any order of arrival. If
-    // there was no room for all messages, they may have contained the whole log.
+    // Extends the known match by what a leader of this term has sent and the log contains, in any order of arrival. If the
+    // message buffer overflowed, the messages may have contained the whole log.
     private void Match()
     {
         Matched = Heard.IsIncomplete ? Status.LastIndex : Matched;
@@ -365,7 +367,7 @@ internal sealed class ModelServer(int number)
         }
     }
 
-    // What the server had asked, and what others had answered, belongs to the previous term.
+    // The server's vote requests, and the responses of others, belong to the previous term.
     private void EnterTerm()
     {
         Matched = LogIndex.Zero;

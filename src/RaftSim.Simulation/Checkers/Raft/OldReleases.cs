@@ -5,9 +5,9 @@ using RaftSim.Wire;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks a cluster with servers of an old release. No feature is used while a member lacks it, and no such server is admitted
-/// after a new version of the state machine was used. A server that has returned to the old release does not count as old,
-/// because the others may not know that yet.
+/// Checks a cluster with servers of an old release. No feature is used while a member lacks it, and no such server is
+/// admitted after a new version of the state machine was used. A server that was rolled back to the old release does not
+/// count as old, because the others may not know that yet.
 /// </summary>
 internal sealed class OldReleases(SimWorld world, int level) : IChecker
 {
@@ -53,7 +53,7 @@ internal sealed class OldReleases(SimWorld world, int level) : IChecker
     /// <inheritdoc/>
     public void Sent(int server, in Envelope envelope)
     {
-        // Other requests may go to a leader whose release is not known yet, which then does not answer.
+        // Other requests may go to a leader whose release is not known yet, which then does not respond.
         if (envelope.Message.Body is ForwardedRequest { Request: var request }
             && OldRelease.LevelOf(request) == OldRelease.NewestLevel && OldWith(envelope.ToDisk) is int old)
         {
@@ -62,7 +62,8 @@ internal sealed class OldReleases(SimWorld world, int level) : IChecker
         }
     }
 
-    // Returns the level that a command needs. Once the time has started, it runs whichever servers come.
+    // Returns the feature level that a command requires. Once the cluster clock has started, it keeps running whichever
+    // servers join.
     private int Note(in LogEntry entry)
     {
         ClusterCommand command = WireCodec.DecodeCommand(entry.Payload);

@@ -4,12 +4,12 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that no id votes twice in a term, even if several servers run on copies of its folder: all votes of one id
-/// that candidates count are for the same candidate (dissertation §3.4). Each copy can keep only its own promise. So no
-/// vote of a copy may count, and a copy may neither lead nor be given a vote. The checker cannot see which votes a
-/// candidate counts. But a leader needs a majority, so it must have received one from servers that are no copies.
+/// Checks that no id votes twice in a term, even if several servers run on clones of its data directory: all votes of one id
+/// that candidates count are for the same candidate (dissertation §3.4). Each clone knows only its own vote. So no vote of a
+/// clone may count, and a clone may neither lead nor become a voter. The checker cannot see which votes a candidate counts,
+/// but a leader needs a majority, so it must have received one from servers that are not clones.
 /// </summary>
-/// <param name="isCopy">Returns whether a server, by its number, runs on a copy of another server's folder.</param>
+/// <param name="isCopy">Returns whether a server, by its number, runs on a clone of another server's data directory.</param>
 internal sealed class OneVote(Func<int, bool> isCopy) : IChecker
 {
     private readonly PerServer<Ballots> _received = new(_ => new Ballots());

@@ -4,10 +4,10 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that the promises of a server survive a crash: its term, its one vote in that term, and the entries that it
-/// has acknowledged (dissertation §3.4, §3.5: persistent state is updated before responding to requests). The checker
-/// compares the messages that a server sent with its state after each start. So it finds the problem without a second
-/// crash or another candidate.
+/// Checks that a server's persistent state survives a crash: its term, its one vote in that term, and the entries that it has
+/// acknowledged (dissertation §3.4, §3.5: persistent state is updated before responding to requests). The checker compares
+/// the messages that a server sent with its state after each start. So it finds the problem without a second crash or another
+/// candidate.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PromisesKept : IChecker

@@ -3,10 +3,10 @@ using RaftSim.Raft;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// The messages that a server has received since the last observation, as far as they can explain a step. A server
-/// handles all waiting messages in one step, so this keeps everything that it may have handled, each kind once.
-/// Frequent messages such as heartbeats allocate nothing. There is room for more messages than ever wait. If there is
-/// no room left, the checker cannot know what else came, and objects to nothing (<see cref="IsIncomplete"/>).
+/// The messages that a server has received since the last observation, reduced to what can explain a step. A server handles all
+/// queued messages in one step, so this keeps everything that it may have handled, without duplicates. Frequent messages such as
+/// heartbeats allocate nothing. The capacity exceeds the number of messages that are ever queued. On overflow the checker cannot
+/// know what else arrived, and reports no violation (<see cref="IsIncomplete"/>).
 /// </summary>
 internal sealed class ReceivedMessages
 {
@@ -19,7 +19,7 @@ internal sealed class ReceivedMessages
     private readonly List<Ballot> _ballots = [];
     private bool _isEmpty = true;
 
-    /// <summary>Whether there was no room for something.</summary>
+    /// <summary>Whether a message was not recorded because the capacity was exceeded.</summary>
     public bool IsIncomplete { get; private set; }
 
     /// <summary>
@@ -40,13 +40,13 @@ internal sealed class ReceivedMessages
         Add(_terms, term);
     }
 
-    /// <summary>Records that a server spoke as the leader of a term.</summary>
+    /// <summary>Records that a server sent a message as the leader of a term.</summary>
     public void AddLeader(Term term, ServerId leader) => Add(_leaders, (term, leader));
 
-    /// <summary>Records that the leader of a term asked the server to campaign.</summary>
+    /// <summary>Records a TimeoutNow from the leader of a term.</summary>
     public void AddCall(Term term, ServerId leader) => Add(_calls, (term, leader));
 
-    /// <summary>Records a request for a vote.</summary>
+    /// <summary>Records a vote request.</summary>
     public void AddBallot(Term term, ServerId candidate, LogPosition last, bool isUpToDate) =>
         Add(_ballots, new Ballot(term, candidate, last, isUpToDate));
 
@@ -79,7 +79,7 @@ internal sealed class ReceivedMessages
     /// <summary>Returns whether a message carried a term.</summary>
     public bool HasTerm(Term term) => IsIncomplete || _terms.Contains(term);
 
-    /// <summary>Returns whether any server, or a specific one, spoke as the leader of a term.</summary>
+    /// <summary>Returns whether any server, or a specific one, sent a message as the leader of a term.</summary>
     public bool HasLeader(Term term, ServerId leader = default)
     {
         foreach ((Term Term, ServerId From) one in _leaders)
@@ -94,7 +94,7 @@ internal sealed class ReceivedMessages
     }
 
     /// <summary>
-    /// Returns whether the leader of a term asked the server to campaign: the leader known before, or one heard since.
+    /// Returns whether a TimeoutNow arrived from the leader of a term: the leader known before, or one heard from since.
     /// </summary>
     public bool HasCall(Term term, ServerId known)
     {
@@ -109,7 +109,7 @@ internal sealed class ReceivedMessages
         return IsIncomplete;
     }
 
-    /// <summary>Returns a candidate's request for a vote in a term; null if there was none.</summary>
+    /// <summary>Returns a candidate's vote request in a term; null if there was none.</summary>
     public Ballot? FindBallot(Term term, ServerId candidate)
     {
         foreach (Ballot ballot in _ballots)
@@ -160,12 +160,12 @@ internal sealed class ReceivedMessages
     }
 }
 
-/// <summary>A request for a vote.</summary>
+/// <summary>A received vote request (RequestVote).</summary>
 /// <param name="Term">The term of the election.</param>
 /// <param name="Candidate">The candidate.</param>
 /// <param name="Last">The end of the candidate's log.</param>
 /// <param name="IsUpToDate">
-/// Whether that log was at least as new as the log of the receiving server when the request arrived.
+/// Whether that log was at least as up-to-date as the log of the receiving server when the request arrived.
 /// </param>
 internal readonly record struct Ballot(Term Term, ServerId Candidate, LogPosition Last, bool IsUpToDate);
 
@@ -176,8 +176,8 @@ internal readonly record struct Ballot(Term Term, ServerId Candidate, LogPositio
 /// <param name="Commit">The last index that the leader considers committed.</param>
 /// <param name="Entries">The entries. Their memory is never written again, or was decoded for this message.</param>
 /// <param name="ConflictAt">
-/// The first index at which the log had an entry of another term when the message arrived; the largest number if there
-/// was no conflict.
+/// The first index at which the log had an entry of another term when the message arrived; the maximum index if there was no
+/// conflict.
 /// </param>
 internal readonly record struct ToldEntries(
     Term Term, LogPosition Previous, LogPosition End, LogIndex Commit, ReadOnlyMemory<LogEntry> Entries, LogIndex ConflictAt)

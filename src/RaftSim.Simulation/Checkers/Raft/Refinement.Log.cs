@@ -5,8 +5,8 @@ namespace RaftSim.Simulation.Checkers;
 // Rules for changes of a log and of its commit index: dissertation §3.5, §3.6, §4.1, §5.2.
 public sealed partial class Refinement
 {
-    // §5.2: a snapshot that a leader has offered replaces the log up to the snapshot's end. A snapshot of the server's
-    // own state ends no further than what was committed before.
+    // §5.2: a snapshot that a leader has offered replaces the log up to the snapshot's end. A locally taken snapshot never
+    // extends beyond the previous commit index.
     private static bool IsInstalled(ModelServer model, in RaftStatus now) =>
         now.Snapshot.Index > model.Status.Commit && now.Snapshot != model.Status.Snapshot;
 
@@ -35,7 +35,7 @@ public sealed partial class Refinement
         }
     }
 
-    // §3.5: entries are dropped only for an Append with an entry of another term in their place.
+    // §3.5: a log is truncated only for an Append with a conflicting entry (same index, different term).
     private void RequireCut(ModelServer model, in ServerObservation seen, bool isInstalled)
     {
         ref readonly RaftStatus before = ref model.Status;
@@ -78,8 +78,8 @@ public sealed partial class Refinement
         }
     }
 
-    // §4.1 as amended in 2015: a change requires that the previous change is committed, and an entry of the leader's
-    // own term.
+    // §4.1 as amended in 2015: a configuration change requires that the previous change and an entry of the leader's own term are
+    // both committed.
     private void RequireChange(ModelServer model, ReplicaLog log, in RaftStatus now, LogIndex index, LogIndex previous)
     {
         if (previous > now.Commit || log.TermAt(now.Commit) != now.Term)
@@ -163,9 +163,9 @@ public sealed partial class Refinement
         return told;
     }
 
-    // Returns how much of an Append's log is left if all its entries are gone, including the position before them,
-    // because the log was truncated for a later leader in this very step. What is not from that later leader was in the
-    // log when the Append was handled.
+    // Returns how much of an Append's log survives if all its entries and the position before them were overwritten, because the
+    // log was truncated for a later leader in the same step. Whatever is not from that later leader was in the log when the
+    // Append was handled.
     private static LogIndex LeftOf(in ToldEntries gone, ModelServer model, ReplicaLog log, Term now)
     {
         Term term = gone.Term;

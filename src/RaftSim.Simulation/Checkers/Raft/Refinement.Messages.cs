@@ -3,9 +3,9 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Checkers;
 
-// Rules for what a server sends: dissertation figure 3.1 and appendix B, §3.10, §9.6. A message depends on durable
-// state (docs/RAFT.md, "Messages"), and making it durable takes a step of its own. So a message reflects only the state
-// that was observed before the current step.
+// Rules for what a server sends: dissertation figure 3.1 and appendix B, §3.10, §9.6. A message depends on durable state
+// (docs/RAFT.md, "Messages"), and making it durable takes a separate step. So a message reflects only the state that was observed
+// before the current step.
 public sealed partial class Refinement
 {
     /// <inheritdoc/>
@@ -16,7 +16,7 @@ public sealed partial class Refinement
             return;
         }
 
-        // A server that forms a cluster may send messages in the same step.
+        // A server that bootstraps a cluster may send messages in the same step.
         ModelServer model = _servers[server];
         if (model.IsLive && model.Status.Term > Term.Zero)
         {
@@ -25,7 +25,7 @@ public sealed partial class Refinement
         }
         else if (envelope.Message.Raft is { Kind: RaftMessageKind.AppendReply, Reject: false } granted)
         {
-            // In the step in which it starts, a server may also handle an append. Its answer counts after the next crash, too.
+            // In the step in which it starts, a server may also handle an append. Its ack counts after the next crash, too.
             model.Acknowledges(granted.Term, granted.Index);
         }
     }
@@ -83,7 +83,7 @@ public sealed partial class Refinement
         }
     }
 
-    // §9.6: a server asks for pre-votes when its log does not change, unless a snapshot was installed just before.
+    // §9.6: a server requests pre-votes while its log is not changing, unless a snapshot was installed just before.
     private static void RequirePreVote(ModelServer model, in RaftMessage message)
     {
         LogPosition last = new(message.Index, message.LogTerm);
@@ -93,8 +93,8 @@ public sealed partial class Refinement
         }
     }
 
-    // §3.4: the request contains the last position of the server's log. §4.2.3: it says that the leader asked for the
-    // election exactly if the leader did.
+    // §3.4: the request contains the last position of the server's log. §4.2.3: its transfer flag is set if and only if the
+    // leader sent a TimeoutNow.
     private void RequireVoteRequest(ModelServer model, in RaftMessage message)
     {
         if (model.Status.Vote != model.Status.Self || !model.HasAskedWith(new(message.Index, message.LogTerm)))
@@ -160,8 +160,8 @@ public sealed partial class Refinement
         }
     }
 
-    // §3.10: a leader asks only a server with the whole log to campaign. A leader that leaves for good asks the server
-    // that has most of it.
+    // §3.10: a leader sends TimeoutNow only to a fully caught-up server. A leader that leaves permanently sends it to the server
+    // with the highest match index.
     private static void RequireCall(ModelServer model, in RaftMessage message)
     {
         if (model.MatchOf(message.To) < model.Status.LastIndex)
@@ -207,8 +207,8 @@ public sealed partial class Refinement
         && left.Kind == right.Kind
         && (left.Payload.Equals(right.Payload) || left.Payload.Span.SequenceEqual(right.Payload.Span));
 
-    // Judges the messages of a completed step by the status after it. Claims about a term that the server has left
-    // within the step can no longer be judged.
+    // Checks the messages of a completed step against the status after it. Claims about a term that the server has left within
+    // the step can no longer be checked.
     private void Settle(ModelServer model, Term before)
     {
         DeferredClaims owed = model.Deferred;

@@ -4,19 +4,18 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that every step of every server is one that Raft allows. Given its previous status, the messages received
-/// since and its current status, some actions of the specification must explain the difference, and the server must
-/// send what these actions would send (dissertation, figure 3.1 and appendix B; §3.10, §4.2.3 and §9.6 for transfers
-/// and pre-votes). Other checkers compare servers with each other. This one compares each server with a model of
-/// itself, and so finds a wrong step before it does harm.
+/// Checks that every step of every server is one that Raft allows. Given its previous status, the messages received since and its
+/// current status, some actions of the specification must explain the difference, and the server must send what these actions
+/// would send (dissertation, figure 3.1 and appendix B; §3.10, §4.2.3 and §9.6 for transfers and pre-votes). Other checkers
+/// compare servers with each other. This one compares each server with a model of itself, and so finds an illegal step before it
+/// does harm.
 /// </summary>
 /// <remarks>
-/// A server handles all waiting messages in one step, so the question is whether some order of them explains the step.
-/// If that is not known, the checker objects to nothing. Other checkers cover the rest: timers and the promises of
-/// leases, for which this one has no clock (elections-begin, lease-promises); votes of a majority
-/// (elected-by-majority); what must survive a crash (promises-kept); that a leader only appends (leader-append-only),
-/// that its commits are on a majority (committed-on-quorum), and that committed entries never change
-/// (committed-never-changes).
+/// A server handles all queued messages in one step, so it is enough that some order of them explains the step. If that cannot be
+/// decided, the checker reports no violation. Other checkers cover the rest: timers and the promises of leases, for which this
+/// one has no clock (elections-begin, lease-promises); votes of a majority (elected-by-majority); what must survive a crash
+/// (promises-kept); that a leader only appends (leader-append-only), that its commits are on a majority (committed-on-quorum),
+/// and that committed entries never change (committed-never-changes).
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class Refinement : IChecker
@@ -27,7 +26,7 @@ public sealed partial class Refinement : IChecker
     public string Name => "refinement";
 
     /// <summary>
-    /// Returns whether a copy of another server's data runs at an address. The answers of a copy do not count.
+    /// Returns whether a copy of another server's data runs at an address. The responses of a copy do not count.
     /// </summary>
     internal Func<ServerAddress, bool> IsCopy { get; init; } = _ => false;
 
@@ -93,8 +92,8 @@ public sealed partial class Refinement : IChecker
 
     // ---- After a start ----
 
-    // §3.4, figure 3.1: term and vote are stored. A server may have written them in the step in which it stopped, where
-    // they could not be observed. So it may be ahead by the terms that it had heard of, and by an election of its own.
+    // §3.4, figure 3.1: term and vote are stored. A server may have written them in the step in which it stopped, where they
+    // could not be observed. So it may be ahead by the terms that it had heard of, and by an election that it started.
     private void RequireStored(ModelServer model, in ServerObservation seen, in RaftStatus now)
     {
         if (model.Incarnation == 0 || seen.Disk != model.Disk)
@@ -109,7 +108,7 @@ public sealed partial class Refinement : IChecker
             throw Broken(model, $"starts in term {now.Term}, but stopped in term {last.Term} and saw no term after {newest}");
         }
 
-        // A vote that was not durable may be lost, and the server may give another one at once.
+        // A vote that was not durable may be lost, and the server may immediately grant another one.
         bool isOther = now.Term == last.Term && !now.Vote.IsNone && !last.Vote.IsNone && now.Vote != last.Vote;
         if (isOther && !model.Heard.IsIncomplete && model.Heard.FindBallot(now.Term, now.Vote) is null)
         {
@@ -120,7 +119,7 @@ public sealed partial class Refinement : IChecker
 
     // ---- Term ----
 
-    // §3.3, §3.4: a new term comes with a message, or begins with an election of the server's own.
+    // §3.3, §3.4: a new term comes with a message, or with an election that the server starts.
     private void RequireTerm(ModelServer model, in RaftStatus now)
     {
         ref readonly RaftStatus before = ref model.Status;
@@ -145,8 +144,7 @@ public sealed partial class Refinement : IChecker
     private static bool IsForming(in RaftStatus before, Term first) =>
         before.Term == Term.Zero && before.LastIndex == LogIndex.Zero && first.Value == 1;
 
-    // §9.6: a majority has answered that it would vote for the server. §3.10: or the leader has asked it to campaign. A
-    // server that has the only vote asks no others.
+    // §9.6: a majority has granted its pre-vote. §3.10: or the leader has sent a TimeoutNow. A sole voter needs no pre-votes.
     private void RequireCandidacy(ModelServer model, in RaftStatus now)
     {
         ref readonly RaftStatus before = ref model.Status;
@@ -186,8 +184,8 @@ public sealed partial class Refinement : IChecker
 
     // ---- Vote ----
 
-    // §3.4: a server gives one vote per term, to a candidate that asked in that term. §3.6.1: the candidate's log must
-    // be at least as new.
+    // §3.4: a server grants one vote per term, to a candidate that requested it in that term. §3.6.1: the candidate's log must be
+    // at least as up-to-date.
     private void RequireVote(ModelServer model, in RaftStatus now, bool isInstalled)
     {
         ref readonly RaftStatus before = ref model.Status;

@@ -3,8 +3,7 @@ using RaftSim.Raft;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// A copy of a server's log for checkers, with a hash of every prefix: two prefixes are equal exactly if their hashes
-/// are.
+/// A copy of a server's log for checkers, with a hash of every prefix: two prefixes are equal if and only if their hashes are.
 /// </summary>
 public sealed class ReplicaLog
 {
@@ -52,10 +51,10 @@ public sealed class ReplicaLog
     }
 
     /// <summary>
-    /// Copies the changes of a server's log; returns the first index that changed. Entries before the start of the log
-    /// are in a snapshot. They are assumed to be what was committed there, and the state machine's answers show whether
-    /// that is true. Logs change at the end, so this looks backwards for the last entry that is still the same;
-    /// <see cref="Audit"/> does not rely on that.
+    /// Copies the changes of a server's log; returns the first index that changed. Entries before the start of the log are in a
+    /// snapshot. They are assumed to be what was committed there, and the state machine's results show whether that is true. Logs
+    /// change at the end, so this looks backwards for the last entry that is still the same; <see cref="Audit"/> does not rely on
+    /// that.
     /// </summary>
     internal LogIndex Follow(RaftNode node, in RaftStatus now, CommitHistory history)
     {

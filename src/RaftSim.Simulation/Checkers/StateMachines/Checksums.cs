@@ -4,12 +4,12 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that no server is reported whose state is right. In a world where nothing was made to differ, a report shows a mistake
-/// of the state machine.
+/// Checks that no server with a correct state is reported as diverged. In a world without injected divergence, a report reveals a
+/// bug in the state machine.
 /// </summary>
 internal sealed class Checksums(SimWorld world) : IChecker
 {
-    // The servers that may have had a wrong state, and the snapshots that may hold one.
+    // The servers whose state may have diverged, and the snapshots that may hold such a state.
     private readonly SortedSet<int> _suspects = [];
     private readonly SortedSet<LogIndex> _suspectSnapshots = [];
     private bool _mayLackMajority;
@@ -17,10 +17,10 @@ internal sealed class Checksums(SimWorld world) : IChecker
     /// <inheritdoc/>
     public string Name => "checksums";
 
-    /// <summary>Whether a state was made to differ, so that the cluster need not become healthy.</summary>
+    /// <summary>Whether divergence was injected, so that the cluster need not become healthy.</summary>
     public bool IsPlanted => _suspects.Count > 0;
 
-    /// <summary>Notes that the state of a server differs from now on, or may do so.</summary>
+    /// <summary>Records that the state of a server has diverged, or may diverge, from now on.</summary>
     public void Plant(int server)
     {
         _suspects.Add(server);
@@ -29,7 +29,7 @@ internal sealed class Checksums(SimWorld world) : IChecker
         Array.ForEach([.. world.Servers], one => NoteVoters(one.Status.Configuration));
     }
 
-    /// <summary>Notes that a server captures its state for a snapshot.</summary>
+    /// <summary>Records that a server captures its state for a snapshot.</summary>
     public void Captured(int server, LogIndex through)
     {
         if (_suspects.Contains(server))

@@ -4,20 +4,20 @@ namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
 /// Checks what a state machine relies on for leases and fencing. Every server gives a command the same time and index. The
-/// time never goes back and never runs faster than real time. After a restore, indexes are above those of the saved state.
+/// cluster time is monotonic and never runs faster than real time. After a restore, indexes are above those of the saved state.
 /// </summary>
 /// <param name="now">The real time.</param>
 /// <param name="areClocksInBounds">Whether clocks drift no more than the servers assume.</param>
 internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBounds) : IChecker
 {
-    // The resolution of a TimeSpan, and the first stamp.
+    // The resolution of a TimeSpan, and the first timestamp.
     private static readonly Duration _rounding = Duration.Microseconds(2);
 
     private readonly PagedList<(TimeSpan Time, ulong Shift)> _commands = new();
     private readonly List<(LogIndex From, ulong Shift)> _shifts = [(LogIndex.Zero, 0)];
     private (LogIndex Index, TimeSpan Time) _last;
 
-    // The least that the cluster's time was ahead of the real time when a command was requested. It can only fall behind.
+    // The minimum lead of the cluster time over real time when a command was requested. Cluster time can only fall behind.
     private (Duration Ahead, LogIndex Index)? _bound;
 
     /// <inheritdoc/>
@@ -26,7 +26,7 @@ internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBou
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; } = false;
 
-    /// <summary>Returns the index in the log for one that a caller sees.</summary>
+    /// <summary>Converts a client-visible index to a log index.</summary>
     public LogIndex InLog(LogIndex shown)
     {
         int at = _shifts.Count - 1;

@@ -3,8 +3,7 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that a command, identified by its <see cref="CommandId"/>, is applied at one index at most, even if it was
-/// sent repeatedly.
+/// Checks that a command, identified by its <see cref="CommandId"/>, is applied at one index at most, even if it was retried.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ExactlyOnce : IChecker

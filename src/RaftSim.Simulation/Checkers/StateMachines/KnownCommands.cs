@@ -2,13 +2,15 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Checkers;
 
-/// <summary>Checks that a state machine is never given a command that it would refuse, or is too old for.</summary>
+/// <summary>
+/// Checks that a state machine is never given a command that it would reject, or that requires a newer code version.
+/// </summary>
 internal static class KnownCommands
 {
-    /// <summary>The name of the rule.</summary>
+    /// <summary>The name of the checker.</summary>
     public const string Name = "known-commands";
 
-    /// <summary>Returns why a state machine refuses a command; <see langword="null"/> if it does not.</summary>
+    /// <summary>Returns why a state machine rejects a command; <see langword="null"/> if it does not.</summary>
     public static string? Objection(IStateMachine machine, ReadOnlyMemory<byte> command)
     {
         try
@@ -22,10 +24,10 @@ internal static class KnownCommands
         }
     }
 
-    /// <summary>Judges an entry before a server applies it.</summary>
+    /// <summary>Checks an entry before a server applies it.</summary>
     public static void Require(SimServer server, IStateMachine machine, IStateMachine newest, in AppliedEntry entry)
     {
-        // A new version may refuse commands that the old one has accepted. It must still apply them.
+        // A new version may reject commands that the old one has accepted. It must still apply them.
         if (server.Code.RunsNew || entry is not { Restore: null, IsTick: false, Session: null or { Verb: SessionVerb.Propose } })
         {
             return;

@@ -4,13 +4,13 @@ using RaftSim.Wire;
 
 namespace RaftSim.Simulation.Checkers;
 
-/// <summary>A server that runs a leader's job, after one of its steps.</summary>
+/// <summary>An observation of a server that runs a leader job, taken after one of its steps.</summary>
 /// <param name="Server">The server.</param>
-/// <param name="FencingNumber">The number of the run.</param>
+/// <param name="FencingNumber">The fencing token of the job run.</param>
 /// <param name="Status">The server's status.</param>
 internal readonly record struct JobSight(int Server, ulong FencingNumber, RaftStatus Status)
 {
-    /// <summary>The index in the log that callers know as <see cref="FencingNumber"/>.</summary>
+    /// <summary>The log index that clients see as <see cref="FencingNumber"/>.</summary>
     public LogIndex Entry { get; init; }
 
     /// <summary>The last entry that the server's state machine has applied.</summary>
@@ -19,18 +19,18 @@ internal readonly record struct JobSight(int Server, ulong FencingNumber, RaftSt
     /// <summary>Whether the server was asked to stop.</summary>
     public bool IsStopping { get; init; }
 
-    /// <summary>How long the tenure lasts without a further confirmation, by the server's clock.</summary>
+    /// <summary>How long the leadership session lasts without a further confirmation, by the server's clock.</summary>
     public Duration Left { get; init; }
 
     /// <summary>The server's election timeout.</summary>
     public Duration ElectionTimeout { get; init; }
 }
 
-/// <summary>Checks the promises to a leader's job, which docs/SERVICES.md lists.</summary>
+/// <summary>Checks the guarantees for leader jobs that docs/SERVICES.md lists.</summary>
 /// <param name="history">The committed log.</param>
 internal sealed class LeaderJobs(CommitHistory history) : IChecker
 {
-    // Every step of a leader looks at the latest runs, so a long simulation must not keep all.
+    // Every step of a leader scans the latest runs, so a long simulation must not keep all.
     private const int RunsKept = 16;
 
     private readonly List<Run> _runs = [];
@@ -41,13 +41,13 @@ internal sealed class LeaderJobs(CommitHistory history) : IChecker
     /// <inheritdoc/>
     public bool? HasJudged => _runs.Count > 0;
 
-    /// <summary>Judges a job that runs at a real time.</summary>
+    /// <summary>Checks a job that is running at the given real time.</summary>
     public void Runs(in JobSight seen, Duration now)
     {
         RaftStatus status = seen.Status;
         Require(status.Role == RaftRole.Leader, seen, "does not lead");
-        Require(status.TransferTarget.IsNone && !seen.IsStopping, seen, "hands over its leadership or stops");
-        Require(seen.Left > Duration.Zero && seen.Left <= seen.ElectionTimeout, seen, "its tenure is over or too long");
+        Require(status.TransferTarget.IsNone && !seen.IsStopping, seen, "transfers its leadership or stops");
+        Require(seen.Left > Duration.Zero && seen.Left <= seen.ElectionTimeout, seen, "its leader session is over or too long");
         Require(seen.Entry > LogIndex.Zero && seen.Entry <= history.Last && history.EntryAt(seen.Entry).Term == status.Term,
             seen, "that is not the index of a committed entry of its term");
         foreach (RestoreHistory.Restored restored in history.Restores.Committed)
@@ -60,7 +60,7 @@ internal sealed class LeaderJobs(CommitHistory history) : IChecker
         {
             isNew &= run.FencingNumber != seen.FencingNumber || run.Term != status.Term;
 
-            // The slowest clock needs less than an election timeout for a whole tenure.
+            // The slowest clock needs less than an election timeout for a whole leadership session.
             if (run.Term > status.Term && now + seen.Left > run.BeganAt + seen.ElectionTimeout)
             {
                 Require(false, seen, $"the job of term {run.Term} began {now - run.BeganAt} ago, and {seen.Left} are left");
@@ -101,7 +101,7 @@ internal sealed class LeaderJobs(CommitHistory history) : IChecker
         if (!isSo)
         {
             throw new ViolationException(Name, $"server {seen.Server} runs the leader's job in term {seen.Status.Term} with the "
-                + $"fencing number {seen.FencingNumber}, but {otherwise}");
+                + $"fencing token {seen.FencingNumber}, but {otherwise}");
         }
     }
 

@@ -3,35 +3,34 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks a state machine that the user supplies: each answer must depend only on the commands before it. So all
-/// servers give the same answer, even after restarts and restores from snapshots, and so does a replica that applies
-/// the same commands here, outside of all faults. The check needs commands that the user supplies, because others might
-/// mean nothing to the state machine.
+/// Checks that a user-supplied state machine is deterministic: each result must depend only on the preceding commands. So all
+/// servers return the same result, even after restarts and snapshot restores, and so does a fault-free reference replica that
+/// applies the same commands. The check needs user-supplied commands, because the state machine might not understand others.
 /// </summary>
 internal sealed class SameAnswers(SimWorld world)
 {
     private const int QuestionsMax = 64;
     private const int LaterMax = 32;
 
-    // The numbers from which the final examination makes its queries and its later commands.
+    // The first seeds from which the final check generates its queries and its extra commands.
     private const ulong FirstQuestion = 1UL << 32;
     private const ulong FirstLater = 1UL << 33;
 
-    private const string OfSnapshots = "the snapshot lacks a part of the state, such as a field; or the answer depends on the "
+    private const string OfSnapshots = "the snapshot lacks a part of the state, such as a field; or the result depends on the "
         + "order of a Dictionary or HashSet, which a restore changes";
 
-    private const string OfSurroundings = "the answer depends on a clock, random numbers or earlier queries";
+    private const string OfSurroundings = "the result depends on a clock, random numbers or earlier queries";
 
     private readonly List<Applied> _log = [];
     private readonly List<LogIndex> _indexes = [];
     private MachineReplica? _replica;
 
-    // A replica for the earlier indexes at which servers open their states.
+    // A replica for the earlier indexes (checkpoints) at which servers open their on-disk states.
     private MachineReplica? _past;
 
     public const string Name = "same-answers";
 
-    /// <summary>Whether any answers were compared.</summary>
+    /// <summary>Whether any results were compared.</summary>
     public bool HasJudged { get; private set; }
 
     /// <summary>The last entry that any state machine has applied.</summary>
@@ -66,13 +65,11 @@ internal sealed class SameAnswers(SimWorld world)
         }
     }
 
-    /// <summary>
-    /// Handles the answer of a server to a query. The server had applied everything up to <paramref name="place"/>.
-    /// </summary>
+    /// <summary>Handles a server's query result. It had applied everything up to <paramref name="place"/>.</summary>
     public void HandleQueried(
         int server, LogIndex restored, LogIndex place, ReadOnlyMemory<byte> query, QueryResult answer)
     {
-        // The replica is ahead of a server that lags, so it cannot predict that server's answer.
+        // The replica is ahead of a server that lags, so it cannot predict that server's result.
         if (place >= Last && IsComparable(server))
         {
             _replica ??= new MachineReplica(world);
@@ -81,7 +78,7 @@ internal sealed class SameAnswers(SimWorld world)
         }
     }
 
-    /// <summary>Requires that a state which a server has just opened on its disk is the one that its checkpoint names.</summary>
+    /// <summary>Requires that the on-disk state that a server has just opened matches its checkpoint.</summary>
     public void HandleOpened(int server, SimApplyStage stage)
     {
         if (!IsComparable(server) || _log.Count == 0)
@@ -102,7 +99,7 @@ internal sealed class SameAnswers(SimWorld world)
             (QueryResult answer, QueryResult expected) = (stage.Ask(query), _past.Ask(query));
             if (!Same(answer, expected))
             {
-                throw Apart($"it answers the query {Readable.Of(query)} with {Text(answer)} instead of {Text(expected)}");
+                throw Apart($"the query {Readable.Of(query)} returns {Text(answer)} instead of {Text(expected)}");
             }
         }
 
@@ -117,9 +114,8 @@ internal sealed class SameAnswers(SimWorld world)
     }
 
     /// <summary>
-    /// Runs the final examination, after the faults. Compares the answers of a new replica with those of every server
-    /// that has applied everything. Then requires that snapshots of the replica contain the whole state, and nothing
-    /// that came later.
+    /// Runs the final check, after the faults. Compares the query results of a new replica with those of every server that has
+    /// applied everything. Then requires that snapshots of the replica contain the whole state, and nothing that came later.
     /// </summary>
     public void Examine()
     {
@@ -128,7 +124,7 @@ internal sealed class SameAnswers(SimWorld world)
             return;
         }
 
-        // This replica has never been queried before. If earlier queries have changed the others, their answers differ.
+        // This replica has never been queried before. If earlier queries have changed the others, their results differ.
         MachineReplica replica = new(world);
         CatchUp(replica);
         Question[] questions = Ask(replica);
@@ -162,14 +158,14 @@ internal sealed class SameAnswers(SimWorld world)
         if (questions.Count > 0 && questions.TrueForAll(question => question.Answer.Result is null))
         {
             throw new ViolationException("workload",
-                $"none of {questions.Count} queries is answered; {Readable.Of(questions[0].Query)}: {questions[0].Answer.Error}");
+                $"none of {questions.Count} queries succeeds; {Readable.Of(questions[0].Query)}: {questions[0].Answer.Error}");
         }
 
         return [.. questions];
     }
 
-    // Restores a copy from a snapshot and compares its answers. If isLate is true, more commands are applied between
-    // capturing the state and reading it.
+    // Restores a copy from a snapshot and compares its results. If isLate is true, more commands are applied between capturing
+    // the state and reading it.
     private void RequireSnapshot(MachineReplica replica, Question[] questions, bool isLate)
     {
         ulong from = isLate ? FirstLater + LaterMax : FirstLater;
@@ -198,7 +194,7 @@ internal sealed class SameAnswers(SimWorld world)
             continues();
         }
 
-        string restored = $"a state machine that is restored from a snapshot of index {index} answers";
+        string restored = $"a state machine that is restored from a snapshot of index {index} responds to";
         string cause = $". Possible causes: {OfSnapshots}"
             + (mayBeLate ? "; or the source that Capture returns sees the commands that are applied before it is read" : "");
         foreach (Question question in questions)
@@ -207,7 +203,7 @@ internal sealed class SameAnswers(SimWorld world)
             if (!Same(answer, question.Answer))
             {
                 throw new ViolationException(Name, $"{restored} the query {Readable.Of(question.Query)} with {Text(answer)}, but "
-                    + $"the original state machine answered {Text(question.Answer)}{cause}");
+                    + $"the original state machine returned {Text(question.Answer)}{cause}");
             }
         }
 
@@ -218,7 +214,7 @@ internal sealed class SameAnswers(SimWorld world)
             {
                 string command = Readable.Of(world.Commands.MakeCommand(from + (ulong)i));
                 throw new ViolationException(Name, $"{restored} the command {command} with {Readable.Of(results[i].Span)}, but "
-                    + $"the original state machine answered {Readable.Of(expected[i].Span)}{cause}");
+                    + $"the original state machine returned {Readable.Of(expected[i].Span)}{cause}");
             }
         }
     }
@@ -258,17 +254,17 @@ internal sealed class SameAnswers(SimWorld world)
         if (!Same(answer, expected))
         {
             throw Differs(
-                $"server {server} answered the query {Readable.Of(query.Span)} after index {Last} with {Text(answer)}, but a "
-                    + $"replica that has applied the same commands answers {Text(expected)}",
+                $"server {server} replied to the query {Readable.Of(query.Span)} after index {Last} with {Text(answer)}, but a "
+                    + $"replica that has applied the same commands returns {Text(expected)}",
                 new(default, default, IsCommand: false, server, restored, IsUpgraded: true), areOtherVersions: false);
         }
     }
 
-    // Only the difference is certain, so the causes are named as possibilities, the likeliest first.
+    // Only the mismatch is certain, so the message lists possible causes, the most likely first.
     private ViolationException Differs(string what, in Applied by, bool areOtherVersions) => new(Name, by switch
     {
-        _ when areOtherVersions => $"{what}. One answer is from {VersionOf(world.Options.StateMachine())}, and one from "
-            + $"{VersionOf(world.Versions.Validator)}. Possible causes: the versions answer the same command differently, such "
+        _ when areOtherVersions => $"{what}. One result is from {VersionOf(world.Options.StateMachine())}, and one from "
+            + $"{VersionOf(world.Versions.Validator)}. Possible causes: the versions return different command results, such "
             + $"as with a new field; or {OfSurroundings}",
         { Restored.Value: > 0 } => $"{what}; server {by.Server} had restored a snapshot of index {by.Restored}. "
             + $"Possible causes: {OfSnapshots}; or {OfSurroundings}",
@@ -278,14 +274,14 @@ internal sealed class SameAnswers(SimWorld world)
     private static string VersionOf(IStateMachine machine) => $"{machine.GetType().Name} with CodeVersion {machine.CodeVersion}";
 
     private static string Describe(in Applied applied) =>
-        $"server {applied.Server} answered the command {Readable.Of(applied.Entry.Payload.Span)} at index {applied.Entry.Index} "
+        $"server {applied.Server} replied to command {Readable.Of(applied.Entry.Payload.Span)} at index {applied.Entry.Index} "
             + $"with {Readable.Of(applied.Result.Span)}";
 
-    /// <summary>Describes an answer.</summary>
+    /// <summary>Formats a query result.</summary>
     public static string Text(QueryResult answer) =>
         answer.Result is { } result ? Readable.Of(result.Span) : $"an error ({answer.Error})";
 
-    /// <summary>Whether two answers have the same result or the same error.</summary>
+    /// <summary>Whether two query results have the same value or the same error.</summary>
     public static bool Same(QueryResult one, QueryResult other) =>
         one.Result is { } result && other.Result is { } expected
             ? Same(result, expected)

@@ -3,7 +3,7 @@ namespace RaftSim.Simulation.Checkers;
 /// <summary>Checks that a command is skipped by every server that gets past it, or by none.</summary>
 internal sealed class SameSkips
 {
-    /// <summary>The name of the rule.</summary>
+    /// <summary>The name of the checker.</summary>
     public const string Name = "same-skips";
 
     private readonly SortedDictionary<LogIndex, (int Server, bool IsSkipped)> _first = [];
@@ -11,7 +11,7 @@ internal sealed class SameSkips
     /// <summary>Whether a server has got past the fatal command.</summary>
     public bool HasJudged => _first.Count > 0;
 
-    /// <summary>Judges what a server has done with an entry that holds the fatal command.</summary>
+    /// <summary>Checks whether a server, like the others, skipped or applied an entry with the fatal command.</summary>
     public void Require(int server, LogIndex index, bool isSkipped)
     {
         if (!_first.TryAdd(index, (server, isSkipped)) && _first[index].IsSkipped != isSkipped)

@@ -19,7 +19,7 @@ public sealed class StateMachineSafety(CommitHistory history) : IChecker
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; } = false;
 
-    /// <summary>Whether a state was made to differ on purpose, so that answers are not compared.</summary>
+    /// <summary>Whether divergence was injected, so that results are not compared.</summary>
     internal bool AnswersMayDiffer { get; set; }
 
     /// <inheritdoc/>
@@ -108,7 +108,7 @@ public sealed class StateMachineSafety(CommitHistory history) : IChecker
             return "a different command";
         }
 
-        return first.Sequence != second.Sequence ? "different preceding commands" : "a different answer";
+        return first.Sequence != second.Sequence ? "different preceding commands" : "a different result";
     }
 
     private readonly record struct Record(

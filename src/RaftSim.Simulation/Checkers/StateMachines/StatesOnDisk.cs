@@ -3,9 +3,9 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks the promises around a state on disk. A start finds at least what was durable, with the sessions and the checksum of
-/// that index, and restores no snapshot that it does not need. The log is kept until the state is durable. A snapshot is taken
-/// only for another server that has asked for one.
+/// Checks the guarantees for on-disk state machines. A restart recovers at least what was durable, with the sessions and the
+/// checksum of that index, and restores no snapshot that it does not need. The log is kept until the state is durable. A snapshot
+/// is taken only when another server has requested one.
 /// </summary>
 internal sealed class StatesOnDisk(SimWorld world) : IChecker
 {
@@ -62,7 +62,7 @@ internal sealed class StatesOnDisk(SimWorld world) : IChecker
         run.InSnapshot = LogIndex.Max(run.InSnapshot, index);
     }
 
-    /// <summary>Notes what is durable, after a batch of calls that no crash has interrupted.</summary>
+    /// <summary>Records what is durable, after a batch of calls that no crash has interrupted.</summary>
     public void Survived(int server, LogIndex? reported)
     {
         Run run = _runs[server];
@@ -70,7 +70,7 @@ internal sealed class StatesOnDisk(SimWorld world) : IChecker
         _durable[server] = LogIndex.Max(_durable[server], LogIndex.Max(synced, run.Replaced));
     }
 
-    /// <summary>Forgets the state of a server, because its disk was emptied.</summary>
+    /// <summary>Resets the durable index of a server, because its disk was wiped.</summary>
     public void Wiped(int server) => _durable[server] = LogIndex.Zero;
 
     /// <inheritdoc/>
@@ -120,7 +120,7 @@ internal sealed class StatesOnDisk(SimWorld world) : IChecker
 
     private static ViolationException Broken(int server, string what) => new(Name, $"server {server} {what}");
 
-    /// <summary>What a server keeps beside the state of its state machine.</summary>
+    /// <summary>The metadata that a server persists alongside the state of its state machine.</summary>
     internal readonly record struct Extras(int Sessions, RunningChecksum Checksum);
 
     // What is known of one incarnation.

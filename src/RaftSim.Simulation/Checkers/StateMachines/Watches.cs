@@ -3,11 +3,11 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks what a reader relies on. Every server publishes the same events at an index. A watch gets exactly those after its
-/// index, or learns that it must read the state again; that happens after every restore, and never without a cause. A server
-/// that reports an index has applied it.
+/// Checks the guarantees for watchers. Every server publishes the same events at an index. A watch receives exactly the events
+/// after its index, or is notified that it must reread the state; that happens after every restore, and never without a cause. A
+/// server that reports an index has applied it.
 /// </summary>
-/// <param name="inLog">Returns the index in the log for one that a caller sees.</param>
+/// <param name="inLog">Converts a client-visible index to a log index.</param>
 internal sealed class Watches(Func<LogIndex, LogIndex> inLog) : IChecker
 {
     private readonly List<EventBatch> _published = [];
@@ -20,13 +20,13 @@ internal sealed class Watches(Func<LogIndex, LogIndex> inLog) : IChecker
     public string Name => "watches";
 
     /// <inheritdoc/>
-    /// <remarks>A state machine that publishes nothing has no readers.</remarks>
+    /// <remarks>A state machine that publishes nothing has no watchers.</remarks>
     public bool? HasJudged { get; private set; }
 
     /// <summary>Whether a state machine has published anything.</summary>
     public bool HasEvents => _published.Count > 0;
 
-    /// <summary>Handles an entry that a server has passed to its state machine, and the events that came of it.</summary>
+    /// <summary>Handles an entry that a server has passed to its state machine, and the resulting events.</summary>
     public void Published(int server, in AppliedEntry entry, EventBatch? batch)
     {
         LogIndex index = entry.Index + entry.IndexShift;
@@ -128,7 +128,7 @@ internal sealed class Watches(Func<LogIndex, LogIndex> inLog) : IChecker
 
     private sealed class Known
     {
-        /// <summary>The highest index that the server has reported as applied, as callers count.</summary>
+        /// <summary>The highest client-visible index that the server has reported as applied.</summary>
         public LogIndex Reported { get; set; }
 
         /// <summary>The index in the log of the last snapshot that it has restored.</summary>

@@ -8,13 +8,13 @@ using RaftSim.Simulation.Folders;
 namespace RaftSim.Simulation.Recovery;
 
 /// <summary>
-/// Starts the survivors of a recovery in a world of their own. They must commit exactly the recovered log, take commands again,
-/// admit a lost server with an empty folder, and all reach the same state.
+/// Starts the survivors of a recovery in a separate world. They must commit exactly the recovered log, accept commands again,
+/// admit a lost server with an empty data directory, and converge on the same state.
 /// </summary>
-/// <param name="origin">The world that the folders come from.</param>
-/// <param name="survivors">The folders, first the recovered one.</param>
+/// <param name="origin">The world that the data directories come from.</param>
+/// <param name="survivors">The surviving data directories, the recovered one first.</param>
 /// <param name="address">The address of the recovered server.</param>
-/// <param name="random">Decides everything.</param>
+/// <param name="random">The source of all random decisions.</param>
 internal sealed class RecoveredCluster(SimWorld origin, List<StoppedFolder> survivors, ServerAddress address, Prng random)
 {
     private const int RoundsMax = 100;
@@ -25,14 +25,14 @@ internal sealed class RecoveredCluster(SimWorld origin, List<StoppedFolder> surv
         Fork(origin, random.NextUInt64(), [.. survivors.Select(static folder => folder.Entries)]);
     private readonly List<int> _running = [.. survivors.Select(static folder => folder.Server.Number)];
 
-    /// <summary>Runs that world. Throws <see cref="ViolationException"/> for a broken promise.</summary>
+    /// <summary>Runs the forked world. Throws <see cref="ViolationException"/> if an invariant is violated.</summary>
     public void Run()
     {
         string copies = string.Join(", ", _running.Select(static server => $"s{server}"));
         origin.Say($"copies of {copies} start in another world");
         try
         {
-            // Either every server lists all others, or the lost ones ask to join.
+            // Either every server has all others as initial peers, or the lost ones send join requests.
             bool listsAll = address == origin.AddressOf(_running[0]) && random.Chance(1, 2);
             Start(listsAll);
             _running.ForEach(RequireCommand);
@@ -123,12 +123,12 @@ internal sealed class RecoveredCluster(SimWorld origin, List<StoppedFolder> surv
     private void RequireSameState()
     {
         Await(() => _running.TrueForAll(server => _world.Status(server).Commit == _world.Committed), "a server lacks entries");
-        Await(() => _running.TrueForAll(server => StateOf(server).SequenceEqual(StateOf(_running[0]))), "the states differ");
+        Await(() => _running.TrueForAll(server => StateOf(server).SequenceEqual(StateOf(_running[0]))), "the states diverge");
 
         ReadOnlySpan<byte> StateOf(int server) => _world.At(server).Apply!.Ask(default).Result.GetValueOrDefault().Span;
     }
 
-    // A long log may take its time on a slow link, so the bound begins again while logs or snapshots grow.
+    // Replicating a long log over a slow link takes time, so the timeout restarts while logs or snapshots grow.
     private void Await(Func<bool> condition, string otherwise)
     {
         for (int rounds = 0; rounds < RoundsMax; rounds++)
@@ -148,8 +148,8 @@ internal sealed class RecoveredCluster(SimWorld origin, List<StoppedFolder> surv
         _world.Fail(RecoveryRun.Name, $"{otherwise}: {Liveness.Describe(_world)}");
     }
 
-    // Creates a world like another, without faults, whose servers are down and have empty disks. It checks only elections, and
-    // that no server commits anything but the first of the given logs, as far as that reaches.
+    // Creates a fault-free world like the original, whose servers are down and have empty disks. It checks only elections, and
+    // that commits match the first of the given logs up to its last index.
     private static SimWorld Fork(SimWorld origin, ulong seed, IReadOnlyList<List<LogEntry>> logs)
     {
         SimWorld fork = new(seed, origin.ServerCount, new SimOptions

@@ -5,13 +5,13 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation.Recovery;
 
 /// <summary>
-/// Tries out what an operator would do if most servers were lost at this moment, and judges it. A recovery breaks the rules of
-/// Raft on purpose. So it works on copies of the data folders, which then run in a world of their own, and the world that they
-/// come from continues as if nothing had happened.
+/// Runs and checks the recovery that an operator would perform if a majority were lost now. Recovery deliberately violates
+/// Raft's rules, so it works on copies of the data directories, which then run in a forked world. The original world continues
+/// unaffected.
 /// </summary>
 internal sealed class RecoveryRun(SimWorld world, Draw draw)
 {
-    /// <summary>The name of the rule.</summary>
+    /// <summary>The checker name under which violations are reported.</summary>
     public const string Name = "recovery";
 
     private const ulong Million = 1_000_000;
@@ -28,8 +28,8 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
         Storage.LogReading reading, IReadOnlyList<ServerAddress> listed, Prng prng, out string problem);
 
     /// <summary>
-    /// Lets some of the given servers survive, preferably the first ones. Returns false if there is nothing to recover.
-    /// Throws <see cref="ViolationException"/> for a broken promise.
+    /// Recovers from a subset of the given servers, preferring the first ones. Returns false if there is nothing to recover.
+    /// Throws <see cref="ViolationException"/> if an invariant is violated.
     /// </summary>
     public bool TryRun(IEnumerable<int> servers)
     {
@@ -66,8 +66,9 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
     private static string Describe(IEnumerable<ConfiguredServer> members) =>
         string.Join(", ", members.Select(static member => $"{member.Id} at {member.Address} as {member.Suffrage}"));
 
-    // Returns the folders that the operator keeps, first the one with the longest log. Servers that could elect a leader need no
-    // recovery. The tool cannot know of a state that is ahead of that log, or of the new address of another server.
+    // Returns the data directories that the operator keeps, the most up-to-date log first. Servers that could elect a leader
+    // need no recovery. The tool cannot know about a state that is ahead of that log, or about another server's new address, so
+    // such servers are excluded.
     private List<StoppedFolder> Choose(IEnumerable<int> servers)
     {
         CommitHistory history = world.Checkers.Find<CommitHistory>()!;
@@ -92,13 +93,13 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
             && folder.Is(member) && member.Address == folder.Server.Options.Address;
     }
 
-    // Also judges what `raftsim storage inspect` shows, by which the operator chooses.
+    // Also checks the output of `raftsim storage inspect`, on which the operator bases the choice.
     private bool IsUsable(StoppedFolder folder)
     {
         if (folder.Reading.Damage is { } damage)
         {
-            // A bit may have rotted in a file that the server has not needed since.
-            Require(world.Faults[FaultKind.BitRot] > 0, folder, $"the tool finds damage: {damage}");
+            // Bit rot may have hit a file that the server has not read since.
+            Require(world.Faults[FaultKind.BitRot] > 0, folder, $"the tool finds corruption: {damage}");
             return false;
         }
 
@@ -149,7 +150,7 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
         return isNeeded;
     }
 
-    // In half of all attempts the power may fail before the end, and the operator repeats the command.
+    // In half of all attempts the power may fail midway, and the operator retries the command.
     private void Write(List<StoppedFolder> survivors, ServerAddress[] listed, ConfiguredServer[] after)
     {
         StoppedFolder folder = survivors[0];
@@ -159,10 +160,10 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
         {
             MembershipRecovery? plan = Plan(folder.Reading, listed, _random, out string problem);
             Require(plan is not null, folder, $"a recovery with {string.Join(", ", listed)} is refused: {problem}");
-            Require(plan!.IsMajority == IsMajority(folder.Configuration, survivors), folder, "the note on a majority is wrong");
+            Require(plan!.IsMajority == IsMajority(folder.Configuration, survivors), folder, "the plan's majority flag is wrong");
             int operations = 1 + (int)_random.Below(8 + (3 * (ulong)folder.Disk.Files.Count));
             bool isDone = folder.Append(plan.Batch, _random.Chance(1, 2) ? operations : int.MaxValue);
-            Require(folder.Reading.Damage is null, folder, $"the recovery has left damage: {folder.Reading.Damage}");
+            Require(folder.Reading.Damage is null, folder, $"the recovery has left corruption: {folder.Reading.Damage}");
             Require(!isDone || folder.Entries.Count > kept.Count, folder, "a recovery that was reported as done is missing");
             Require(folder.Entries.Count - kept.Count is 0 or 1
                 && kept.Zip(folder.Entries).All(static pair => ReplicaLog.IsSame(pair.First, pair.Second)),

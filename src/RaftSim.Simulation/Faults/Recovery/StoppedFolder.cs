@@ -7,14 +7,16 @@ using RaftSim.Wire;
 
 namespace RaftSim.Simulation.Recovery;
 
-/// <summary>A copy of a server's data folder, as a crash would leave it. Tools work on it without any time passing.</summary>
+/// <summary>
+/// A crash-consistent copy of a server's data directory. Offline tools run on it without advancing virtual time.
+/// </summary>
 internal sealed class StoppedFolder
 {
     private readonly CommitHistory _history;
     private readonly Prng _random;
     private ulong _wake;
 
-    /// <summary>Copies the folder of a server, up or down, and reads it.</summary>
+    /// <summary>Copies the data directory of a running or stopped server, and reads it.</summary>
     public StoppedFolder(SimServer server, CommitHistory history, Prng random)
     {
         (Server, _history, _random) = (server, history, random);
@@ -24,7 +26,7 @@ internal sealed class StoppedFolder
         Read();
     }
 
-    /// <summary>The server that has the original.</summary>
+    /// <summary>The server whose data directory was copied.</summary>
     public SimServer Server { get; }
 
     public SimDisk Disk { get; }
@@ -34,7 +36,7 @@ internal sealed class StoppedFolder
 
     public LogReading Reading { get; private set; } = null!;
 
-    /// <summary>The log from its first index on. Committed entries take the place of the snapshot.</summary>
+    /// <summary>The full log from index 1. The prefix covered by the snapshot is filled in from the commit history.</summary>
     public List<LogEntry> Entries { get; private set; } = [];
 
     /// <summary>The latest configuration among <see cref="Entries"/>.</summary>
@@ -42,23 +44,23 @@ internal sealed class StoppedFolder
 
     public LogIndex ConfigurationIndex { get; private set; }
 
-    /// <summary>Whether the log does not continue the snapshot, so that none of its entries counts.</summary>
+    /// <summary>Whether the log does not contain the snapshot's last entry, so that all its entries are discarded.</summary>
     public bool IsReplaced { get; private set; }
 
     public LogPosition Last => Entries.Count == 0 ? default : new(Entries[^1].Index, Entries[^1].Term);
 
     private LogPosition Snapshot => Reading.Snapshot?.Snapshot.Last ?? default;
 
-    /// <summary>Returns whether the log has all entries that the snapshot and the state on disk of a folder include.</summary>
+    /// <summary>Returns whether this log has all entries covered by another copy's snapshot and on-disk state.</summary>
     public bool Covers(StoppedFolder folder) => Has(folder.Snapshot)
         && (folder.State is null || Has(StateCheckpoint.TryDecode(folder.State.Checkpoint, out _, out _)!.Last));
 
-    /// <summary>Returns whether a member of a configuration is the server with this folder.</summary>
+    /// <summary>Returns whether a configuration member has this data directory's server ID and disk ID.</summary>
     public bool Is(ConfiguredServer member) => member.Id == Reading.Id && member.Disk == Reading.Disk;
 
     /// <summary>
     /// Appends a batch, as <c>raftsim storage recover</c> does. The power fails after a number of operations, or as soon as the
-    /// batch is reported as durable. Returns whether it was.
+    /// batch is reported as durable. Returns whether it was reported as durable.
     /// </summary>
     public bool Append(in LogBatch batch, int operations)
     {

@@ -2,7 +2,7 @@ using RaftSim.Storage;
 
 namespace RaftSim.Simulation;
 
-// Faults that strike one operation, and rotten bits.
+// Single-operation fault injection and bit rot.
 public sealed partial class SimDisk
 {
     private SimDiskFault? _next;
@@ -11,13 +11,12 @@ public sealed partial class SimDisk
     internal Action<SimDiskFault>? Noted { get; init; }
 
     /// <summary>
-    /// Requests a fault for the next operation that it can affect: a failure, a failed sync, a sync that is confirmed
-    /// but not carried out, a write to another place, or a power failure after a write of several sectors. Null cancels
-    /// the request.
+    /// Arms a fault for the next operation that it can affect: an I/O error, a failed sync, a sync that is acknowledged but not
+    /// executed, a misdirected write, or a power failure after a multi-sector write. Null disarms it.
     /// </summary>
     internal void FailNext(SimDiskFault? fault) => _next = fault;
 
-    /// <summary>Stops all failures and stalls, whether random or requested.</summary>
+    /// <summary>Stops all failures and stalls, whether random or armed.</summary>
     internal void Calm()
     {
         _next = null;
@@ -25,7 +24,7 @@ public sealed partial class SimDisk
     }
 
     /// <summary>
-    /// Returns the operation that was announced with <paramref name="wake"/>; false if a crash has cancelled it.
+    /// Returns the operation that was scheduled with <paramref name="wake"/>; false if a crash has cancelled it.
     /// </summary>
     internal bool TryPeek(ulong wake, out DiskOp op)
     {
@@ -33,24 +32,23 @@ public sealed partial class SimDisk
         return wake == _wake && _isBusy;
     }
 
-    /// <summary>Whether a crash could lose something: a write or a change of names that no sync covers.</summary>
+    /// <summary>Whether a crash could lose data: there is an unsynced write or directory change.</summary>
     internal bool HasUnsynced => _nameChanges.Count > 0 || _durableNames.Values.Any(file => file.HasUnsynced);
 
-    /// <summary>Returns whether a write covers more than one sector, so that a crash can keep a part of it.</summary>
+    /// <summary>Returns whether a write spans more than one sector, so that a crash can tear it.</summary>
     internal static bool CanTear(in DiskOp op) => op.Kind == DiskOpKind.Write && op.Data.Length > 0
         && op.Offset / SimDiskFile.SectorBytes != (op.Offset + op.Data.Length - 1) / SimDiskFile.SectorBytes;
 
-    /// <summary>Whether the fault requested with <see cref="FailNext"/> has not occurred yet.</summary>
+    /// <summary>Whether the fault armed with <see cref="FailNext"/> has not occurred yet.</summary>
     internal bool IsArmed => _next is not null;
 
-    /// <summary>Whether the power must fail now, right after a write of several sectors.</summary>
+    /// <summary>Whether the power must fail now, right after a multi-sector write.</summary>
     internal bool IsTearing { get; private set; }
 
     /// <summary>
-    /// Flips a bit where a program that reads all of its files must notice it, if it matters. The bit is in a snapshot,
-    /// in a log segment after which two others were begun, or in any segment, up to where a later frame says that it
-    /// was synced. A damaged end of a log looks like a torn write, and no checksum can distinguish that from a crash.
-    /// Returns false if nothing is durable.
+    /// Flips a bit where a program that reads all its files must detect it, if it matters: in a snapshot, in a log segment with
+    /// at least two successors, or in the prefix of any segment that a later frame records as synced. The log tail is excluded,
+    /// because no checksum can distinguish corruption there from a torn write. Returns false if nothing is durable.
     /// </summary>
     internal bool Rot(Prng prng)
     {
@@ -103,7 +101,7 @@ public sealed partial class SimDisk
         }
     }
 
-    // Returns where a write goes. A misdirected write goes to half its offset.
+    // Returns the effective offset of a write. A misdirected write goes to half its offset.
     private int PlaceOf(in DiskOp op)
     {
         if (op.Offset == 0 || !IsNext(SimDiskFault.Misdirected))

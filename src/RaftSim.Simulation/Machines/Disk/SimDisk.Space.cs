@@ -2,7 +2,7 @@ using RaftSim.Storage;
 
 namespace RaftSim.Simulation;
 
-// What a disk reports about its space.
+// Free-space reporting.
 public sealed partial class SimDisk
 {
     /// <summary>The free space that the disk reports. It limits no operation. Default: unknown.</summary>

@@ -3,14 +3,14 @@ using RaftSim.Storage;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// A disk in virtual time. A crash loses what was not synced, separately for each sector and each change of a name.
-/// Operations take a seeded time, and are carried out one after the other, at the moment they complete. The contents
-/// survive in the object: after <see cref="Crash"/> it is the disk of the restarted server.
+/// A simulated disk in virtual time. A crash loses unsynced data, independently for each sector and each directory change.
+/// Operations have seeded latencies and execute sequentially, at the moment they complete. The contents live in this object:
+/// after <see cref="Crash"/> it is the disk of the restarted server.
 /// </summary>
 /// <remarks>
-/// The disk calls <c>schedule(wake, delay)</c> whenever the next operation begins. The world must call
-/// <see cref="TryComplete"/> with that number <c>delay</c> later, and hand the result to the server. For numbers from
-/// before a crash it returns <see langword="false"/>, so events in the queue need not be removed.
+/// The disk calls <c>schedule(token, delay)</c> whenever an operation starts. The world must call <see cref="TryComplete"/>
+/// with that token after <c>delay</c>, and deliver the result to the server. For tokens from before a crash it returns
+/// <see langword="false"/>, so queued events need not be removed.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class SimDisk : IDisk
@@ -25,7 +25,7 @@ public sealed partial class SimDisk : IDisk
     private readonly ulong[] _counts = new ulong[(int)SimDiskFault.Misdirected + 1];
     private long _bytes;
 
-    // The current operation. Mostly no other one is waiting.
+    // The executing operation. The queue behind it is usually empty.
     private DiskOp _underWay;
 
     private bool _isBusy;
@@ -36,12 +36,12 @@ public sealed partial class SimDisk : IDisk
 
     /// <summary>Creates an empty disk.</summary>
     /// <param name="prng">
-    /// Decides delays and faults. Those of an operation depend only on its number since the disk was last cut off, so
-    /// that leaving one out changes no other.
+    /// Determines latencies and faults. Those of an operation depend only on its sequence number since the last crash, kill or
+    /// wipe, so that omitting one changes no other.
     /// </param>
     /// <param name="options">How the disk behaves.</param>
     /// <param name="schedule">
-    /// Called with a number and a delay, after which <see cref="TryComplete"/> must be called with that number.
+    /// Called with a token and a delay, after which <see cref="TryComplete"/> must be called with that token.
     /// <see cref="Submit"/> may call it, too.
     /// </param>
     public SimDisk(Prng prng, SimDiskOptions options, Action<ulong, Duration> schedule)
@@ -55,10 +55,10 @@ public sealed partial class SimDisk : IDisk
         _draw = new Draw(prng.Derive(1).NextUInt64());
     }
 
-    /// <summary>The number of operations that are waiting or under way.</summary>
+    /// <summary>The number of operations that are queued or executing.</summary>
     public int InFlight => _queue.Count + (_isBusy ? 1 : 0);
 
-    /// <summary>Whether all the space is taken by other programs for the time being.</summary>
+    /// <summary>Whether the disk is temporarily full, as if other programs had used all its space.</summary>
     public bool IsFull { get; set; }
 
     /// <summary>Returns how often a fault occurred.</summary>
@@ -79,8 +79,8 @@ public sealed partial class SimDisk : IDisk
     }
 
     /// <summary>
-    /// Carries out the operation that was announced with <paramref name="wake"/>; returns false if a crash has
-    /// cancelled it.
+    /// Executes the operation that was scheduled with the token <paramref name="wake"/>; returns false if a crash has cancelled
+    /// it.
     /// </summary>
     public bool TryComplete(ulong wake, out DiskCompletion completion)
     {
@@ -101,9 +101,8 @@ public sealed partial class SimDisk : IDisk
     }
 
     /// <summary>
-    /// Cuts the power. A random number of the submitted operations are still carried out. What no sync covered is kept,
-    /// lost or torn. Nothing that was submitted before completes any more, and the disk is ready for a restarted server
-    /// at once.
+    /// Simulates a power failure. A random prefix of the submitted operations still executes. Unsynced data is kept, lost or
+    /// torn. No earlier operation reports completion, and the disk is immediately ready for a restarted server.
     /// </summary>
     /// <param name="prng">Decides what is lost.</param>
     /// <param name="crash">The kind of data loss.</param>
@@ -114,7 +113,7 @@ public sealed partial class SimDisk : IDisk
         CrashAtOnce(prng, crash);
     }
 
-    /// <summary>Cuts the power without carrying out any operation that is under way.</summary>
+    /// <summary>Simulates a power failure without executing any in-flight operation.</summary>
     internal void CrashAtOnce(Prng prng, SimDiskCrash crash)
     {
         Note(SimDiskFault.Crash);
@@ -130,17 +129,16 @@ public sealed partial class SimDisk : IDisk
     }
 
     /// <summary>
-    /// Kills the server's process. Operations that it had submitted may or may not be carried out, but nothing written
-    /// is lost.
+    /// Kills the server's process. Operations that it had submitted may or may not be executed, but nothing written is lost.
     /// </summary>
-    /// <param name="prng">Decides how many of the submitted operations are still carried out.</param>
+    /// <param name="prng">Decides how many of the submitted operations are still executed.</param>
     public void Kill(Prng prng)
     {
         ArgumentNullException.ThrowIfNull(prng);
         CarryOutSome(prng);
     }
 
-    /// <summary>Empties the folder for good, as an operator might while the server is down.</summary>
+    /// <summary>Permanently deletes all files, as an operator might while the server is down.</summary>
     public void Wipe()
     {
         Note(SimDiskFault.Wipe);
@@ -178,7 +176,7 @@ public sealed partial class SimDisk : IDisk
         Note(SimDiskFault.BitFlip);
     }
 
-    // Cancels all waiting operations. The numbers of later operations start again.
+    // Cancels all pending operations and starts a new epoch, in which operation numbers restart.
     private void CutOff()
     {
         _queue.Clear();
@@ -399,8 +397,8 @@ public sealed partial class SimDisk : IDisk
     private readonly record struct NameChange(FileId? From, FileId? To, SimDiskFile File);
 
     /// <summary>
-    /// Turns this empty disk into a copy of another one. The copy contains everything that was synced there, and of the
-    /// rest what a crash at this moment could leave.
+    /// Turns this empty disk into a crash-consistent copy of another: all synced data, plus whatever unsynced data a crash at
+    /// this moment could leave.
     /// </summary>
     internal void CopyFrom(SimDisk original, Prng prng)
     {
@@ -454,13 +452,13 @@ public sealed partial class SimDisk : IDisk
         _schedule(++_wake, delay);
     }
 
-    // Returns the draw for the n-th operation since the disk was last cut off.
+    // Returns the draw for the n-th operation of the current epoch.
     private Draw DrawOf(ulong number) => _draw.At(_lives).At(number);
 
     private static bool Happens(Draw draw, ushort key, uint perMillion) =>
         perMillion > 0 && draw.Below(key, 1_000_000UL) < perMillion;
 
-    // The keys of one operation.
+    // The draw keys of one operation.
     private static class OperationKey
     {
         public const ushort Delay = 1;

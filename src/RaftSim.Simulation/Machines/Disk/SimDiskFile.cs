@@ -1,9 +1,8 @@
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// The bytes of one simulated file, as programs see them and as they would be after a power failure. A sector is
-/// written completely or not at all. A sector that survives a crash has the content that it had after one of the writes
-/// to it.
+/// One simulated file: its visible contents (the page cache) and its durable contents. Sector writes are atomic. A sector that
+/// survives a crash has the content that it had after one of the writes to it.
 /// </summary>
 internal sealed class SimDiskFile
 {
@@ -94,8 +93,8 @@ internal sealed class SimDiskFile
     }
 
     /// <summary>
-    /// Forgets all unsynced changes. After a failed sync this means that nothing became durable, and no later sync will
-    /// try again.
+    /// Stops tracking all unsynced changes. After a failed sync this means that nothing became durable, and no later sync
+    /// retries them.
     /// </summary>
     internal void Forget()
     {
@@ -123,7 +122,7 @@ internal sealed class SimDiskFile
         }
     }
 
-    /// <summary>Returns to the durable bytes, with the changes that survived the crash.</summary>
+    /// <summary>Reverts to the durable bytes, plus the changes that survive the crash.</summary>
     internal void Crash(SimDiskCrash crash, Prng prng, Action<SimDiskFault> count)
     {
         int point = (int)prng.Below((ulong)_changes.Count + 1);

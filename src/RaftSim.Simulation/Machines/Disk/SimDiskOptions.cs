@@ -1,19 +1,19 @@
 namespace RaftSim.Simulation;
 
-/// <summary>How a simulated disk behaves. Chances are given per million operations of the affected kind.</summary>
+/// <summary>How a simulated disk behaves. Probabilities are given per million operations of the affected kind.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SimDiskOptions
 {
-    /// <summary>The shortest time of an operation that syncs nothing. Default 5 µs.</summary>
+    /// <summary>The minimum latency of a non-sync operation. Default 5 µs.</summary>
     public Duration OperationMin { get; init; } = Duration.Microseconds(5);
 
-    /// <summary>The longest time of an operation that syncs nothing (exclusive). Default 50 µs.</summary>
+    /// <summary>The maximum latency of a non-sync operation (exclusive). Default 50 µs.</summary>
     public Duration OperationMax { get; init; } = Duration.Microseconds(50);
 
-    /// <summary>The shortest time of a sync. Default 100 µs.</summary>
+    /// <summary>The minimum sync latency. Default 100 µs.</summary>
     public Duration SyncMin { get; init; } = Duration.Microseconds(100);
 
-    /// <summary>The longest time of a sync (exclusive). Default 1 ms.</summary>
+    /// <summary>The maximum sync latency (exclusive). Default 1 ms.</summary>
     public Duration SyncMax { get; init; } = Duration.Milliseconds(1);
 
     /// <summary>How often an operation stalls for a time between zero and <see cref="StallMax"/>. Default 0.</summary>
@@ -22,7 +22,7 @@ public sealed record SimDiskOptions
     /// <summary>The longest stall (exclusive). Default 2 s.</summary>
     public Duration StallMax { get; init; } = Duration.Seconds(2);
 
-    /// <summary>How often a read, a write or a change of names fails without any effect. Default 0.</summary>
+    /// <summary>How often a read, a write or a directory change fails without any effect. Default 0.</summary>
     public uint FailuresPerMillion { get; init; }
 
     /// <summary>
@@ -38,8 +38,8 @@ public sealed record SimDiskOptions
     public long CapacityBytes { get; init; } = 1L << 30;
 
     /// <summary>
-    /// Whether every write needs free space, even one that overwrites existing bytes, as on btrfs and ZFS. On a full
-    /// disk such a write is refused and changes nothing. Default: no.
+    /// Whether every write needs free space, even one that overwrites existing bytes, as on btrfs and ZFS. On a full disk such
+    /// a write fails and changes nothing. Default: no.
     /// </summary>
     public bool CopiesOnWrite { get; init; }
 
@@ -47,8 +47,8 @@ public sealed record SimDiskOptions
     internal bool CopiesNames { get; init; }
 
     /// <summary>
-    /// Throws <see cref="ArgumentOutOfRangeException"/>, with the name of the value and the rule, if a chance, a
-    /// duration or the size is out of range.
+    /// Throws <see cref="ArgumentOutOfRangeException"/>, naming the option and its constraint, if a probability, a duration or
+    /// the size is out of range.
     /// </summary>
     public void Validate()
     {
@@ -65,7 +65,7 @@ public sealed record SimDiskOptions
     }
 }
 
-/// <summary>What a crash does to unsynced writes and unsynced changes of names.</summary>
+/// <summary>What a crash does to unsynced writes and unsynced directory changes.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum SimDiskCrash : byte
 {
@@ -112,7 +112,7 @@ public enum SimDiskFault : byte
     /// <summary>A crash lost an unsynced write completely.</summary>
     WriteLost,
 
-    /// <summary>A part of an unsynced write survived a crash.</summary>
+    /// <summary>A torn write: only part of an unsynced write survived a crash.</summary>
     WriteTorn,
 
     /// <summary>A crash undid an unsynced creation, rename or deletion.</summary>
@@ -121,12 +121,12 @@ public enum SimDiskFault : byte
     /// <summary>A durable bit was flipped.</summary>
     BitFlip,
 
-    /// <summary>The folder was emptied.</summary>
+    /// <summary>The data directory was wiped.</summary>
     Wipe,
 
-    /// <summary>A sync was confirmed, but what it covers is lost at the next crash.</summary>
+    /// <summary>A sync was acknowledged, but the data that it covers is lost at the next crash.</summary>
     SyncLie,
 
-    /// <summary>A write went to another place of its file.</summary>
+    /// <summary>A write went to the wrong offset in its file.</summary>
     Misdirected,
 }

@@ -1,7 +1,7 @@
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// Bytes without an end, all zero at first. Only pages that were written take memory, because most of a simulated log is zeros.
+/// An unbounded sparse byte array, initially zero. Only written pages use memory, because most of a simulated log is zeros.
 /// </summary>
 internal sealed class SparseBytes
 {
@@ -44,10 +44,10 @@ internal sealed class SparseBytes
         }
     }
 
-    /// <summary>Sets a range to zeros. Does nothing if it does not end after its start.</summary>
+    /// <summary>Zeroes a range. Does nothing if the range is empty.</summary>
     public void Clear(int from, int to) => CopyFrom(null, from, to);
 
-    /// <summary>Replaces a range with the same range of other bytes; with zeros for <see langword="null"/>.</summary>
+    /// <summary>Replaces a range with the same range of another array; with zeros for <see langword="null"/>.</summary>
     public void CopyFrom(SparseBytes? source, int from, int to)
     {
         while (from < to)

@@ -2,24 +2,24 @@ using Microsoft.Win32.SafeHandles;
 
 namespace RaftSim.Simulation.Folders;
 
-/// <summary>The content of a real folder at one moment: what a process that is killed then leaves behind.</summary>
+/// <summary>A point-in-time copy of a real directory: what a process killed at that moment leaves behind.</summary>
 internal sealed class FolderImage
 {
-    // The errors of Windows for a file that is open without sharing, and for one with a locked range.
+    // Windows HRESULTs for a file that is open without sharing, and for one with a locked range.
     private const int SharingViolation = unchecked((int)0x8007_0020), LockViolation = unchecked((int)0x8007_0021);
 
-    // An append may consist of many writes, so it is hit more often than the moment between two files.
+    // An append may consist of many writes, so a crash inside it is weighted higher than one between two files.
     private const int CutsPerAppend = 4;
 
     private readonly SortedDictionary<string, byte[]> _files;
 
     private FolderImage(SortedDictionary<string, byte[]> files, string[] folders) => (_files, Folders) = (files, folders);
 
-    /// <summary>The folders inside it, by relative path.</summary>
+    /// <summary>The subdirectories, by relative path.</summary>
     public string[] Folders { get; }
 
     /// <summary>
-    /// Reads a folder. Returns <see langword="null"/> if Windows hides the content of a file, because it is open without sharing.
+    /// Reads a directory. Returns <see langword="null"/> if a file is unreadable on Windows because it is open without sharing.
     /// </summary>
     public static FolderImage? Of(string folder)
     {
@@ -44,7 +44,7 @@ internal sealed class FolderImage
         return new(files, [.. inner.Order(StringComparer.Ordinal)]);
     }
 
-    /// <summary>Replaces everything in a folder.</summary>
+    /// <summary>Replaces everything in a directory.</summary>
     public void WriteTo(string folder)
     {
         Directory.Delete(folder, recursive: true);
@@ -67,8 +67,9 @@ internal sealed class FolderImage
     ];
 
     /// <summary>
-    /// Returns a state that the folder had on its way to a later image, or that image itself. A state counts only if the two
-    /// images and the order of the changes determine it, because any other might be one that a correct program never leaves.
+    /// Returns an intermediate state between this image and a later one, or the later image itself. Only states that the two
+    /// images and the order of the changes fully determine are candidates, because a correct program might never produce any
+    /// other.
     /// </summary>
     /// <param name="later">The later image.</param>
     /// <param name="changes">What happened in between, in order.</param>
@@ -91,7 +92,7 @@ internal sealed class FolderImage
                 continue;
             }
 
-            // Any other crash leaves the state before the first step.
+            // The state before the first step is skipped: any other crash already produces it.
             if (next > 0)
             {
                 states.Add(whole);
@@ -111,7 +112,7 @@ internal sealed class FolderImage
     // SQLite maps this file into memory, and builds it again when it opens a database that no process has open.
     private static bool IsRebuilt(string name) => name.EndsWith("-shm", StringComparison.Ordinal);
 
-    // A state machine may lock its files against other readers in .NET, or delete some on a thread of its own.
+    // A state machine may lock its files against other readers in .NET, or delete some on a background thread.
     private static byte[]? TryRead(string path)
     {
         try

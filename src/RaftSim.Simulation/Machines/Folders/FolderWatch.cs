@@ -5,12 +5,12 @@ using Microsoft.Win32.SafeHandles;
 namespace RaftSim.Simulation.Folders;
 
 /// <summary>
-/// Follows a real folder, to find the states through which a piece of code takes it. On Linux, inotify gives the order of the
-/// changes without a thread or a clock. Elsewhere the order is known only if a single file changes.
+/// Watches a real directory to find the intermediate states that some code takes it through. On Linux, inotify gives the order
+/// of the changes without a thread or a clock. Elsewhere the order is known only if a single file changes.
 /// </summary>
 internal sealed class FolderWatch : IDisposable
 {
-    // The events of inotify(7), and the fields before the name in each.
+    // Event masks from inotify(7), and the size of the event header that precedes the name.
     private const uint Modify = 0x2, MovedFrom = 0x40, MovedTo = 0x80, Create = 0x100, Delete = 0x200;
     private const uint UnlessUnlinked = 0x400_0000;
     private const uint Events = Modify | MovedFrom | MovedTo | Create | Delete | UnlessUnlinked;
@@ -37,7 +37,8 @@ internal sealed class FolderWatch : IDisposable
     }
 
     /// <summary>
-    /// Returns a state that the folder has had meanwhile; <see langword="null"/> if nothing has changed, or if it cannot be read.
+    /// Returns a random state that the directory had while watched; <see langword="null"/> if nothing has changed, or if it
+    /// cannot be read.
     /// </summary>
     public FolderImage? Interrupt(Prng random) =>
         _before is not null && FolderImage.Of(_folder) is { } after && _before.ChangedIn(after).Length > 0

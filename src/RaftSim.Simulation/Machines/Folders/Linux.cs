@@ -4,7 +4,9 @@ using Microsoft.Win32.SafeHandles;
 
 namespace RaftSim.Simulation.Folders;
 
-/// <summary>The calls of Linux that .NET does not offer in this form. macOS has the first one, too.</summary>
+/// <summary>
+/// Linux system calls that .NET does not expose in this form. <see cref="OpenDespiteLocks"/> also works on macOS.
+/// </summary>
 internal static class Linux
 {
     private const int NonBlocking = 0x800;
@@ -15,21 +17,21 @@ internal static class Linux
     public static SafeFileHandle OpenDespiteLocks(string path) =>
         new(Checked(Open(Text(path), OperatingSystem.IsMacOS() ? CloseOnExecOfMacOS : CloseOnExec)), ownsHandle: true);
 
-    /// <summary>Creates a queue of inotify, which <see cref="ReadWaiting"/> reads.</summary>
+    /// <summary>Creates a non-blocking inotify instance, which <see cref="ReadWaiting"/> reads.</summary>
     public static SafeFileHandle NewQueue() => new(Checked(InotifyInit(NonBlocking | CloseOnExec)), ownsHandle: true);
 
-    /// <summary>Adds a folder to a queue, and returns the number under which it appears there.</summary>
+    /// <summary>Adds a directory to an inotify instance, and returns its watch descriptor.</summary>
     public static int Watch(SafeFileHandle queue, string folder, uint events) =>
         Checked(InotifyAddWatch(queue, Text(folder), events));
 
-    /// <summary>Reads what is waiting in a queue, and returns its length.</summary>
+    /// <summary>Reads the pending events, and returns the number of bytes read.</summary>
     public static int ReadWaiting(SafeFileHandle queue, byte[] buffer) => Math.Max(0, (int)Read(queue, buffer, buffer.Length));
 
     private static byte[] Text(string path) => Encoding.UTF8.GetBytes(path + '\0');
 
     private static int Checked(int result) => result >= 0
         ? result
-        : throw new IOException($"cannot follow the files of a state machine: {Marshal.GetLastPInvokeErrorMessage()}");
+        : throw new IOException($"cannot watch the files of a state machine: {Marshal.GetLastPInvokeErrorMessage()}");
 
     [DllImport("libc", EntryPoint = "open", SetLastError = true)]
     private static extern int Open(byte[] path, int flags);

@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace RaftSim.Simulation.Folders;
 
-/// <summary>A temporary folder with real files. A crash leaves them as a killed process does.</summary>
+/// <summary>A temporary directory with real files. A crash leaves them as a killed process does.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "A watch ends with the batch of calls that it follows.")]
 internal sealed class RealFolder(ScratchFolders scratch) : IStateFolder
 {
@@ -29,7 +29,7 @@ internal sealed class RealFolder(ScratchFolders scratch) : IStateFolder
         _interrupted = null;
         close();
 
-        // Files that could not be read stay as the state machine has closed them.
+        // Files that could not be read stay as the state machine left them when it closed.
         left?.WriteTo(Path);
     }
 

@@ -2,21 +2,23 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Folders;
 
-/// <summary>The temporary folders of one world. They are deleted when it is closed, or else when the program ends.</summary>
+/// <summary>The temporary directories of one world. They are deleted when it is closed, or else at process exit.</summary>
 internal sealed class ScratchFolders
 {
     private readonly List<(IDiskStateMachine Machine, string Folder)> _replicas = [];
     private (string Path, EventHandler Delete)? _root;
     private int _count;
 
-    /// <summary>Creates an empty folder.</summary>
+    /// <summary>Creates an empty directory.</summary>
     public string NewFolder()
     {
         _root ??= NewRoot();
         return Directory.CreateDirectory(Path.Combine(_root.Value.Path, $"{++_count}")).FullName;
     }
 
-    /// <summary>Opens a state machine outside of all servers in a folder of its own, if it needs one.</summary>
+    /// <summary>
+    /// Opens a standalone state machine (one that belongs to no server) in a dedicated directory, if it needs one.
+    /// </summary>
     public IStateMachine Open(IStateMachine machine)
     {
         if (machine is IDiskStateMachine onDisk)
@@ -28,7 +30,7 @@ internal sealed class ScratchFolders
         return machine;
     }
 
-    /// <summary>Closes a state machine that <see cref="Open"/> has opened, and deletes its folder.</summary>
+    /// <summary>Closes a state machine that <see cref="Open"/> has opened, and deletes its directory.</summary>
     public void Close(IStateMachine machine)
     {
         if (_replicas.FindIndex(replica => ReferenceEquals(replica.Machine, machine)) is >= 0 and int at)
@@ -39,7 +41,7 @@ internal sealed class ScratchFolders
         }
     }
 
-    /// <summary>Closes all of these state machines, and deletes all folders.</summary>
+    /// <summary>Closes all opened state machines, and deletes all directories.</summary>
     public void CloseAll()
     {
         while (_replicas.Count > 0)
@@ -55,7 +57,7 @@ internal sealed class ScratchFolders
         }
     }
 
-    // The handler refers to the path alone, so that a world which is never closed can be collected.
+    // The handler captures only the path, so that a world which is never closed can be collected.
     private static (string, EventHandler) NewRoot()
     {
         string path = Directory.CreateTempSubdirectory("raftsim-world-").FullName;

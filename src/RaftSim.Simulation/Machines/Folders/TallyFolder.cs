@@ -1,15 +1,15 @@
 namespace RaftSim.Simulation.Folders;
 
 /// <summary>
-/// The simulated files of a <see cref="DiskTallyMachine"/>: a series of transactions, which become durable in their order. A
-/// crash keeps those that are durable, and any number of the next ones.
+/// The simulated files of a <see cref="DiskTallyMachine"/>: a sequence of transactions that become durable in order. A crash
+/// keeps the durable ones and a random prefix of the rest.
 /// </summary>
-/// <param name="now">Returns the time of the world.</param>
+/// <param name="now">Returns the world's virtual time.</param>
 internal sealed class TallyFolder(Func<Duration> now) : IStateFolder
 {
     private readonly List<Transaction> _written = [];
 
-    // While the folder is watched, or after it was interrupted: how many transactions there were before.
+    // The transaction count when watching began. Set while the directory is watched, or after it was interrupted.
     private int? _before;
 
     public string Path => "";

@@ -4,29 +4,29 @@ using RaftSim.Wire;
 
 namespace RaftSim.Simulation;
 
-// Faults of the network: what happens to single messages, links and connections.
+// Network fault injection for single messages, links and connections.
 public sealed partial class SimNetwork
 {
-    // The size of a message on the wire without its content.
+    // The size of a message on the wire without its payload.
     private const int MessageBytes = 100;
 
-    // How much may wait for a link with little bandwidth. A real transport would not queue more, either.
+    // The maximum send backlog of a bandwidth-limited link. A real transport would not queue more, either.
     private static readonly Duration _backlogMax = Duration.Seconds(2);
 
     private FirstEffect _splitEffect;
     private FirstEffect _slowEffect;
     private FirstEffect _burstEffect;
 
-    /// <summary>Called for every message that the network accepts, before anything happens to it.</summary>
+    /// <summary>Called for every message that the network accepts, before any fault is applied.</summary>
     internal SentHandler? Watched { get; init; }
 
-    /// <summary>Called for every message that a server tries to send, before the network can refuse it.</summary>
+    /// <summary>Called for every message that a server tries to send, before the network can reject it.</summary>
     internal SentHandler? Offered { get; init; }
 
     /// <summary>Called when a server reports that its messages to an address reach the wrong server.</summary>
     internal Action<int, ServerAddress>? Rerouted { get; set; }
 
-    /// <summary>Decides whether a fault that was drawn for a message takes place. Null: it always does.</summary>
+    /// <summary>Decides whether a fault that was drawn for a message is injected. Null: always.</summary>
     internal NoiseHandler? Decided { get; init; }
 
     /// <summary>Called with the outcome of single messages; null for no callback.</summary>
@@ -36,24 +36,22 @@ public sealed partial class SimNetwork
     internal RecordedMessages? Recorded { get; set; }
 
     /// <summary>
-    /// Returns whether a server is up to receive messages. If it is not, a lost message is no effect of a fault.
+    /// Returns whether a server is up to receive messages. If it is not, a lost message does not count as a fault's effect.
     /// </summary>
     internal Func<int, bool> Hears { get; init; } = _ => true;
 
-    /// <summary>How many times as long as usual every message takes.</summary>
+    /// <summary>The latency multiplier for all messages.</summary>
     internal int Slowness { get; private set; } = 1;
 
-    /// <summary>
-    /// How many of 1000 messages are lost at the moment, in addition to those that <see cref="Options"/> lose.
-    /// </summary>
+    /// <summary>The current burst loss rate per 1000 messages, in addition to the loss rate in <see cref="Options"/>.</summary>
     internal int BurstLossPerMille { get; private set; }
 
-    /// <summary>How often the whole network was healed, which ended everything that had begun before.</summary>
+    /// <summary>How often the whole network was healed. Each heal ends all faults that were active.</summary>
     internal int Heals { get; private set; }
 
     /// <summary>
-    /// Cuts one direction of a link <paramref name="count"/> times; a negative number mends it as often. The link works
-    /// again when all cuts are mended. Here and below, <paramref name="onEffect"/> is called at the first effect.
+    /// Adds <paramref name="count"/> cuts to one direction of a link; a negative count removes as many. The link works again
+    /// when no cut is left. Here and below, <paramref name="onEffect"/> is called when the fault first has an effect.
     /// </summary>
     internal void Cut(int from, int to, int count, Action? onEffect = null)
     {
@@ -70,20 +68,20 @@ public sealed partial class SimNetwork
         }
     }
 
-    /// <summary>Sets how many times as long as usual messages on a link take.</summary>
+    /// <summary>Sets the latency multiplier of a link.</summary>
     internal void Slow(int from, int to, int times, Action? onEffect = null) => LinkOf(from, to).SetSlowness(times, onEffect);
 
-    /// <summary>Sets how much longer than usual messages on a link take.</summary>
+    /// <summary>Sets the additional latency of a link.</summary>
     internal void Delay(int from, int to, Duration delay) => LinkOf(from, to).Delay = delay;
 
-    /// <summary>Sets how many of 1000 messages are lost.</summary>
+    /// <summary>Sets the burst loss rate per 1000 messages.</summary>
     internal void SetBurstLoss(int perMille, Action? onEffect = null)
     {
         BurstLossPerMille = perMille;
         _burstEffect.Set(onEffect);
     }
 
-    /// <summary>Sets how many times as long as usual every message takes.</summary>
+    /// <summary>Sets the latency multiplier for all messages.</summary>
     internal void Slow(int times, Action? onEffect = null)
     {
         Slowness = times;
@@ -111,19 +109,19 @@ public sealed partial class SimNetwork
         link.BulkEffect.Set(onEffect);
     }
 
-    /// <summary>Breaks the connection between two servers. Nothing under way in either direction arrives.</summary>
+    /// <summary>Resets the connection between two servers. In-flight messages in both directions are lost.</summary>
     internal void Reset(int one, int other, Action? onEffect = null)
     {
         LinkOf(one, other).Break(onEffect);
         LinkOf(other, one).Break(onEffect);
     }
 
-    /// <summary>Breaks the connection as soon as a message is under way from the first server to the other.</summary>
+    /// <summary>Resets the connection as soon as the first server sends a message to the other.</summary>
     internal void ResetWhenUsed(int from, int to, Action onEffect) => LinkOf(from, to).BreaksWith = onEffect;
 
     /// <summary>
     /// Returns whether a server may seem dead to others: a link from or to it is cut, or it is on the smaller side of a
-    /// split. With equal halves, this holds for both.
+    /// partition. With equal halves, this holds for both.
     /// </summary>
     internal bool IsSilenced(int server)
     {
@@ -185,7 +183,7 @@ public sealed partial class SimNetwork
         return verdict.IsDropped;
     }
 
-    // Returns whether a message is cut off now, when it is sent or when it should arrive.
+    // Returns whether a partition or a cut link drops a message. Checked both on send and on arrival.
     private bool IsCut(Link link, in Envelope envelope)
     {
         bool isSplit = _side[link.From] != _side[link.To];
@@ -222,7 +220,7 @@ public sealed partial class SimNetwork
         return true;
     }
 
-    // Counts a message that takes longer than usual, unless it had to wait for earlier messages anyway.
+    // Counts a slowed message as a fault's effect, unless it had to wait for earlier messages anyway.
     private void NoteSlowness(Link link, bool isLast)
     {
         if (!isLast || !Hears(link.To))
@@ -265,7 +263,7 @@ public sealed partial class SimNetwork
         }
     }
 
-    // As in TCP, a receiver that finds a wrong checksum drops the connection, and with it everything else under way.
+    // As in TCP, a receiver that finds a wrong checksum drops the connection, and with it all in-flight messages.
     private void Corrupt(int from, int to, in Envelope envelope, byte[]? bytes, Draw draw)
     {
         bytes ??= Encode(envelope);
@@ -276,7 +274,7 @@ public sealed partial class SimNetwork
         Reset(from, to);
     }
 
-    // Returns when a message leaves. On a link with little bandwidth, it must wait for those before it.
+    // Returns a message's departure time. On a bandwidth-limited link, it queues behind earlier messages.
     private long Occupy(Link link, in Envelope envelope, byte[]? bytes)
     {
         if (link.BytesPerSecond is not int bytesPerSecond)
@@ -290,7 +288,7 @@ public sealed partial class SimNetwork
         return link.FreeAt;
     }
 
-    // The wording of a text must not change a run.
+    // Rewording a human-readable string must not change a run.
     private int SizeWithoutTexts(in Envelope envelope, byte[] bytes) =>
         Wordless.Of(envelope.Message) is var message && ReferenceEquals(message, envelope.Message)
             ? bytes.Length
@@ -313,10 +311,10 @@ public sealed partial class SimNetwork
     /// <summary>Handles a message that a server sends.</summary>
     internal delegate void SentHandler(int from, in Envelope envelope);
 
-    /// <summary>Decides whether a fault affects a message, given by its number between two servers.</summary>
+    /// <summary>Decides whether a fault affects a message, identified by its sequence number on the link.</summary>
     internal delegate bool NoiseHandler(FaultKind kind, int from, int to, ulong number, in Envelope envelope);
 
-    /// <summary>Handles something that has happened to a message.</summary>
+    /// <summary>Handles the outcome of a message, such as loss or duplication.</summary>
     internal delegate void FateHandler(int from, int to, in Envelope envelope, string what);
 
     private sealed class Link(int from, int to, Draw draw)
@@ -388,7 +386,7 @@ public sealed partial class SimNetwork
             BrokenEffect.Set(onEffect);
         }
 
-        // Begins a new connection, as servers do when a link works again. New messages do not wait for slow old ones.
+        // Opens a new connection, as servers do when a link works again. New messages do not wait for slow old ones.
         public void Reconnect()
         {
             Connection++;
@@ -412,7 +410,7 @@ public sealed partial class SimNetwork
     /// <summary>Returns the number of the server at an address; <see langword="null"/> if no server is there.</summary>
     internal int? Find(ServerAddress address) => _addresses.TryFind(address.Value ?? "", out int server) ? server : null;
 
-    /// <summary>Lets a message arrive once more; returns false if it cannot arrive now.</summary>
+    /// <summary>Redelivers a message; returns false if it cannot be delivered now.</summary>
     internal bool TryRepeat(int from, int to, in Envelope envelope)
     {
         if (IsBlocked(from, to) || !Hears(to) || !TryEncode(envelope, out byte[]? bytes))

@@ -6,9 +6,9 @@ using RaftSim.Wire;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// The network of a world, to which every server has a transport. It loses, delays, repeats and reorders messages as
-/// its <see cref="Options"/> say, and it can be cut. What happens to the n-th message of a link depends only on the
-/// seed, the link and n. Without reordering, messages of one lane of a link arrive in order.
+/// The simulated network of a world, with one transport per server. It drops, delays, duplicates and reorders messages
+/// according to its <see cref="Options"/>, and it can be partitioned. The outcome of the n-th message on a link depends only on
+/// the seed, the link and n. Without reordering, each lane of a link is FIFO.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class SimNetwork
@@ -56,35 +56,35 @@ public sealed partial class SimNetwork
     internal Action<int>? Reporting { get; init; }
 
     /// <summary>
-    /// Decides what happens to each message that is not lost anyway, given the numbers of the sender and the receiver.
-    /// The result must depend only on the arguments and on earlier calls, or the run cannot be repeated.
-    /// <see cref="SimWorld.Settle"/> removes the rule. While there is a rule, liveness under faults is not checked.
-    /// Default: none.
+    /// Decides what happens to each message that is not lost anyway, given the numbers of the sender and the receiver. The
+    /// result must depend only on the arguments and on earlier calls, or the run cannot be reproduced.
+    /// <see cref="SimWorld.Settle"/> removes the rule. While there is a rule, liveness under faults is not checked. Default:
+    /// none.
     /// </summary>
     public Func<int, int, Envelope, Verdict>? Rule { get; set; }
 
     /// <summary>Replaces what a server sends, as if it ran another release or had another state.</summary>
     internal Func<int, Envelope, Envelope>? Alter { get; set; }
 
-    /// <summary>Whether transports report that a name has another record to try. Otherwise each has one.</summary>
+    /// <summary>Whether transports report that a host name has another DNS record to try. Otherwise each name has one.</summary>
     internal bool HasMoreRecords { get; set; }
 
     /// <summary>The number of messages that were sent.</summary>
     public long Sent { get; private set; }
 
-    /// <summary>The number of messages that arrived, without the copies that faults made.</summary>
+    /// <summary>The number of messages that arrived, excluding injected duplicates.</summary>
     public long Delivered { get; private set; }
 
-    /// <summary>The number of copies of messages that arrived.</summary>
+    /// <summary>The number of duplicates that arrived.</summary>
     public long CopiesDelivered { get; private set; }
 
     /// <summary>Returns the transport of a server.</summary>
     public ITransport Transport(int server) => _ports[server];
 
-    /// <summary>Splits the network: the given servers on one side, all others on the other.</summary>
+    /// <summary>Partitions the network: the given servers on one side, all others on the other.</summary>
     public void Partition(params ReadOnlySpan<int> side) => Split(side, null);
 
-    /// <summary>Splits the network; <paramref name="onEffect"/> is called when the split first stops a message.</summary>
+    /// <summary>Partitions the network; <paramref name="onEffect"/> is called when the partition first drops a message.</summary>
     internal void Split(ReadOnlySpan<int> side, Action? onEffect)
     {
         foreach (int server in side)
@@ -120,20 +120,20 @@ public sealed partial class SimNetwork
         link.CutEffect.Add(onEffect);
     }
 
-    /// <summary>Cuts one server off from all others. This ends an earlier split or isolation, so they do not add up.</summary>
+    /// <summary>Isolates one server from all others. This replaces any earlier partition or isolation.</summary>
     public void Isolate(int server) => Split([server], null);
 
-    /// <summary>Ends the split made by <see cref="Partition"/> or <see cref="Isolate"/>.</summary>
+    /// <summary>Heals the partition made by <see cref="Partition"/> or <see cref="Isolate"/>.</summary>
     public void Join()
     {
         Array.Clear(_side);
         _splitEffect.Set(null);
     }
 
-    /// <summary>Ends the block of one direction of one link.</summary>
+    /// <summary>Unblocks one direction of one link.</summary>
     public void Unblock(int from, int to) => RequireLink(from, to).IsBlocked = false;
 
-    /// <summary>Ends every split, block and slowdown of links. <see cref="Options"/> stay as they are.</summary>
+    /// <summary>Heals all partitions, blocked links and slowdowns. <see cref="Options"/> stay as they are.</summary>
     public void Heal()
     {
         Heals++;
@@ -153,7 +153,7 @@ public sealed partial class SimNetwork
     /// <summary>Returns whether messages between these servers take longer than usual.</summary>
     internal bool IsSlow(int from, int to) => Slowness > 1 || _links[from]?[to] is { Slowness: > 1 } or { Delay.Nanos: > 0 };
 
-    /// <summary>Removes an arriving message from the network; returns false if it does not arrive after all.</summary>
+    /// <summary>Dequeues a message that is due; returns false if it is lost on arrival.</summary>
     internal bool TryReceive(int slot, out int from, out Envelope envelope)
     {
         Recorded?.Lands(slot);
@@ -223,7 +223,7 @@ public sealed partial class SimNetwork
         LinkOptions options = Options;
         if (isLeft || IsLost(link, envelope, draw) || IsForbidden(link, envelope, out Duration late))
         {
-            // Real transports sometimes notice at once that a peer cannot be reached, and report it.
+            // Real transports sometimes notice immediately that a peer cannot be reached, and report it.
             return !draw.PerMille(MessageKey.IsNoticed, 100);
         }
 
@@ -365,12 +365,12 @@ public sealed partial class SimNetwork
         }
     }
 
-    // The addresses that servers have left, with the last server at each.
+    // Vacated addresses, with the last server at each.
     private readonly Lookup<string, int> _left = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// Moves a server to another address. Messages on their way to the server are lost; those that it has sent still
-    /// arrive. Another server may have its old address already, or move there later.
+    /// Moves a server to another address. In-flight messages to the server are lost; those that it has sent still arrive.
+    /// Another server may have its old address already, or move there later.
     /// </summary>
     internal void Move(int server, ServerAddress from, ServerAddress to)
     {
@@ -421,7 +421,7 @@ public sealed partial class SimNetwork
         _addresses.Add(address.Value, number);
     }
 
-    // Places the copies in a split. The side of each copy is drawn.
+    // Assigns each cloned server (a copy of a server's data) to a random side of the partition.
     private void PlaceCopies()
     {
         _splits++;
@@ -445,7 +445,7 @@ public sealed partial class SimNetwork
         return row;
     }
 
-    // The keys of one message.
+    // The draw keys of one message.
     private static class MessageKey
     {
         public const ushort IsDropped = 1;

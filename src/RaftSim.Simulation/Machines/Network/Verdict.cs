@@ -1,6 +1,6 @@
 namespace RaftSim.Simulation;
 
-/// <summary>What happens to a message by a rule of your own: <see cref="SimNetwork.Rule"/>.</summary>
+/// <summary>What a custom <see cref="SimNetwork.Rule"/> does with a message.</summary>
 public readonly record struct Verdict
 {
     /// <summary>The message is treated as usual.</summary>

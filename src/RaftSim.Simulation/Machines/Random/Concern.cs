@@ -1,8 +1,6 @@
 namespace RaftSim.Simulation;
 
-/// <summary>
-/// The purposes of random numbers. Each purpose has streams of its own, so that one never shifts another.
-/// </summary>
+/// <summary>The independent random streams, one per purpose, so that drawing from one never shifts another.</summary>
 internal enum Concern : byte
 {
     Server = 1,

@@ -3,13 +3,13 @@ using System.Runtime.CompilerServices;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// A random decision as a pure function of its key: the same question always has the same answer, and leaving out one
-/// decision changes no other. The caller numbers the values; the numbers are local to the key.
+/// Keyed randomness: each value is a pure function of the key and a value number, so omitting one decision changes no other.
+/// The caller numbers the values; the numbers are local to the key.
 /// </summary>
 /// <remarks>
-/// Two values with the same number are correlated. So the numbers are constants in classes with names that end in Key, one
-/// class for the draws of one kind, and a test finds numbers that are used twice. If a class of keys derives from another,
-/// its draws also have the values of that one.
+/// Two values with the same number are correlated. So the numbers are constants in classes whose names end in Key, one class
+/// per kind of draw, and a test detects duplicates. If a key class derives from another, its draws also use the base class's
+/// numbers.
 /// </remarks>
 internal readonly record struct Draw(ulong Key)
 {
@@ -21,10 +21,10 @@ internal readonly record struct Draw(ulong Key)
     // Up to this mean, about 9 minutes, the calculation fits into 64 bits.
     private const long ShortMax = 1L << 39;
 
-    /// <summary>Returns the draws for one purpose in a world.</summary>
+    /// <summary>Returns the root draw of one random stream of a world.</summary>
     public static Draw Of(ulong seed, Concern concern) => new(Prng.Hash(Prng.Hash(seed, 0x5EED), (ulong)concern));
 
-    /// <summary>Returns the draws for one part of this one: a server, a link, an incarnation, the n-th message.</summary>
+    /// <summary>Derives a child draw, such as for a server, a link, an incarnation or the n-th message.</summary>
     public Draw At(ulong part) => new(Prng.Hash(Key, StepBase + part));
 
     /// <inheritdoc cref="At(ulong)"/>
@@ -51,8 +51,8 @@ internal readonly record struct Draw(ulong Key)
         : new(low.Nanos + (long)Below(number, (ulong)(high.Nanos - low.Nanos)));
 
     /// <summary>
-    /// Returns a duration with about the given mean: mostly shorter, and now and then several times longer. It has an
-    /// exponential distribution. The logarithm is calculated piecewise, so that no result depends on floating point.
+    /// Returns an exponentially distributed duration with approximately the given mean. The logarithm is approximated
+    /// piecewise, so that no result depends on floating point.
     /// </summary>
     public Duration Around(ushort number, Duration mean)
     {
@@ -65,6 +65,6 @@ internal readonly record struct Draw(ulong Key)
         return new(mean.Nanos <= ShortMax ? (mean.Nanos * weight) >> 20 : (long)(((Int128)mean.Nanos * weight) >> 20));
     }
 
-    /// <summary>Returns a stream, for code that draws one number after the other.</summary>
+    /// <summary>Returns a sequential PRNG seeded with this key.</summary>
     public Prng Stream() => new(Key);
 }

@@ -2,7 +2,7 @@ using System.Numerics;
 
 namespace RaftSim.Simulation;
 
-/// <summary>A running 128-bit hash of everything that happened: two runs with the same hash were the same.</summary>
+/// <summary>A running 128-bit hash of the event trace: two runs with the same hash were identical.</summary>
 internal struct TraceHash
 {
     private ulong _a;
@@ -21,7 +21,7 @@ internal struct TraceHash
     /// <summary>Adds a number.</summary>
     public void Add(long value) => Add(unchecked((ulong)value));
 
-    /// <summary>Returns the hash of some bytes, calculated in the same way from a starting value.</summary>
+    /// <summary>Returns a deterministic hash of some bytes, starting from a seed.</summary>
     public static ulong Of(ReadOnlySpan<byte> bytes, ulong from)
     {
         ulong hash = Prng.Hash(from, (ulong)bytes.Length);

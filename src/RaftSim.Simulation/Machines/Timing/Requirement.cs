@@ -6,21 +6,19 @@ namespace RaftSim.Simulation.Timing;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum RunMeasure : byte
 {
-    /// <summary><see cref="RunTimes.Commands"/>.</summary>
+    /// <summary>Command latency: <see cref="RunTimes.Commands"/>.</summary>
     Commands,
 
-    /// <summary><see cref="RunTimes.Failovers"/>.</summary>
+    /// <summary>Failover duration: <see cref="RunTimes.Failovers"/>.</summary>
     Failovers,
 
-    /// <summary><see cref="RunTimes.Standstill"/>.</summary>
+    /// <summary>The longest unavailability: <see cref="RunTimes.Standstill"/>.</summary>
     Standstill,
 }
 
-/// <summary>A limit on how long something may take while faults strike, in one run or in many together.</summary>
+/// <summary>A latency or availability limit that must hold during fault injection, in one run or across many.</summary>
 /// <param name="Measure">The measure.</param>
-/// <param name="Percent">
-/// The percentage that must stay within the limit, from 1 to 100. For the standstill only 100 is possible.
-/// </param>
+/// <param name="Percent">The percentile that must stay within the limit, from 1 to 100. Unavailability supports only 100.</param>
 /// <param name="Limit">The longest time allowed.</param>
 public readonly record struct Requirement(RunMeasure Measure, int Percent, Duration Limit)
 {
@@ -29,8 +27,8 @@ public readonly record struct Requirement(RunMeasure Measure, int Percent, Durat
         + "such as 'commands p99 <= 200ms' or 'standstill max <= 5s'";
 
     /// <summary>
-    /// Parses a requirement such as <c>commands p99 &lt;= 200ms</c>, <c>failovers max &lt;= 5s</c> or
-    /// <c>standstill max &lt;= 5s</c>. If the text is invalid, returns false and the rule that it breaks.
+    /// Parses a requirement such as <c>commands p99 &lt;= 200ms</c>, <c>failovers max &lt;= 5s</c> or <c>standstill max &lt;=
+    /// 5s</c>. If the text is invalid, returns false and an error message.
     /// </summary>
     public static bool TryParse(string? text, out Requirement requirement, out string error)
     {
@@ -80,7 +78,7 @@ public readonly record struct Requirement(RunMeasure Measure, int Percent, Durat
                 + (Measure == RunMeasure.Commands ? "no command was acknowledged" : "there was no failover");
     }
 
-    /// <summary>Returns whether there is anything that the requirement limits.</summary>
+    /// <summary>Returns whether there are any samples for the measure.</summary>
     internal bool HasMeasured(RunTimes times) => Measure switch
     {
         RunMeasure.Commands => times.Commands.Count > 0,

@@ -3,26 +3,25 @@ using System.Globalization;
 namespace RaftSim.Simulation.Timing;
 
 /// <summary>
-/// How long callers waited and how long failovers took, in one run or in many, in virtual time. The measurement lasts
-/// from the start to the end of the faults. The time in which a world recovers for the liveness checks does not count.
+/// Command latency, failover duration and unavailability in virtual time, for one run or many. Measured from the start until
+/// fault injection ends. The recovery phase for the liveness checks is excluded.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RunTimes
 {
     /// <summary>
-    /// The times from the request of a command to its acknowledgement. Commands that were never acknowledged are not
-    /// included.
+    /// Command latency, from request to acknowledgement. Commands that were never acknowledged are not included.
     /// </summary>
     public Spans Commands { get; } = new();
 
     /// <summary>
-    /// The times of failovers. Each lasts from the last moment in which a majority of the voters, including the leader
-    /// itself, heard the leader, to the first entry that a later leader committed in its own term. The first leader of
-    /// a world has none.
+    /// Failover durations. Each lasts from the last moment at which a majority of the voters, including the leader itself, had
+    /// heard from the leader, until a later leader commits the first entry of its own term. A world's first election does not
+    /// count.
     /// </summary>
     public Spans Failovers { get; } = new();
 
-    /// <summary>The longest time in which nothing was committed although a caller was waiting for a command.</summary>
+    /// <summary>The longest unavailability: a period without a commit while a client was waiting for a command.</summary>
     public Duration Standstill { get; private set; }
 
     /// <summary>Adds the times of other runs.</summary>

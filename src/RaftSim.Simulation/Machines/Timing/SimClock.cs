@@ -1,17 +1,17 @@
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// The clock of one incarnation of a server. It starts at a random origin, so that the mistake shows if its time is
-/// stored or sent. It may run fast or slow.
+/// The monotonic clock of one incarnation of a server. It starts at a random origin, which exposes bugs that persist or send
+/// its readings. It may drift.
 /// </summary>
-/// <param name="StartedAt">When the clock started, in nanoseconds of the world.</param>
-/// <param name="Origin">What the clock showed at its start.</param>
-/// <param name="DriftPpm">How many millionths the clock runs too fast; negative if it runs too slow.</param>
+/// <param name="StartedAt">When the clock started, in nanoseconds of world time.</param>
+/// <param name="Origin">The clock's initial reading.</param>
+/// <param name="DriftPpm">The drift in parts per million; positive if the clock runs fast.</param>
 internal readonly record struct SimClock(long StartedAt, long Origin, int DriftPpm)
 {
     private const int Million = 1_000_000;
 
-    /// <summary>Returns what the clock shows at a moment of the world.</summary>
+    /// <summary>Returns the clock's reading at a world time.</summary>
     public MonoTime At(long world)
     {
         long elapsed = world - StartedAt;
@@ -20,11 +20,11 @@ internal readonly record struct SimClock(long StartedAt, long Origin, int DriftP
             return new(Origin + elapsed);
         }
 
-        // Calculates the millions and the rest separately. The result is the same, and 64 bits are enough.
+        // Scales the quotient and the remainder separately. The result is the same, without overflowing 64 bits.
         return new(Origin + elapsed + (elapsed / Million * DriftPpm) + (elapsed % Million * DriftPpm / Million));
     }
 
-    /// <summary>Returns the first moment of the world at which the clock shows <paramref name="time"/> or more.</summary>
+    /// <summary>Returns the earliest world time at which the clock reads <paramref name="time"/> or more.</summary>
     public long WhenShows(MonoTime time)
     {
         if (time == MonoTime.Never)

@@ -4,8 +4,8 @@ using System.Numerics;
 namespace RaftSim.Simulation.Timing;
 
 /// <summary>
-/// Counts durations in buckets that are a 64th of their value wide. So a percentile is at most 1.6 % too high, however
-/// many durations there are. Not thread-safe.
+/// A latency histogram with log-linear buckets, each 1/64 of its value wide. A percentile is therefore at most 1.6 % too high,
+/// regardless of the sample count. Not thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Spans
@@ -37,7 +37,7 @@ public sealed class Spans
         Max = span > Max ? span : Max;
     }
 
-    /// <summary>Adds all durations of another instance.</summary>
+    /// <summary>Merges another histogram into this one.</summary>
     public void Add(Spans others)
     {
         ArgumentNullException.ThrowIfNull(others);
@@ -56,8 +56,8 @@ public sealed class Spans
     }
 
     /// <summary>
-    /// Returns the duration that <paramref name="percent"/> of 100 durations do not exceed; zero if nothing was added.
-    /// Throws <see cref="ArgumentOutOfRangeException"/> unless <paramref name="percent"/> is 1 to 100.
+    /// Returns the given percentile; zero if nothing was added. Throws <see cref="ArgumentOutOfRangeException"/> unless
+    /// <paramref name="percent"/> is 1 to 100.
     /// </summary>
     public Duration Percentile(int percent)
     {
@@ -97,8 +97,8 @@ public sealed class Spans
     }
 
     /// <summary>
-    /// Creates an instance from the values of <see cref="Buckets"/> and <see cref="Max"/>; returns null if they do not
-    /// fit together.
+    /// Creates an instance from the values of <see cref="Buckets"/> and <see cref="Max"/>; returns null if they are
+    /// inconsistent.
     /// </summary>
     internal static Spans? Of(SortedDictionary<int, long> buckets, Duration max)
     {

@@ -80,7 +80,7 @@ internal sealed class TimeKeeper(SimWorld world) : IChecker
             return;
         }
 
-        // If no other caller is waiting any more, another standstill begins.
+        // If no other client is still waiting, a new unavailability period starts.
         ServerRequest? first = FirstOpen();
         if (_waitingSince is null || first is null || ReferenceEquals(first, request))
         {
@@ -131,7 +131,7 @@ internal sealed class TimeKeeper(SimWorld world) : IChecker
         }
     }
 
-    // Returns the first command that a caller is still waiting for.
+    // Returns the first command that a client is still waiting for.
     private ServerRequest? FirstOpen()
     {
         IReadOnlyList<SimRequest> requests = world.Requests;
@@ -145,7 +145,7 @@ internal sealed class TimeKeeper(SimWorld world) : IChecker
         return _firstOpen < requests.Count ? requests[_firstOpen].Request : null;
     }
 
-    // Returns the last time at which a majority of the voters had heard a leader.
+    // Returns the last time at which a majority of the voters had heard from a leader.
     private Duration LastMajority(in ServerObservation elected)
     {
         List<Duration> heard = [];

@@ -11,20 +11,20 @@ internal enum SimEventKind : byte
     /// <summary>A disk operation completes; the slot holds its number.</summary>
     Disk = 2,
 
-    /// <summary>The state machine has completed a batch of jobs or, with a slot, a query beside them.</summary>
+    /// <summary>The state machine has completed a batch of jobs or, with a slot, a concurrent query.</summary>
     Applied = 3,
 
-    /// <summary>A server's deadline may have come.</summary>
+    /// <summary>A server's deadline may have been reached.</summary>
     Deadline = 4,
 
-    /// <summary>A server can handle what waits in its inbox.</summary>
+    /// <summary>A server can resume processing its inbox.</summary>
     Resume = 5,
 
     /// <summary>The next operation of the workload is due.</summary>
     Workload = 6,
 
     /// <summary>
-    /// The next fault of a kind is due. The slot is the kind or, if only selected decisions take place, the position of
+    /// The next fault of a kind is due. The slot is the fault kind or, if only selected decisions are replayed, the index of
     /// one.
     /// </summary>
     Fault = 7,
@@ -32,24 +32,22 @@ internal enum SimEventKind : byte
     /// <summary>A scheduled action of a fault is due, such as its end; the slot identifies it.</summary>
     FaultEnd = 8,
 
-    /// <summary>A server that crashed at a chosen point starts again.</summary>
+    /// <summary>A server that crashed at a chosen point restarts.</summary>
     Restart = 9,
 
     /// <summary>A server is refused a connection; the slot is the number of the other server.</summary>
     Refused = 10,
 
-    /// <summary>The leader's job does its next step, on all servers.</summary>
+    /// <summary>The leader-only job runs its next step, on all servers.</summary>
     Job = 11,
 
-    /// <summary>A timer of a caller or of a server's host; the slot holds its action.</summary>
+    /// <summary>A timer of a client or of a server's host; the slot holds its action.</summary>
     Caller = 12,
 }
 
 /// <summary>A future event.</summary>
 /// <param name="Time">Nanoseconds since the start of the world.</param>
-/// <param name="Sequence">
-/// The number of the event. Of two events at the same time, the one that was scheduled first comes first.
-/// </param>
+/// <param name="Sequence">The tie-breaker: of two events at the same time, the one that was scheduled first runs first.</param>
 /// <param name="Kind">The kind of the event.</param>
 /// <param name="Server">The server that the event is for.</param>
 /// <param name="Incarnation">The incarnation of that server; 0 if it does not matter.</param>
@@ -57,7 +55,7 @@ internal enum SimEventKind : byte
 internal readonly record struct SimEvent(
     long Time, ulong Sequence, SimEventKind Kind, int Server, int Incarnation, int Slot);
 
-/// <summary>Virtual time, and the events that are scheduled in it.</summary>
+/// <summary>The virtual clock and the event queue.</summary>
 internal sealed class Timeline
 {
     private readonly PriorityQueue<SimEvent, Due> _queue = new();
@@ -66,7 +64,7 @@ internal sealed class Timeline
     /// <summary>Nanoseconds since the start of the world.</summary>
     public long Now { get; private set; }
 
-    /// <summary>Schedules an event; a time that has passed means now.</summary>
+    /// <summary>Schedules an event; a time in the past means now.</summary>
     public void Schedule(long time, SimEventKind kind, int server = 0, int incarnation = 0, int slot = 0) =>
         Add(new SimEvent(Math.Max(time, Now), ++_sequence, kind, server, incarnation, slot));
 

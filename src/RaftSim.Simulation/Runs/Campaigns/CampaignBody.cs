@@ -4,7 +4,7 @@ using RaftSim.Simulation.Timing;
 
 namespace RaftSim.Simulation.Campaigns;
 
-/// <summary>A <see cref="CampaignRecord"/> in its file format.</summary>
+/// <summary>The JSON form of a <see cref="CampaignRecord"/>. The property names are the file format.</summary>
 internal sealed record CampaignBody
 {
     private const int CurrentFormat = 1;
@@ -144,7 +144,7 @@ internal sealed record CampaignBody
     }
 }
 
-/// <summary><see cref="Spans"/> in their file format.</summary>
+/// <summary>The JSON form of a latency histogram (<see cref="Spans"/>).</summary>
 internal sealed record SpansBody(long MaxNanos, SortedDictionary<int, long> Buckets)
 {
     public static SpansBody Of(Spans spans) => new(spans.Max.Nanos, spans.Buckets());
@@ -157,7 +157,7 @@ internal sealed record SpansBody(long MaxNanos, SortedDictionary<int, long> Buck
     }
 }
 
-/// <summary>A <see cref="CampaignFailure"/> as it is in a file.</summary>
+/// <summary>The JSON form of a <see cref="CampaignFailure"/>.</summary>
 internal sealed record FailureBody(ulong Seed, string Checker, long TimeNanos, string Explanation, string Replay)
 {
     public static FailureBody Of(CampaignFailure failure) =>

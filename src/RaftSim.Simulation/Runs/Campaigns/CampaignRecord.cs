@@ -5,8 +5,8 @@ using System.Text.Json.Serialization;
 namespace RaftSim.Simulation.Campaigns;
 
 /// <summary>
-/// The results of a part of a campaign, with its seeds and the settings of its worlds. Parts from several machines can
-/// be joined; the result is the same as if one machine had run all seeds. Not thread-safe.
+/// The results of one shard of a campaign, with its seeds and world settings. Shards from several machines can be merged; the
+/// result is the same as if one machine had run all seeds. Not thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CampaignRecord
@@ -14,19 +14,19 @@ public sealed class CampaignRecord
     /// <summary>The version of the program that ran the seeds.</summary>
     public required string Program { get; init; }
 
-    /// <summary>The number of servers of each world; <see langword="null"/>: by its seed.</summary>
+    /// <summary>The number of servers of each world; <see langword="null"/> if drawn from the seed.</summary>
     public int? Servers { get; init; }
 
-    /// <summary>The number of redundancy zones; <see langword="null"/>: by its seed.</summary>
+    /// <summary>The number of redundancy zones; <see langword="null"/> if drawn from the seed.</summary>
     public int? Zones { get; init; }
 
-    /// <summary>How long faults struck in each world.</summary>
+    /// <summary>How long faults were injected in each world.</summary>
     public required Duration Duration { get; init; }
 
-    /// <summary>The faults that could strike.</summary>
+    /// <summary>The faults that could be injected.</summary>
     public required FaultPlan Faults { get; init; }
 
-    /// <summary>Whether the worlds kept variables.</summary>
+    /// <summary>Whether the worlds ran with <c>--variables</c>.</summary>
     internal bool HasVariables { get; init; }
 
     /// <summary>The seeds that have run.</summary>
@@ -37,7 +37,7 @@ public sealed class CampaignRecord
     /// </summary>
     public SeedSet Requested { get; } = new();
 
-    /// <summary>The requested seeds that have not run to their end.</summary>
+    /// <summary>The requested seeds that have not run to completion.</summary>
     public SeedSet Missing => Requested.Without(Seeds);
 
     /// <summary>The combined results.</summary>
@@ -56,7 +56,7 @@ public sealed class CampaignRecord
     }
 
     /// <summary>
-    /// Adds another part. Returns false with a reason, and changes nothing, if a seed is in both parts, or if their
+    /// Merges another shard. Returns false with a reason, and changes nothing, if a seed is in both shards, or if their
     /// settings or program versions differ.
     /// </summary>
     public bool TryAdd(CampaignRecord part, out string error)
@@ -90,7 +90,7 @@ public sealed class CampaignRecord
             Seeds.TryAdd(first, last);
         }
 
-        // Every part of a campaign names all its seeds.
+        // Every shard lists all requested seeds of the campaign, so these ranges may overlap.
         foreach ((ulong first, ulong last) in part.Requested.Without(Requested).Ranges)
         {
             Requested.TryAdd(first, last);

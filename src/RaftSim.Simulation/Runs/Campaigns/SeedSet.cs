@@ -60,7 +60,7 @@ public sealed class SeedSet
         SeedSet left = new();
         foreach ((ulong first, ulong last) in _ranges)
         {
-            // The largest seed has no successor of its type.
+            // UInt128, because the successor of the largest seed overflows ulong.
             UInt128 next = first;
             foreach ((ulong from, ulong to) in other._ranges.Where(range => range.Last >= first && range.First <= last))
             {
@@ -81,7 +81,7 @@ public sealed class SeedSet
         return left;
     }
 
-    /// <summary>Returns the ranges in the form of the command line, such as <c>1..250, 501..750</c>.</summary>
+    /// <summary>Returns the ranges in command-line syntax, such as <c>1..250, 501..750</c>.</summary>
     public override string ToString() => string.Join(", ", _ranges.Select(Describe));
 
     internal static string Describe((ulong First, ulong Last) range) =>

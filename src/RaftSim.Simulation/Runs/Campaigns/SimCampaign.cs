@@ -5,8 +5,8 @@ using RaftSim.Simulation.Timing;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// The combined results of many worlds: whether a rule was violated in any of them, which faults struck, which states
-/// were reached, and how long things took. The order of the results makes no difference. Not thread-safe.
+/// The aggregated results of many worlds: invariant violations, injected faults, reached states and latencies. The order in
+/// which results are added makes no difference. Not thread-safe.
 /// </summary>
 public sealed class SimCampaign
 {
@@ -18,7 +18,7 @@ public sealed class SimCampaign
     public ulong Worlds { get; private set; }
 
     /// <summary>
-    /// The number of worlds that did not have to recover, because more disks were lost than a cluster can do without.
+    /// The number of worlds that were not required to recover, because they lost more disks than the cluster tolerates.
     /// </summary>
     public ulong Unrecoverable { get; private set; }
 
@@ -31,7 +31,7 @@ public sealed class SimCampaign
     /// <summary>How often each kind of fault occurred.</summary>
     public FaultCounts Faults { get; } = new();
 
-    /// <summary>How long callers waited and how long failovers took.</summary>
+    /// <summary>Command latency, failover duration and unavailability.</summary>
     public RunTimes Times { get; } = new();
 
     /// <summary>The states of the catalogue that at least one world has reached.</summary>
@@ -41,8 +41,8 @@ public sealed class SimCampaign
     public IReadOnlyDictionary<string, ulong> Sometimes => _sometimes;
 
     /// <summary>
-    /// The number of worlds in which each checker has compared something that could have been wrong; 0 for checkers
-    /// that never did.
+    /// Per-checker coverage: the number of worlds in which each checker made a non-vacuous check; 0 for checkers that never
+    /// did.
     /// </summary>
     public IReadOnlyDictionary<string, ulong> Judged => _judged;
 
@@ -140,8 +140,8 @@ public sealed class SimCampaign
     }
 
     /// <summary>
-    /// Returns which of these states of your own no world has reached. A campaign that never reached a state has shown
-    /// nothing about it.
+    /// Returns which of these custom states no world has reached. A campaign that never reached a state has shown nothing about
+    /// it.
     /// </summary>
     public IReadOnlyList<string> NeverReached(params IEnumerable<string> names) =>
         [.. names.Where(name => !_sometimes.ContainsKey(name))];
@@ -154,11 +154,11 @@ public sealed class SimCampaign
         }
     }
 
-    /// <summary>Returns which of these kinds of faults have struck in no world.</summary>
+    /// <summary>Returns which of these kinds of faults were not injected in any world.</summary>
     public IReadOnlyList<FaultKind> NeverStruck(params IEnumerable<FaultKind> kinds) =>
         [.. kinds.Where(kind => Faults[kind] == 0)];
 
-    /// <summary>A few human-readable lines: the number of worlds, how long things took, and the faults.</summary>
+    /// <summary>A few human-readable lines: the number of worlds, the latencies, and the faults.</summary>
     public override string ToString() => string.Create(CultureInfo.InvariantCulture,
         $"{Worlds} {(Worlds == 1 ? "world" : "worlds")}, {Failures.Count} failed, {Simulated.Rounded()} of virtual time\n"
         + $"{Times}\nfaults: {Faults.Describe([])}");

@@ -4,10 +4,9 @@ using RaftSim.Storage;
 namespace RaftSim.Simulation.Crashes;
 
 /// <summary>
-/// Runs a short script again and again, and crashes one server at another operation of its disk each time. This covers
-/// every operation that takes place during the script, crashes before and after it, every kind of data loss, and a
-/// failure of the operation. After the script all must be well, as after <see cref="SimWorld.Run"/>: the cluster
-/// recovers, and the logs agree.
+/// Exhaustive crash-point testing: reruns a short script, crashing one server at a different disk operation each time. It
+/// covers every operation during the script, with a crash before and after it, every kind of data loss, and a failure of the
+/// operation. After the script, as after <see cref="SimWorld.Run"/>, the cluster must recover and the logs must agree.
 /// </summary>
 public sealed class CrashEnumeration
 {
@@ -19,15 +18,13 @@ public sealed class CrashEnumeration
     private readonly List<CrashPoint> _points = [];
     private readonly SortedDictionary<(int Server, long Number), string> _operations = [];
 
-    /// <summary>
-    /// Runs the script once without a crash to find all points. Exceptions from the script are passed on.
-    /// </summary>
+    /// <summary>Runs the script once without a crash to find all points. Exceptions from the script propagate.</summary>
     /// <param name="make">
     /// Creates the same world each time. It may already let the world run; that part is not enumerated.
     /// </param>
     /// <param name="script">
-    /// The actions in the world. The script must cope with the crash of any one server: it repeats requests that are
-    /// lost, and waits for what takes longer. An exception from the script counts as a failure.
+    /// The actions in the world. The script must cope with the crash of any one server: it must retry lost requests and
+    /// tolerate delays. An exception from the script counts as a failure.
     /// </param>
     public CrashEnumeration(Func<SimWorld> make, Action<SimWorld> script)
     {
@@ -55,7 +52,7 @@ public sealed class CrashEnumeration
     /// <param name="progress">
     /// Called with the number of points that are done and their total number. Default: no callback.
     /// </param>
-#pragma warning disable RS0027 // Run() plays every point, Run(point) one: a call is never ambiguous.
+#pragma warning disable RS0027 // Run() runs every point, Run(point) one: a call is never ambiguous.
     public CrashFailure? Run(Action<int, int>? progress = null)
 #pragma warning restore RS0027
     {
@@ -72,7 +69,7 @@ public sealed class CrashEnumeration
         return null;
     }
 
-    /// <summary>Runs the script for one point; returns <see langword="null"/> if all is well.</summary>
+    /// <summary>Runs the script for one point; returns <see langword="null"/> if it passes.</summary>
     public CrashFailure? Run(CrashPoint point)
     {
         SimWorld world = _make();

@@ -1,9 +1,7 @@
 namespace RaftSim.Simulation.Crashes;
 
-/// <summary>A point of an enumeration at which something went wrong.</summary>
-/// <param name="Point">
-/// Where the server crashed; <see cref="CrashEnumeration.Run(CrashPoint)"/> repeats only this point.
-/// </param>
+/// <summary>A crash point at which the enumeration failed.</summary>
+/// <param name="Point">Where the server crashed; <see cref="CrashEnumeration.Run(CrashPoint)"/> reruns only this point.</param>
 /// <param name="Operation">A description of the disk operation at this point.</param>
 /// <param name="Cause">The violation, or the exception from the script.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]

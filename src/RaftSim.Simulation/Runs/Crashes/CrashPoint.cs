@@ -6,20 +6,20 @@ namespace RaftSim.Simulation.Crashes;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum CrashMoment : byte
 {
-    /// <summary>The server crashes before the operation, which is not carried out.</summary>
+    /// <summary>The server crashes before the operation, which is not executed.</summary>
     Before,
 
-    /// <summary>The operation is carried out, but the server crashes before it learns of that.</summary>
+    /// <summary>The operation is executed, but the server crashes before it receives the completion.</summary>
     After,
 
     /// <summary>
-    /// The operation fails, and the server receives the error. A failed sync affects everything that it covers. The
-    /// server must then stop on its own, unless it can do without the operation.
+    /// The operation fails, and the server receives the error. A failed sync affects everything that it covers. The server must
+    /// then stop by itself, unless it can continue without the operation.
     /// </summary>
     Failure,
 }
 
-/// <summary>A point at which a server crashes. Operations that wait after this one are not carried out.</summary>
+/// <summary>A point at which a server crashes. Operations queued behind this one are not executed.</summary>
 /// <param name="Server">The server's number in the world.</param>
 /// <param name="Operation">
 /// The number of the disk operation, counted from 1 since the start of the world, across all restarts.

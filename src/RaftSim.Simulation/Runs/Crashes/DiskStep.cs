@@ -2,7 +2,7 @@ using RaftSim.Storage;
 
 namespace RaftSim.Simulation.Crashes;
 
-/// <summary>A disk operation that took place.</summary>
+/// <summary>An executed disk operation.</summary>
 /// <param name="Server">The number of the server that the disk belongs to.</param>
 /// <param name="Number">The number of the operation, counted from 1 since the start of the world.</param>
 /// <param name="Operation">The operation.</param>

@@ -3,7 +3,7 @@ using System.Reflection;
 
 namespace RaftSim.Simulation.Recording;
 
-/// <summary>Joins the frame of the page (the files of Page, which are part of this library) with what a record holds.</summary>
+/// <summary>Renders the HTML timeline: fills the template (the embedded resources under Page) with a record's data.</summary>
 internal static class PageWriter
 {
     private const string Folder = "RaftSim.Simulation.Recording.Page.";
@@ -15,7 +15,7 @@ internal static class PageWriter
         "hit.js", "list.js", "main.js",
     ];
 
-    /// <summary>Writes one page that needs no other file, with some HTML above the timeline.</summary>
+    /// <summary>Writes one self-contained page, with optional HTML above the timeline.</summary>
     public static void Write(RunRecord record, TextWriter writer, string lead = "")
     {
         string frame = Read("timeline.html");
@@ -54,7 +54,7 @@ internal static class PageWriter
 
                 break;
             default:
-                throw new InvariantException($"the page has no place named {place}");
+                throw new InvariantException($"the page has no placeholder named {place}");
         }
     }
 

@@ -3,7 +3,7 @@ using System.Text.Unicode;
 
 namespace RaftSim.Simulation;
 
-/// <summary>Formats the bytes of commands, queries and answers for human readers.</summary>
+/// <summary>Formats the bytes of commands, queries and results for human readers.</summary>
 internal static class Readable
 {
     private const int BytesMax = 200;

@@ -8,7 +8,7 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Recording;
 
 /// <summary>
-/// Writes a record as JSON: one array for each field of all messages, changes and so on, times as steps from one to the next in
+/// Writes a record as columnar JSON: one array per field of the messages, changes and so on. Times are delta-encoded
 /// nanoseconds. Page/data.js reads it.
 /// </summary>
 internal sealed class RecordWriter(RunRecord record, Utf8JsonWriter json)
@@ -40,7 +40,7 @@ internal sealed class RecordWriter(RunRecord record, Utf8JsonWriter json)
         WriteFaults();
         WriteRequests();
 
-        // Behind all that refer to them.
+        // The string table comes last, because the sections above fill it.
         json.WriteStartArray("texts");
         _texts.ForEach(json.WriteStringValue);
         json.WriteEndArray();
@@ -74,7 +74,7 @@ internal sealed class RecordWriter(RunRecord record, Utf8JsonWriter json)
         json.WriteEndObject();
     }
 
-    // Each kind of message with the group by which it is shown or hidden.
+    // Writes each message kind with its filter group.
     private void WriteKinds()
     {
         json.WriteStartArray("kinds");
@@ -109,7 +109,7 @@ internal sealed class RecordWriter(RunRecord record, Utf8JsonWriter json)
         _ => "other",
     };
 
-    // What servers send all the time is hidden together with heartbeats.
+    // Periodic messages are filtered together with heartbeats.
     private static string GroupOf(ServerMessageKind kind) => kind switch
     {
         ServerMessageKind.SnapshotRequest or ServerMessageKind.SnapshotChunk => "snapshots",
@@ -218,7 +218,7 @@ internal sealed class RecordWriter(RunRecord record, Utf8JsonWriter json)
         json.WriteEndObject();
     }
 
-    // Texts that come again and again are there once; negative: none.
+    // Returns a string's index in the deduplicated string table; -1 for the empty string.
     private int PlaceOf(string text)
     {
         if (text.Length == 0)

@@ -1,6 +1,8 @@
 namespace RaftSim.Simulation.Recording;
 
-/// <summary>What a server is at a moment. The numbers are in the page; the first four are those of the roles.</summary>
+/// <summary>
+/// A server's state in its timeline lane. The page's scripts depend on the values; the first four equal the Raft roles.
+/// </summary>
 internal enum LaneState : byte
 {
     Follower = 0,
@@ -8,14 +10,14 @@ internal enum LaneState : byte
     Candidate = 2,
     Leader = 3,
 
-    /// <summary>It runs, and reads its disk.</summary>
+    /// <summary>The process is running and reading its disk.</summary>
     Starting = 4,
     Down = 5,
 
-    /// <summary>It has not come yet.</summary>
+    /// <summary>The server has not been provisioned yet.</summary>
     Coming = 6,
 
-    /// <summary>It was taken away for good.</summary>
+    /// <summary>The server was permanently removed.</summary>
     Gone = 7,
 }
 
@@ -32,14 +34,14 @@ internal readonly record struct LaneChange(long Time, int Server, LaneState Stat
 
     public LogIndex Durable { get; init; }
 
-    /// <summary>The number of the leader that it knows; negative: none.</summary>
+    /// <summary>The number of the server's known leader; negative for none.</summary>
     public int Leader { get; init; } = -1;
 
     /// <summary>The number of the server that it voted for in its term; negative for no vote.</summary>
     public int Vote { get; init; } = -1;
 }
 
-/// <summary>A server does nothing for a while.</summary>
+/// <summary>A process pause of a server.</summary>
 internal sealed class RecordedPause(long time, int server)
 {
     public long Time { get; } = time;
@@ -49,10 +51,10 @@ internal sealed class RecordedPause(long time, int server)
     public long Until { get; set; }
 }
 
-/// <summary>A fault that the seed has decided, from its strike to the last thing that follows from it.</summary>
+/// <summary>A fault drawn from the seed, from its injection to its last consequence.</summary>
 internal sealed class RecordedStrike(Decision decision, long time)
 {
-    // A storm of requests has no line for each request: the page shows the requests themselves.
+    // A request storm gets no annotation per request: the page shows the requests themselves.
     private const int NotesMax = 60;
 
     private int _notes;
@@ -63,10 +65,10 @@ internal sealed class RecordedStrike(Decision decision, long time)
 
     public long End { get; private set; } = time;
 
-    /// <summary>Its place in what is written.</summary>
+    /// <summary>The fault's index in the JSON output.</summary>
     public int Place { get; set; } = -1;
 
-    /// <summary>Counts one more note, at the present time; false when the maximum is exceeded.</summary>
+    /// <summary>Counts one more annotation and extends the fault to now; false when the maximum is exceeded.</summary>
     public bool Tells(long now)
     {
         End = now;
@@ -74,7 +76,7 @@ internal sealed class RecordedStrike(Decision decision, long time)
     }
 }
 
-/// <summary>Of what kind a note is. The numbers are in the page.</summary>
+/// <summary>The source of an annotation. The page's scripts depend on the values.</summary>
 internal enum NoteKind : byte
 {
     /// <summary>A fault, or something else that happens to the whole world.</summary>
@@ -84,17 +86,17 @@ internal enum NoteKind : byte
     Event = 1,
 }
 
-/// <summary>An event that the page describes in words.</summary>
+/// <summary>An event that the page shows as text.</summary>
 internal sealed record RecordedNote(long Time, NoteKind Kind, string Text)
 {
     /// <summary>The number of the server that reports it; negative for none.</summary>
     public int Server { get; init; } = -1;
 
-    /// <summary>The strike from which it follows, if any.</summary>
+    /// <summary>The fault that caused it, if any.</summary>
     public RecordedStrike? Strike { get; init; }
 }
 
-/// <summary>Finds the number of a server by the id that it has given itself.</summary>
+/// <summary>Maps self-assigned server IDs to server numbers.</summary>
 internal sealed class ServerNumbers
 {
     private readonly Lookup<ServerId, int> _numbers = new();

@@ -5,18 +5,18 @@ using RaftSim.Raft;
 
 namespace RaftSim.Simulation.Recording;
 
-/// <summary>The cluster from now on, as the leader of the newest term sees it.</summary>
-/// <param name="Time">When.</param>
+/// <summary>The cluster state from this time on, as seen by the leader of the newest term.</summary>
+/// <param name="Time">The time of the change.</param>
 /// <param name="Leader">The number of that leader; negative without a leader.</param>
 /// <param name="IsHealthy">Whether autopilot finds every server healthy.</param>
-/// <param name="Tolerance">How many voters may fail. Negative: autopilot has not looked yet, or there is no leader.</param>
+/// <param name="Tolerance">The failure tolerance. Negative if autopilot has no state yet, or there is no leader.</param>
 /// <param name="Members">
-/// The numbers of the servers in the latest configuration. Each is followed by <c>v</c> if the server has a vote, or else
+/// The numbers of the servers in the latest configuration. Each is followed by <c>v</c> if the server is a voter, or else
 /// <c>n</c>, and then by <c>!</c> if it is unhealthy: <c>0v1v2v!3n</c>.
 /// </param>
 internal readonly record struct ClusterChange(long Time, int Leader, bool IsHealthy, int Tolerance, string Members);
 
-/// <summary>From now on a server has applied the log up to this index.</summary>
+/// <summary>A change of a server's applied index.</summary>
 internal readonly record struct AppliedChange(long Time, int Server, LogIndex Index);
 
 /// <summary>Health, failure tolerance and membership over time, and how far each server has applied the log.</summary>
@@ -36,10 +36,10 @@ internal sealed class RecordedCluster
 
     public Tape<AppliedChange> Applied { get; } = new(change => change.Time);
 
-    /// <summary>How the cluster was when what is kept begins, and all that is kept.</summary>
+    /// <summary>Returns the cluster state at the start of the retained window, followed by all retained changes.</summary>
     public ClusterChange[] Kept(long from) => [_first with { Time = from }, .. Changes];
 
-    /// <summary>A server has made a step. Returns about how many bytes of the page that takes.</summary>
+    /// <summary>Records a server's step. Returns the approximate number of bytes that this adds to the page.</summary>
     public int Stepped(long now, int server, in RaftStatus status, AutopilotState? state, ServerNumbers numbers)
     {
         int bytes = 0;
@@ -71,10 +71,10 @@ internal sealed class RecordedCluster
             now, server, state.Healthy, state.FailureTolerance, MembersOf(status.Configuration, state, numbers)));
     }
 
-    /// <summary>A server does not lead any more, if it did.</summary>
+    /// <summary>Records the loss of the leader, if this server was the leader. Returns the bytes added.</summary>
     public int Stopped(long now, int server) => server == _last.Leader ? Add(new ClusterChange(now, -1, false, -1, "")) : 0;
 
-    /// <summary>Drops what was before a time. Returns how many bytes that saves.</summary>
+    /// <summary>Drops the changes before a time. Returns how many bytes that saves.</summary>
     public int DropBefore(long time)
     {
         int bytes = 0;

@@ -3,7 +3,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Recording;
 
-/// <summary>What became of a message. The numbers are in the page.</summary>
+/// <summary>The outcome of a message. The page's scripts depend on the values.</summary>
 internal enum MessageFate : byte
 {
     Arrived = 0,
@@ -11,7 +11,7 @@ internal enum MessageFate : byte
     UnderWay = 2,
 }
 
-/// <summary>A message, or a copy of one, with as much of it as people want to see.</summary>
+/// <summary>The fields of a message, or of a duplicate, that the page shows.</summary>
 internal sealed class RecordedMessage
 {
     public required long Time { get; init; }
@@ -20,7 +20,7 @@ internal sealed class RecordedMessage
 
     public required int To { get; init; }
 
-    /// <summary>A <see cref="RaftMessageKind"/>, or after all of these a <see cref="ServerMessageKind"/>.</summary>
+    /// <summary>A <see cref="RaftMessageKind"/>, or a <see cref="ServerMessageKind"/> numbered after all Raft kinds.</summary>
     public required int Kind { get; init; }
 
     /// <summary>When it arrived or was lost.</summary>
@@ -28,7 +28,7 @@ internal sealed class RecordedMessage
 
     public MessageFate Fate { get; set; }
 
-    /// <summary>Why it was lost, or that it comes again.</summary>
+    /// <summary>Why it was lost, or that it is a duplicate.</summary>
     public string Why { get; set; } = "";
 
     public Term Term { get; init; }
@@ -45,7 +45,7 @@ internal sealed class RecordedMessage
 
     public bool Reject { get; init; }
 
-    /// <summary>What it says, where it is no message of Raft.</summary>
+    /// <summary>A summary of the body, for messages other than Raft's.</summary>
     public string Text { get; init; } = "";
 }
 
@@ -58,15 +58,15 @@ internal sealed class RecordedMessages(RunRecord record)
     private RecordedMessage? _landing;
     private bool _isLanding;
 
-    /// <summary>They, by the time at which they were sent.</summary>
+    /// <summary>The messages, ordered by send time.</summary>
     public Tape<RecordedMessage> Tape { get; } = new(message => message.Time);
 
-    /// <summary>The place of a kind among all kinds.</summary>
+    /// <summary>Returns the index of a message's kind in the combined list of Raft and server message kinds.</summary>
     public static int KindOf(in Envelope envelope) => envelope.Message.Kind == ServerMessageKind.Raft
         ? (int)envelope.Message.Raft.Kind
         : _raftKinds + (int)envelope.Message.Kind - 1;
 
-    /// <summary>A message, or a copy of one, is on its way; the slot is its own until it lands.</summary>
+    /// <summary>Records that a message or a duplicate is in flight. It holds the slot until its delivery.</summary>
     public void Launched(int slot, int from, int to, in Envelope envelope)
     {
         if (slot >= _underWay.Length)
@@ -78,7 +78,8 @@ internal sealed class RecordedMessages(RunRecord record)
     }
 
     /// <summary>
-    /// A message arrives or is lost. Everything that is recorded until <see cref="Landed"/> concerns this message.
+    /// Starts the delivery of a message, which may still be lost. Every outcome recorded until <see cref="Landed"/> applies to
+    /// this message.
     /// </summary>
     public void Lands(int slot)
     {
@@ -91,7 +92,7 @@ internal sealed class RecordedMessages(RunRecord record)
         }
     }
 
-    /// <summary>It has arrived, or not.</summary>
+    /// <summary>Ends the delivery, and records whether the message was received.</summary>
     public void Landed(bool isHeard)
     {
         if (_landing is not null)
@@ -103,7 +104,7 @@ internal sealed class RecordedMessages(RunRecord record)
         _landing = null;
     }
 
-    /// <summary>Something has befallen a message: the one that lands, or one that is never under way.</summary>
+    /// <summary>Records the outcome of the message being delivered, or else of one that is lost on send.</summary>
     public void Befell(int from, int to, in Envelope envelope, string what)
     {
         RecordedMessage? befallen = _isLanding ? _landing : Add(from, to, envelope, MessageFate.Lost);
@@ -138,11 +139,11 @@ internal sealed class RecordedMessages(RunRecord record)
     private static string Gist(object? body) => body switch
     {
         ForwardedRequest forwarded => $"request of term {forwarded.Term} {Tracer.Gist(forwarded.Request)}",
-        ForwardedReply reply => $"answer of term {reply.Term}: {RequestWords.Gist(reply.Reply)}",
+        ForwardedReply reply => $"reply of term {reply.Term}: {RequestWords.Gist(reply.Reply)}",
         SnapshotRequest asked => $"chunk {asked.Chunk} of the snapshot to {asked.Last.Index}@{asked.Last.Term}",
         SnapshotChunk { Bytes.Length: 0 } => "that snapshot does not exist",
         SnapshotChunk chunk => $"chunk {chunk.Number} of {chunk.Chunks}, {chunk.Bytes.Length} bytes",
-        Announcement announcement => announcement.WantsAnswer ? "requests an answer" : "",
+        Announcement announcement => announcement.WantsAnswer ? "requests a response" : "",
         StatsRequest stats => $"round {stats.Round}",
         StatsReply stats => $"round {stats.Round}",
         _ => "",

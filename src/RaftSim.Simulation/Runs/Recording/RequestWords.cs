@@ -2,32 +2,32 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Recording;
 
-/// <summary>What became of a request. The numbers are in the page.</summary>
+/// <summary>The outcome of a request. The page's scripts depend on the values.</summary>
 internal enum RequestOutcome : byte
 {
-    /// <summary>No answer yet.</summary>
+    /// <summary>No reply yet.</summary>
     Open = 0,
 
     /// <summary>A command was acknowledged.</summary>
     Acknowledged = 1,
 
-    /// <summary>Something else was answered.</summary>
+    /// <summary>A request other than a command succeeded.</summary>
     Answered = 2,
 
-    /// <summary>Nothing was done.</summary>
+    /// <summary>The request failed without any effect.</summary>
     Refused = 3,
 
-    /// <summary>It may have been done.</summary>
+    /// <summary>The request may or may not have taken effect.</summary>
     Unknown = 4,
 
-    /// <summary>The server stopped before it answered.</summary>
+    /// <summary>The server stopped before it replied.</summary>
     Lost = 5,
 }
 
-/// <summary>Requests and their answers in a few words.</summary>
+/// <summary>Classifies and summarizes requests and replies for the timeline page.</summary>
 internal static class RequestWords
 {
-    /// <summary>What became of a request.</summary>
+    /// <summary>Returns the outcome of a request.</summary>
     public static RequestOutcome OutcomeOf(SimRequest request) => request.Reply switch
     {
         null => request.IsLost ? RequestOutcome.Lost : RequestOutcome.Open,
@@ -37,7 +37,7 @@ internal static class RequestWords
         _ => RequestOutcome.Answered,
     };
 
-    /// <summary>An answer in a few words.</summary>
+    /// <summary>Returns a short summary of a reply.</summary>
     public static string Gist(ServerReply reply) => reply switch
     {
         CommandReply command => $"applied at {command.Index}",

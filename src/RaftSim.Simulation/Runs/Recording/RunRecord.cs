@@ -6,23 +6,22 @@ using RaftSim.Simulation.Recording;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// Records what happens in a world, for a page that shows it on a time line: <see cref="SimWorld.Record"/>. The record
-/// contains roles, messages and their fate, faults, requests and server events. It does not change the run. If a run is
-/// so long that the page would be too large, the beginning is left out.
+/// Records a world's run for the HTML timeline page: <see cref="SimWorld.Record"/>. The record contains roles, messages and
+/// their outcomes, faults, requests and server events. Recording does not affect the run. If the page would be too large, the
+/// oldest events are dropped.
 /// </summary>
 public sealed class RunRecord
 {
     /// <summary>The default for the approximate maximum size of a page, in bytes: 50 MB.</summary>
     public const long BytesMaxDefault = 50_000_000;
 
-    // The approximate size of each item in the page. The texts of messages are mostly the same few, and each is stored
-    // once.
+    // The approximate size of each item in the page. Message strings mostly repeat, and each is stored once.
     private const int MessageBytes = 50;
     private const int ChangeBytes = 44;
     private const int NoteBytes = 24;
     private const int RequestBytes = 44;
 
-    // Each time that the record is too large, one part in this many is dropped.
+    // Whenever the record exceeds its size limit, the oldest 1/DropDivisor of it is dropped.
     private const int PartLeftOut = 8;
 
     private readonly long _bytesMax;
@@ -30,7 +29,9 @@ public sealed class RunRecord
     private long _bytes;
 
     /// <summary>Creates an empty record.</summary>
-    /// <param name="bytesMax">The approximate maximum size of the page, in bytes, without its frame. Above 0.</param>
+    /// <param name="bytesMax">
+    /// The approximate maximum size of the page, in bytes, excluding the HTML template. Must be positive.
+    /// </param>
     public RunRecord(long bytesMax = BytesMaxDefault)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(bytesMax, 1);
@@ -38,15 +39,15 @@ public sealed class RunRecord
         Messages = new RecordedMessages(this);
     }
 
-    /// <summary>The beginning of the part that is kept, since the start of the world; zero if everything is kept.</summary>
+    /// <summary>The start of the retained window, relative to the start of the world; zero if nothing was dropped.</summary>
     public Duration KeptFrom { get; private set; }
 
     /// <summary>
-    /// The result that the page shows, if it says more than the world knows. Default: <see cref="SimWorld.Result"/>.
+    /// The result that the page shows, if it has more detail than the world's. Default: <see cref="SimWorld.Result"/>.
     /// </summary>
     public SimulationResult? Result { get; set; }
 
-    /// <summary>False if the run was cancelled, which the page then says. Default: true.</summary>
+    /// <summary>False if the run was cancelled, which the page then indicates. Default: true.</summary>
     public bool IsWhole { get; set; } = true;
 
     internal RecordedMessages Messages { get; }
@@ -59,17 +60,17 @@ public sealed class RunRecord
 
     internal Tape<RecordedNote> Notes { get; } = new(note => note.Time);
 
-    /// <summary>The servers and their ids, as far as these were announced.</summary>
+    /// <summary>The server IDs observed so far, with their server numbers.</summary>
     internal ServerNumbers Numbers { get; } = new();
 
     internal Tape<SimRequest> Requests { get; } = new(request => request.AskedAt.Nanos);
 
     internal RecordedCluster Cluster { get; } = new();
 
-    /// <summary>The status of each server at the beginning of the part that is kept.</summary>
+    /// <summary>The status of each server at the start of the retained window.</summary>
     internal LaneChange[] First { get; private set; } = [];
 
-    /// <summary>When all faults were ended; null if they were not.</summary>
+    /// <summary>When all faults were healed; null if they were not.</summary>
     internal long? SettledAt { get; private set; }
 
     internal SimWorld World =>
@@ -116,7 +117,7 @@ public sealed class RunRecord
     }
 
     /// <summary>
-    /// Records a step of a running server. The lane of the server does not contain everything that has changed.
+    /// Records a step of a running server. This captures the cluster-level changes that the server's lane omits.
     /// </summary>
     internal void Stepped(SimServer server)
     {
@@ -126,10 +127,10 @@ public sealed class RunRecord
         }
     }
 
-    /// <summary>Adds a copy of a server's data to the servers that were there from the beginning.</summary>
+    /// <summary>Adds a lane for a cloned server (a copy of a server's data) to the initial lanes.</summary>
     internal void Joined(int copy) => First = [.. First, new LaneChange(KeptFrom.Nanos, copy, LaneState.Coming)];
 
-    /// <summary>Records that a server starts, stops, or is gone for good.</summary>
+    /// <summary>Records that a server starts, stops, or is permanently removed.</summary>
     internal void Became(int server, LaneState state)
     {
         Resumed(server);
@@ -143,7 +144,7 @@ public sealed class RunRecord
         Spend(NoteBytes);
     }
 
-    /// <summary>Cuts the remaining pauses of a server short, because the server stops or peace comes.</summary>
+    /// <summary>Ends a server's active pauses early, because the server stops or fault injection ends.</summary>
     internal void Resumed(int server)
     {
         foreach (RecordedPause pause in Pauses)
@@ -248,7 +249,8 @@ public sealed class RunRecord
         }
     }
 
-    // Drops the oldest part of the most numerous items, and everything else from that time.
+    // Picks a cutoff time from the oldest part of the messages or lane changes, whichever are more, and drops all earlier
+    // items.
     private void LeaveOut()
     {
         long time = Messages.Tape.Count > Changes.Count

@@ -2,8 +2,8 @@ using System.Collections;
 
 namespace RaftSim.Simulation.Recording;
 
-/// <summary>Items in the order of their time; the oldest can be dropped.</summary>
-/// <typeparam name="T">What they are.</typeparam>
+/// <summary>A time-ordered list whose oldest items can be dropped.</summary>
+/// <typeparam name="T">The item type.</typeparam>
 internal sealed class Tape<T>(Func<T, long> timeOf) : IReadOnlyCollection<T>
 {
     private const int Shrinks = 1024;
@@ -16,9 +16,7 @@ internal sealed class Tape<T>(Func<T, long> timeOf) : IReadOnlyCollection<T>
 
     public void Add(in T item) => _items.Add(item);
 
-    /// <summary>
-    /// The time of the item at an index; after the end that of the last item, and 0 if the tape is empty.
-    /// </summary>
+    /// <summary>The time of the item at an index; after the end that of the last item, and 0 if there are no items.</summary>
     public long TimeAt(int place) => Count == 0 ? 0 : timeOf(_items[_first + Math.Min(place, Count - 1)]);
 
     /// <summary>Drops the items before a time, up to the first one that is not before it.</summary>

@@ -3,9 +3,9 @@ using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation.Services;
 
-/// <summary>Records the commands that a world applies, and shows each of them to the user's invariants.</summary>
+/// <summary>Records the commands that a world applies, and checks each against the user's invariants.</summary>
 /// <param name="world">The world.</param>
-/// <param name="requests">The number of the request for each command.</param>
+/// <param name="requests">The request number of each command.</param>
 /// <param name="invariants">The invariants.</param>
 internal sealed class ServiceHistory(
     SimWorld world, Lookup<CommandId, ulong> requests, IReadOnlyList<ServiceInvariant> invariants) : IChecker

@@ -2,17 +2,17 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Services;
 
-/// <summary>Judges the commands of one world by a rule of the user.</summary>
-/// <param name="name">The name of the rule.</param>
+/// <summary>Checks the commands of one world against a user-defined invariant.</summary>
+/// <param name="name">The name of the invariant.</param>
 internal abstract class ServiceInvariant(string name)
 {
-    /// <summary>The name of the rule.</summary>
+    /// <summary>The name of the invariant.</summary>
     public string Name => name;
 
-    /// <summary>Whether the rule was applied to anything.</summary>
+    /// <summary>Whether the invariant was evaluated at least once.</summary>
     public bool HasJudged { get; protected set; }
 
-    /// <summary>Handles a command that a server has just applied. Returns how it breaks the rule, or null.</summary>
+    /// <summary>Checks a command that a server has just applied. Returns a description of the violation, or null.</summary>
     /// <param name="server">The number of the server.</param>
     /// <param name="machine">Its state machine.</param>
     /// <param name="command">The command.</param>
@@ -20,7 +20,7 @@ internal abstract class ServiceInvariant(string name)
     public abstract string? Breach(int server, IStateMachine machine, SimCommand command, bool isFirst);
 }
 
-/// <summary>A rule for the state of every server after every command.</summary>
+/// <summary>An invariant on the state of every server after every command.</summary>
 /// <typeparam name="TMachine">The state machines that it applies to.</typeparam>
 internal sealed class StateInvariant<TMachine>(string name, Func<TMachine, AppliedEntry, bool> holds) : ServiceInvariant(name)
 {
@@ -34,7 +34,7 @@ internal sealed class StateInvariant<TMachine>(string name, Func<TMachine, Appli
     }
 }
 
-/// <summary>A rule for every two successive commands with the same key.</summary>
+/// <summary>An invariant on each pair of successive commands with the same key.</summary>
 internal sealed class OrderInvariant(string name, Func<SimCommand, string?> keyOf, Func<SimCommand, SimCommand, bool> holds)
     : ServiceInvariant(name)
 {

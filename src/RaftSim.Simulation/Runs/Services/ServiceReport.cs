@@ -3,7 +3,7 @@ using RaftSim.Simulation.Shrinking;
 
 namespace RaftSim.Simulation.Services;
 
-/// <summary>Describes the failure of a service for its author.</summary>
+/// <summary>Formats the failure report of a service test.</summary>
 internal static class ServiceReport
 {
     private const int LinesMax = 40;
@@ -11,7 +11,7 @@ internal static class ServiceReport
     /// <summary>Returns the exception for a failed run.</summary>
     /// <param name="result">The result of the run.</param>
     /// <param name="commands">The commands that it applied.</param>
-    /// <param name="left">How it was shrunk; null if its seed did not fail again.</param>
+    /// <param name="left">The shrunk run; null if its seed did not fail again.</param>
     public static SimulationFailedException Of(SimulationResult result, IReadOnlyList<SimCommand> commands, ShrunkRun? left)
     {
         List<string> lines =

@@ -5,8 +5,8 @@ using RaftSim.Simulation.Shrinking;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// Tests a state machine of your own in many simulated clusters, against your invariants and the built-in checkers of what
-/// it and its callers can see. A test is immutable, so several threads can run different seeds of it.
+/// Tests a custom state machine in many simulated clusters, against your invariants and the built-in checkers for behaviour
+/// visible to it and its clients. A test is immutable, so several threads can run different seeds of it.
 /// </summary>
 /// <typeparam name="TMachine">The type of the state machine.</typeparam>
 public sealed class ServiceTest<TMachine>
@@ -18,7 +18,7 @@ public sealed class ServiceTest<TMachine>
 
     /// <summary>Creates a test without invariants.</summary>
     /// <param name="machine">Creates a new, empty state machine.</param>
-    /// <param name="workload">Makes its commands and queries: <see cref="Workload.Of"/>.</param>
+    /// <param name="workload">Generates its commands and queries: <see cref="Workload.Of"/>.</param>
     public ServiceTest(Func<TMachine> machine, Workload workload)
     {
         ArgumentNullException.ThrowIfNull(machine);
@@ -36,16 +36,16 @@ public sealed class ServiceTest<TMachine>
     public Func<SimOptions, SimOptions> Adjust { get; init; } = static options => options;
 
     /// <summary>Returns this test with an invariant for every <typeparamref name="TMachine"/> after every command.</summary>
-    /// <param name="name">The name under which the run fails.</param>
+    /// <param name="name">The name reported for a violation.</param>
     /// <param name="holds">Gets the state machine and the entry that it has just applied. It must change nothing.</param>
     public ServiceTest<TMachine> Always(string name, Func<TMachine, AppliedEntry, bool> holds) => Always<TMachine>(name, holds);
 
     /// <summary>
-    /// The same for the servers whose state machine has a type: that of <see cref="SimOptions.UpgradedStateMachine"/>, or one
-    /// that both versions share.
+    /// Returns this test with an invariant for the state machines of a given type: that of
+    /// <see cref="SimOptions.UpgradedStateMachine"/>, or one that both versions share.
     /// </summary>
     /// <typeparam name="TVersion">The class or interface.</typeparam>
-    /// <param name="name">The name under which the run fails.</param>
+    /// <param name="name">The name reported for a violation.</param>
     /// <param name="holds">Gets the state machine and the entry that it has just applied. It must change nothing.</param>
     public ServiceTest<TMachine> Always<TVersion>(string name, Func<TVersion, AppliedEntry, bool> holds)
     {
@@ -55,7 +55,7 @@ public sealed class ServiceTest<TMachine>
     }
 
     /// <summary>Returns this test with an invariant for every two successive commands that have the same key.</summary>
-    /// <param name="name">The name under which the run fails.</param>
+    /// <param name="name">The name reported for a violation.</param>
     /// <param name="key">Returns the key of a command, such as the lock that it got; <see langword="null"/> skips it.</param>
     /// <param name="holds">Gets the earlier command and the later one.</param>
     public ServiceTest<TMachine> InOrder(string name, Func<SimCommand, string?> key, Func<SimCommand, SimCommand, bool> holds)
@@ -66,12 +66,12 @@ public sealed class ServiceTest<TMachine>
         return With(() => new OrderInvariant(name, key, holds));
     }
 
-    /// <summary>Runs a world for each seed, and returns the sum of their figures.</summary>
+    /// <summary>Runs a world for each seed, and returns their aggregated statistics.</summary>
     /// <param name="seeds">The number of seeds; at least 1.</param>
     /// <param name="firstSeed">The first of them.</param>
     /// <exception cref="SimulationFailedException">
-    /// A world failed. It is shrunk, and the message has its seed, the remaining faults, and the commands with their answers. Or
-    /// an invariant had nothing to judge in any world.
+    /// A world failed. It is shrunk, and the message has its seed, the remaining faults, and the commands with their results.
+    /// Or an invariant was not evaluated in any world (a vacuous pass).
     /// </exception>
     public SimCampaign Run(int seeds = 100, ulong firstSeed = 1)
     {
@@ -80,7 +80,7 @@ public sealed class ServiceTest<TMachine>
         SortedSet<string> idle = new(_invariants.Select(static create => create().Name), StringComparer.Ordinal);
         for (ulong i = 0; i < (ulong)seeds; i++)
         {
-            // A state machine sees nothing of zones, so only faults that are named can call for them.
+            // Zones are invisible to a state machine, so worlds have zones only if explicitly named faults need them.
             SimScenario scenario = new()
             {
                 Seed = firstSeed + i, IsSwarm = true, Faults = Faults, Duration = Duration, Zones = Faults.IsSwarm ? 0 : null,
@@ -97,7 +97,7 @@ public sealed class ServiceTest<TMachine>
 
         return idle.Count == 0
             ? campaign
-            : throw new SimulationFailedException($"{string.Join(", ", idle)}: there was nothing to judge in any world; "
+            : throw new SimulationFailedException($"{string.Join(", ", idle)}: there was nothing to check in any world; "
                 + "check the invariant's key and the commands of the workload, or run more seeds");
     }
 

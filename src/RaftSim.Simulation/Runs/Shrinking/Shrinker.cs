@@ -2,7 +2,7 @@ using RaftSim.Simulation.Scenarios;
 
 namespace RaftSim.Simulation.Shrinking;
 
-/// <summary>The progress of a shrinking.</summary>
+/// <summary>The progress of shrinking.</summary>
 /// <param name="Runs">The number of runs so far.</param>
 /// <param name="Decisions">The number of decisions that are left.</param>
 /// <param name="Duration">The current length of the run.</param>
@@ -10,23 +10,23 @@ namespace RaftSim.Simulation.Shrinking;
 public readonly record struct ShrinkProgress(int Runs, int Decisions, Duration Duration);
 
 /// <summary>
-/// Reduces a failing run to the few decisions that matter. It leaves out more and more of them, as long as the same
-/// checker still objects (Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002). Randomness
-/// is keyed, so the remaining decisions have the same effects as before. The same input gives the same result.
+/// Reduces a failing run to the few decisions that matter, by delta debugging: it removes decisions as long as the same checker
+/// still fails (Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002). Randomness is keyed, so the
+/// remaining decisions have the same effects as before. The result is deterministic.
 /// </summary>
 /// <param name="scenario">The failing run.</param>
 /// <param name="adjust">Changes the options of the worlds, such as their checkers; called again for each run.</param>
 public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>? adjust = null)
 {
-    // If there are more decisions than this, they are left out only in groups.
+    // If there are more decisions than this, they are removed only in chunks.
     private const int Many = 40;
     private const int Few = 6;
     private const int ThinTries = 36;
 
-    // While decisions are left out, the failure may come a little later.
+    // Removing decisions may delay the failure a little.
     private static readonly Duration _slack = Duration.Seconds(2);
 
-    // Without one of these, a cluster may rightly miss an expectation.
+    // Without one of these repair steps, a cluster may legitimately miss an expectation.
     private static readonly string[] _repairs =
         ["restart", "heal", "remove-dead", "mend-link", "free-bulk", "free-disk", "autopilot"];
 
@@ -40,7 +40,7 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
     public int RunsMax { get; init; } = 1_000;
 
     /// <summary>
-    /// Called between runs. If it returns true, shrinking ends, and what is left by then is the result. Default: no
+    /// Called between runs. If it returns true, shrinking ends, and the smallest failing run so far is the result. Default: no
     /// callback.
     /// </summary>
     public Func<bool>? IsCancelled { get; init; }
@@ -48,7 +48,7 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
     /// <summary>Called after every run. Default: no callback.</summary>
     public Action<ShrinkProgress>? Progress { get; init; }
 
-    /// <summary>Returns what is left of the run; <see langword="null"/> if the run does not fail.</summary>
+    /// <summary>Returns the shrunk run; <see langword="null"/> if the run does not fail.</summary>
     public ShrunkRun? Shrink()
     {
         ShrunkRun all = Run(scenario);
@@ -90,8 +90,8 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
 
     private bool IsOver => _runs >= RunsMax || IsCancelled?.Invoke() == true;
 
-    // Keeps only the decisions that took effect. Whether a write must succeed can be judged only if all callers make
-    // their requests, so a second attempt keeps every request.
+    // Keeps only the decisions that took effect. Whether a write must succeed can be checked only if all clients send their
+    // requests, so a second attempt keeps every request.
     private bool TryBegin() => TryOnly([.. Kept]) || TryOnly([.. Kept, Decision.EveryRequest]);
 
     private IEnumerable<Decision> Kept => _best!.Decisions.Select(entry => entry.Decision);
@@ -106,7 +106,7 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
         }
     }
 
-    // Leaves out the lines of a script, one at a time. A missed expectation must stay the same one, with the same explanation.
+    // Removes the steps of a script one at a time. The same expectation must still fail, with the same explanation.
     private void DropSteps()
     {
         bool isExpectation = string.Equals(_checker, ScenarioVerb.Name, StringComparison.Ordinal);
@@ -122,7 +122,7 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
         }
     }
 
-    // Simplifies the make-up of the world, all at once or one trait after the other.
+    // Disables the world's swarm traits: all together if possible, otherwise one by one.
     private void Calm()
     {
         if (!_best!.Scenario.IsSwarm || _best.Scenario.Calm == SwarmTraits.All
@@ -140,8 +140,8 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
         }
     }
 
-    // Keeps only an eighth, a quarter or half of the decisions, chosen at random. A failure that depends on a
-    // coincidence may also occur by another coincidence, with far fewer decisions.
+    // Keeps only an eighth, a quarter or half of the decisions, chosen at random. A timing-dependent failure may also occur in
+    // another interleaving, with far fewer decisions.
     private void Thin(Func<Decision, bool> of)
     {
         int tries = 0;
@@ -159,8 +159,8 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
     private static Draw KeyOf(Draw draw, Decision decision) =>
         draw.At((int)decision.Kind).At((int)decision.Fault).At(decision.From).At(decision.To).At(decision.Number);
 
-    // Leaves out halves, then quarters, and so on down to single decisions. If there are many, it stops earlier, to
-    // limit the number of runs.
+    // Removes halves, then quarters, and so on down to single decisions. If there are many, it stops earlier, to limit the
+    // number of runs.
     private void Reduce(DecisionKind kind)
     {
         int least = Math.Max(1, Of(kind).Length / Many);
@@ -176,7 +176,7 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
         }
     }
 
-    // Replaces an ambush with its single blows, each at its own time, whatever caused it.
+    // Replaces an event-triggered fault with its individual injections, each at a fixed time and independent of the trigger.
     private void SplitAmbushes()
     {
         foreach (Decision ambush in Of(DecisionKind.Strike).Where(decision => decision.Fault == FaultKind.Ambush))
@@ -188,8 +188,8 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
 
     private Decision[] Of(DecisionKind kind) => [.. Kept.Where(decision => decision.Kind == kind)];
 
-    // Shortens the time with faults. A run that fails in peace may also fail with less of it. A run that fails earlier
-    // needs nothing here, because it is cut after the failure when it is found.
+    // Shortens the fault injection phase. A run that fails after that phase may also fail with a shorter one. A run that fails
+    // earlier needs nothing here, because Try already truncates it after the failure.
     private void Shorten()
     {
         Duration end = _best!.Scenario.Duration;
@@ -208,8 +208,8 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
         }
     }
 
-    // Cuts the run right after the failure, which changes nothing before it. If a user's checker behaves differently
-    // then, returns the last run that failed, as it was.
+    // Truncates the run right after the failure, which changes nothing before it. If a user's checker behaves differently then,
+    // returns the last run that failed, as it was.
     private ShrunkRun Finish()
     {
         SimScenario least = _best!.Scenario;

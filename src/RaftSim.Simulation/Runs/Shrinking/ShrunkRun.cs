@@ -3,7 +3,7 @@ using System.Text;
 
 namespace RaftSim.Simulation.Shrinking;
 
-/// <summary>What is left of a failing run. It can be written as a scenario, a test in C#, or a trace.</summary>
+/// <summary>A minimized failing run. It can be written as a scenario, a C# test or a trace.</summary>
 public sealed record ShrunkRun
 {
     private readonly Func<SimOptions, SimOptions>? _adjust;
@@ -26,7 +26,7 @@ public sealed record ShrunkRun
     /// <summary>The result of the run.</summary>
     public SimulationResult Result { get; }
 
-    /// <summary>The decisions that are left, with their effects.</summary>
+    /// <summary>The remaining decisions, with their effects.</summary>
     public IReadOnlyList<DecisionEntry> Decisions { get; }
 
     /// <summary>The number of decisions before shrinking.</summary>
@@ -40,10 +40,10 @@ public sealed record ShrunkRun
     /// </summary>
     public bool IsCut { get; internal init; }
 
-    /// <summary>The blows of the ambushes that were not split.</summary>
+    /// <summary>The individual injections of the event-triggered faults that were not split.</summary>
     internal IReadOnlyList<Decision> Parts { get; init; } = [];
 
-    /// <summary>The strikes and messages that are left.</summary>
+    /// <summary>The remaining fault injections and message faults.</summary>
     internal IEnumerable<Decision> Strikes =>
         Decisions.Select(entry => entry.Decision).Where(decision => decision.Kind != DecisionKind.Request);
 

@@ -1,18 +1,18 @@
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// The states that a campaign must reach: rare ones, in which defects hide. Each was observed by the checkers in a
-/// world, at one moment or over a while. <c>raftsim help states</c> is generated from these lines.
+/// The coverage targets of a campaign: rare states in which defects hide. Each is observed in a world, at one moment or over a
+/// period. <c>raftsim help states</c> is generated from these comments.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum SimState : byte
 {
     // Elections.
-    /// <summary>Two servers asked for votes in a term that had no leader.</summary>
+    /// <summary>Two servers requested votes in a term that had no leader.</summary>
     SplitVote,
     /// <summary>A leader was elected in the term right after a split vote.</summary>
     WonAfterSplitVote,
-    /// <summary>Three servers asked for votes in one term.</summary>
+    /// <summary>Three servers requested votes in one term.</summary>
     ThreeCandidates,
     /// <summary>A leader was elected after at least five terms in a row without one.</summary>
     FiveTermsUnled,
@@ -32,31 +32,31 @@ public enum SimState : byte
     TransferTargetElected,
     /// <summary>A candidate followed a leader of its own term.</summary>
     CandidateFollows,
-    /// <summary>A server that asked for pre-votes followed a leader of the same term.</summary>
+    /// <summary>A pre-candidate followed a leader of the same term.</summary>
     PreCandidateFollows,
     /// <summary>A leader stepped down because it had not heard from a majority.</summary>
     LeaderLosesQuorum,
     /// <summary>A leader stepped down because its own disk lagged behind what the others had committed.</summary>
     LeaderYieldsToFasterDisks,
-    /// <summary>A leader committed a configuration in which it does not vote, and stepped down.</summary>
+    /// <summary>A leader committed a configuration in which it is not a voter, and stepped down.</summary>
     LeaderRemovesItself,
-    /// <summary>A server was refused a pre-vote.</summary>
+    /// <summary>A server's pre-vote request was rejected.</summary>
     PreVoteRefused,
-    /// <summary>A server was asked for a pre-vote by one with an older log than its own.</summary>
+    /// <summary>A server received a pre-vote request from one with a less up-to-date log.</summary>
     PreVoteWithShortLog,
-    /// <summary>A server was asked for a pre-vote by one that is not in its configuration.</summary>
+    /// <summary>A server received a pre-vote request from one that is not in its configuration.</summary>
     PreVoteOfStranger,
-    /// <summary>A server was asked for its vote by one with an older log than its own.</summary>
+    /// <summary>A server received a vote request from one with a less up-to-date log.</summary>
     VoteWithShortLog,
-    /// <summary>A server was asked for its vote after it had voted for another one in that term.</summary>
+    /// <summary>A server received a vote request after it had voted for another one in that term.</summary>
     VoteTaken,
-    /// <summary>A request for a vote arrived again after the vote had been given.</summary>
+    /// <summary>A duplicate vote request arrived after the vote had been granted.</summary>
     VoteAskedTwice,
-    /// <summary>A leader was asked for its vote or a pre-vote in a later term.</summary>
+    /// <summary>A leader received a vote or pre-vote request with a later term.</summary>
     VoteAskedOfLeader,
     /// <summary>A vote arrived after its term was over.</summary>
     VoteTooLate,
-    /// <summary>A server campaigned although it has no vote in its latest configuration.</summary>
+    /// <summary>A server campaigned although it is not a voter in its latest configuration.</summary>
     CampaignWithoutVote,
     /// <summary>A server stopped and restarted in the term in which it had voted.</summary>
     VoterStartsAgain,
@@ -69,12 +69,12 @@ public enum SimState : byte
     /// <summary>A leader stopped with entries that were not committed.</summary>
     LeaderStopsWithOpenEnd,
 
-    // Leadership moves.
-    /// <summary>Leadership moved to another server on request.</summary>
+    // Leadership transfers.
+    /// <summary>A requested leadership transfer completed.</summary>
     TransferDone,
     /// <summary>A transfer of leadership was requested to the server that already led.</summary>
     TransferToSelf,
-    /// <summary>A leader gave up a transfer and continued to lead.</summary>
+    /// <summary>A leader aborted a transfer and continued to lead.</summary>
     TransferGivenUp,
     /// <summary>A transfer began to a server that lacked entries.</summary>
     TransferToBehind,
@@ -86,19 +86,19 @@ public enum SimState : byte
     TransferStops,
     /// <summary>A leader received a request during a transfer.</summary>
     AskedDuringTransfer,
-    /// <summary>A request to campaign arrived at a server that no longer followed, or in a later term.</summary>
+    /// <summary>A TimeoutNow message arrived at a server that was no longer a follower, or was in a later term.</summary>
     CallToCampaignTooLate,
 
     // Logs.
-    /// <summary>A server dropped ten or more entries at the end of its log.</summary>
+    /// <summary>A server truncated ten or more entries from its log.</summary>
     TailOfTenLost,
-    /// <summary>A server dropped a hundred or more entries at the end of its log.</summary>
+    /// <summary>A server truncated a hundred or more entries from its log.</summary>
     TailOfHundredLost,
-    /// <summary>A server dropped entries of the last term that it had led itself.</summary>
+    /// <summary>A server truncated entries of the last term that it had led itself.</summary>
     OwnEntriesLost,
-    /// <summary>A server dropped a configuration with the end of its log.</summary>
+    /// <summary>A server truncated a configuration entry from its log.</summary>
     ConfigurationLost,
-    /// <summary>A server dropped everything that it did not know to be committed.</summary>
+    /// <summary>A server truncated all entries that it did not know to be committed.</summary>
     EverythingOpenLost,
     /// <summary>A leader appended to its log after the leader of a later term had been elected.</summary>
     OldLeaderAppends,
@@ -112,7 +112,7 @@ public enum SimState : byte
     LeaderDiskBehindCommit,
     /// <summary>A follower knew entries to be committed that its own disk did not have yet.</summary>
     FollowerDiskBehindCommit,
-    /// <summary>A running server dropped its whole log in favour of a snapshot of its own.</summary>
+    /// <summary>A running server compacted its whole log into a local snapshot.</summary>
     LogEmptied,
 
     // Messages.
@@ -126,15 +126,15 @@ public enum SimState : byte
     AppendFarAhead,
     /// <summary>Sixty-four or more entries arrived in one message.</summary>
     AppendOfMany,
-    /// <summary>A leader's entries were rejected, and it had to go back by more than ten.</summary>
+    /// <summary>A leader's entries were rejected, and it had to backtrack by more than ten entries.</summary>
     AppendRefusedByMany,
-    /// <summary>An acknowledgement of entries arrived at a server that no longer leads.</summary>
+    /// <summary>An acknowledgement of entries arrived at a server that was no longer the leader.</summary>
     AnswerToFormerLeader,
     /// <summary>A heartbeat arrived from a leader of a past term.</summary>
     HeartbeatOfPastTerm,
-    /// <summary>A message arrived at a server with another disk than the one it was meant for.</summary>
+    /// <summary>A message arrived at a server whose disk ID differs from the one it was addressed to.</summary>
     ForFormerSelf,
-    /// <summary>A request was forwarded to a server that no longer leads.</summary>
+    /// <summary>A request was forwarded to a server that was no longer the leader.</summary>
     ForwardedToFormerLeader,
 
     // Snapshots.
@@ -150,7 +150,7 @@ public enum SimState : byte
     SnapshotOfMany,
     /// <summary>A server requested a chunk of a snapshot that no longer existed.</summary>
     SnapshotReplaced,
-    /// <summary>A server requested a chunk of a snapshot from a server that no longer leads.</summary>
+    /// <summary>A server requested a chunk of a snapshot from a server that was no longer the leader.</summary>
     SnapshotAskedOfFollower,
     /// <summary>A server requested a chunk of a snapshot again, because it had not arrived.</summary>
     ChunkAskedAgain,
@@ -162,49 +162,49 @@ public enum SimState : byte
     StartFromSnapshot,
     /// <summary>A server started from a snapshot and later entries.</summary>
     StartFromSnapshotAndLog,
-    /// <summary>A snapshot was given up because the disk was full.</summary>
+    /// <summary>A snapshot was aborted because the disk was full.</summary>
     SnapshotWithoutSpace,
 
-    // Members.
-    /// <summary>A server was removed because it came back with another disk and another id.</summary>
+    // Membership.
+    /// <summary>A server was removed because it returned with another disk and another id.</summary>
     FormerSelfRemoved,
-    /// <summary>A server was removed because it came back with another disk under its id.</summary>
+    /// <summary>A server was removed because it returned with another disk under its id.</summary>
     OldIdNewDisk,
     /// <summary>A server that was removed was added again with the same disk.</summary>
     RemovedComesBack,
-    /// <summary>A server was not admitted because another one still answered under its id or address.</summary>
+    /// <summary>A server was not admitted because another one still responded under its id or address.</summary>
     FormerSelfAnswers,
-    /// <summary>The autopilot gave a server its vote.</summary>
+    /// <summary>The autopilot promoted a non-voter.</summary>
     NonVoterPromoted,
-    /// <summary>The autopilot removed a server that was silent.</summary>
+    /// <summary>The autopilot removed a failed server.</summary>
     FailedRemoved,
     /// <summary>The autopilot kept a dead server because of MinQuorum.</summary>
     RemovalAgainstMinQuorum,
-    /// <summary>The autopilot kept a dead server because no state had shown it as dead yet.</summary>
+    /// <summary>The autopilot kept a dead server because no autopilot state had reported it as dead yet.</summary>
     RemovalNotShown,
     /// <summary>The autopilot dropped an action that it had planned a moment before.</summary>
     ActionDropped,
     /// <summary>An action of the autopilot failed.</summary>
     ActionFailed,
-    /// <summary>A server was silent for so long that it counted as failed.</summary>
+    /// <summary>A server was unresponsive for so long that it was marked as failed.</summary>
     CountsAsFailed,
-    /// <summary>A server that counted as failed was heard again.</summary>
+    /// <summary>A server that was marked as failed responded again.</summary>
     AnswersAgain,
-    /// <summary>A leader led without a vote of its own.</summary>
+    /// <summary>A leader was not a voter in its latest configuration.</summary>
     LeaderWithoutVote,
     /// <summary>A configuration had two voters.</summary>
     TwoVoters,
     /// <summary>A configuration had one voter.</summary>
     OneVoter,
-    /// <summary>A caller saw a cluster that could lose no server.</summary>
+    /// <summary>A client saw a failure tolerance of 0.</summary>
     Tolerance0,
-    /// <summary>A caller saw a cluster that could lose one server.</summary>
+    /// <summary>A client saw a failure tolerance of 1.</summary>
     Tolerance1,
-    /// <summary>A caller saw a cluster that could lose two servers.</summary>
+    /// <summary>A client saw a failure tolerance of 2.</summary>
     Tolerance2,
-    /// <summary>A caller saw a cluster that was not healthy.</summary>
+    /// <summary>A client saw an unhealthy cluster.</summary>
     ShownUnhealthy,
-    /// <summary>A caller asked for the health of the cluster before the autopilot had a state.</summary>
+    /// <summary>A client queried the cluster's health before the autopilot had a state.</summary>
     ShownNoHealth,
 
     // Requests.
@@ -214,39 +214,39 @@ public enum SimState : byte
     UnknownThenDone,
     /// <summary>A command was reported with an unknown outcome and never applied.</summary>
     UnknownNeverDone,
-    /// <summary>A repeated command of a session got the same answer as the first time.</summary>
+    /// <summary>A retried command of a session got the cached result of its first execution.</summary>
     RepeatRemembered,
     /// <summary>A command arrived after its session had expired.</summary>
     SessionExpired,
-    /// <summary>A command arrived although its session had been asked to discard the answer.</summary>
+    /// <summary>A command arrived after its session had been told to discard its cached result.</summary>
     SessionForgot,
-    /// <summary>A request to keep a session open arrived after the session had ended.</summary>
+    /// <summary>A session keep-alive arrived after the session had ended.</summary>
     KeptTooLate,
     /// <summary>A check-and-set of the settings failed because of another write in between.</summary>
     CasRefused,
     /// <summary>A check-and-set of the settings succeeded.</summary>
     CasTaken,
-    /// <summary>A command was refused because too many were waiting to be committed.</summary>
+    /// <summary>A command was rejected because too many were waiting to be committed.</summary>
     Busy,
-    /// <summary>A request was given up because no leader was found.</summary>
+    /// <summary>A request was aborted because no leader was found.</summary>
     NoLeaderFound,
-    /// <summary>A request was given up because the leader had not committed an entry of its term.</summary>
+    /// <summary>A request was aborted because the leader had not committed an entry of its term.</summary>
     LeaderNotReady,
-    /// <summary>A server answered a query from its own state while it knew no leader.</summary>
+    /// <summary>A server served a query from its local state while it knew no leader.</summary>
     AskedWithoutLeader,
-    /// <summary>A server answered a query from its own state, which lacked a hundred or more committed entries.</summary>
+    /// <summary>A server served a query from its local state, which lacked a hundred or more committed entries.</summary>
     AnsweredFromFarBehind,
-    /// <summary>A leader answered a read by its lease, without asking other servers.</summary>
+    /// <summary>A leader served a read under its lease, without contacting other servers.</summary>
     ReadByLease,
-    /// <summary>A read was sent to a leader that was then deposed, and answered by a later one.</summary>
+    /// <summary>A read was sent to a leader that was then deposed, and served by a later one.</summary>
     ReadOutlivesLeader,
     /// <summary>A command was sent under one leader and acknowledged under the next.</summary>
     CommandOutlivesLeader,
-    /// <summary>A server stopped with ten or more unanswered requests.</summary>
+    /// <summary>A server stopped with ten or more pending requests.</summary>
     StopsWithTenOpen,
 
     // Processes and disks.
-    /// <summary>Three servers were down at once.</summary>
+    /// <summary>Three servers were down at the same time.</summary>
     ThreeDown,
     /// <summary>A majority of the servers was down for at least 5 s.</summary>
     MajorityDownFiveSeconds,
@@ -262,66 +262,66 @@ public enum SimState : byte
     UnsyncedKept,
     /// <summary>A server started with another disk.</summary>
     OtherDisk,
-    /// <summary>A server found its disk full.</summary>
+    /// <summary>A server ran out of disk space.</summary>
     DiskFull,
-    /// <summary>A leader found its disk full.</summary>
+    /// <summary>A leader ran out of disk space.</summary>
     LeaderDiskFull,
-    /// <summary>A server found space on its disk again.</summary>
+    /// <summary>A server's disk had free space again.</summary>
     SpaceAgain,
-    /// <summary>A server gave up because its disk had failed.</summary>
+    /// <summary>A server shut down because its disk had failed.</summary>
     GivesUp,
-    /// <summary>A leader gave up because its disk had failed.</summary>
+    /// <summary>A leader shut down because its disk had failed.</summary>
     LeaderGivesUp,
-    /// <summary>A server refused its damaged disk when it started.</summary>
+    /// <summary>A server refused to start because its data directory was corrupt.</summary>
     FolderRefused,
-    /// <summary>A server stopped with a new, changed or deleted file name that was not synced.</summary>
+    /// <summary>A server stopped with an unsynced file creation, rename or deletion.</summary>
     NamesNotSynced,
-    /// <summary>A segment of a log was deleted.</summary>
+    /// <summary>A log segment was deleted.</summary>
     SegmentDropped,
 
     // Zones, replicas and upgrades.
-    /// <summary>A server was given a vote because its zone had no healthy voter.</summary>
+    /// <summary>A server was promoted because its zone had no healthy voter.</summary>
     StandbyTakesOver,
-    /// <summary>A server was given a vote as the substitute for a lost zone.</summary>
+    /// <summary>A server was promoted as the substitute for a lost zone.</summary>
     StandsInForZone,
-    /// <summary>A server lost its vote because its zone had another voter.</summary>
+    /// <summary>A server was demoted because its zone had another voter.</summary>
     SurplusDemoted,
-    /// <summary>A dead server lost its vote because its zone was lost.</summary>
+    /// <summary>A dead server was demoted because its zone was lost.</summary>
     DeadOfLostZoneDemoted,
-    /// <summary>A read replica lost its vote.</summary>
+    /// <summary>A read replica was demoted.</summary>
     ReplicaDemoted,
-    /// <summary>A read replica was healthy for longer than a promotion takes, and was given no vote.</summary>
+    /// <summary>A read replica was healthy for longer than a promotion takes, and was not promoted.</summary>
     ReplicaKept,
     /// <summary>Servers of a newer version waited for more of them.</summary>
     UpgradeAwaitsVoters,
-    /// <summary>Servers of a newer version were given votes to take over.</summary>
+    /// <summary>Servers of a newer version were promoted to take over.</summary>
     UpgradePromotes,
-    /// <summary>Servers of an older version lost their votes.</summary>
+    /// <summary>Servers of an older version were demoted.</summary>
     UpgradeDemotes,
-    /// <summary>The autopilot began to move leadership to a server of a newer version.</summary>
+    /// <summary>The autopilot began to transfer leadership to a server of a newer version.</summary>
     UpgradeMovesLeader,
     /// <summary>Only newer servers still voted, but there were fewer of them than of the older ones.</summary>
     UpgradeAwaitsServers,
-    /// <summary>Only newer servers still voted, and the older ones could be taken away.</summary>
+    /// <summary>Only newer servers still voted, and the older ones could be removed.</summary>
     UpgradeAwaitsRemoval,
-    /// <summary>Servers ran several versions while upgrades were switched off.</summary>
+    /// <summary>Servers ran several versions while upgrades were disabled.</summary>
     UpgradeDisabled,
     /// <summary>An upgrade continued under the next leader.</summary>
     UpgradeOutlivesLeader,
 
-    // Ambushes that couple two faults.
-    /// <summary>A server was struck right after it had been given a vote.</summary>
+    // Event-triggered faults that couple two faults.
+    /// <summary>A fault was injected into a server right after its promotion.</summary>
     StruckWhenPromoted,
-    /// <summary>A server was struck right after it had been added again.</summary>
+    /// <summary>A fault was injected into a server right after it had been added again.</summary>
     StruckWhenAddedAgain,
     /// <summary>A server started and crashed before the first sync of its disk was complete.</summary>
     CrashBeforeFirstSync,
-    /// <summary>Answers from earlier terms arrived late, right after another leader had been elected.</summary>
+    /// <summary>Responses from earlier terms arrived late, right after another leader had been elected.</summary>
     LateAnswersAfterElection,
 
-    // Saved states.
-    /// <summary>The replicated state was replaced by a saved one.</summary>
+    // Snapshot restores.
+    /// <summary>The replicated state was restored from a saved snapshot.</summary>
     StateRestored,
-    /// <summary>A restore was dropped before its last step.</summary>
+    /// <summary>A restore was aborted before its last step.</summary>
     RestoreDropped,
 }

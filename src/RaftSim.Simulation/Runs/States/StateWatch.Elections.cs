@@ -3,15 +3,14 @@ using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation.States;
 
-// States of elections: campaigns, their results, and what happens to leaders.
+// Election states: candidacies, their results, and leader changes.
 internal sealed partial class StateWatch
 {
     private const ulong ManyTerms = 5;
     private const ulong OpenEndMin = 10;
     private static readonly Duration _unledLong = Duration.Seconds(30);
 
-    // The latest term in which a server asked for votes, the number of servers that did so, and the last term with a
-    // split vote.
+    // The latest term with a candidate, the number of candidates in it, and the last term with a split vote.
     private Term _asked;
     private int _candidates;
     private Term _split;
@@ -106,7 +105,7 @@ internal sealed partial class StateWatch
         LeadsNoMore(seat);
         if (!isSameTerm)
         {
-            // The leader was deposed by a newer term, as happens to most.
+            // The leader was deposed by a newer term, which is the common case.
             return;
         }
 

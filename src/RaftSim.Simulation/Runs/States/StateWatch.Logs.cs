@@ -3,7 +3,7 @@ using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation.States;
 
-// States of logs: lost entries, and what is committed.
+// Log states: truncation and commits.
 internal sealed partial class StateWatch
 {
     private const ulong Many = 100;

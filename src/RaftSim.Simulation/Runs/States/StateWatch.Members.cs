@@ -4,10 +4,10 @@ using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation.States;
 
-// States of the membership: servers that come and go, by the configurations and by the events of leaders.
+// Membership states, detected from configurations and from leaders' events.
 internal sealed partial class StateWatch
 {
-    // The disks that a leader has removed from the configuration.
+    // The disk IDs of servers that a leader has removed from the configuration.
     private readonly Lookup<DiskId, bool> _removed = new();
 
     private void LookAtConfiguration(in ServerObservation seen)

@@ -3,7 +3,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.States;
 
-// States of messages that arrive where they are not welcome, or no longer needed.
+// Message states: stale, misdirected or redundant messages.
 internal sealed partial class StateWatch
 {
     private const int ManyEntries = 64;

@@ -2,7 +2,7 @@ using RaftSim.Autopilot;
 
 namespace RaftSim.Simulation.States;
 
-// States of zones, replicas and upgrades, by the events of autopilots and by their states.
+// Redundancy zone, read replica and upgrade states, detected from autopilot's events and state.
 internal sealed partial class StateWatch
 {
     private int _upgrading = -1;
@@ -52,7 +52,7 @@ internal sealed partial class StateWatch
         _upgrading = isUnderWay ? server : -1;
         foreach (ServerId id in state.ReadReplicas)
         {
-            // The settings never ask for a longer stabilization time than this.
+            // The settings never specify a longer stabilization time than this.
             Mark(SimState.ReplicaKept, state.Find(id) is { State: RaftState.NonVoter, Health.Healthy: true } replica
                 && wall - replica.Health.StableSince > Duration.Seconds(10));
         }

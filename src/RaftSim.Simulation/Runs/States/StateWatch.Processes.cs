@@ -5,13 +5,13 @@ using RaftSim.Storage;
 
 namespace RaftSim.Simulation.States;
 
-// States of servers and their disks: servers that stop, and what is left when they start again.
+// Process and disk states: stops, and what survives a restart.
 internal sealed partial class StateWatch
 {
     private const int ManyLives = 10;
     private static readonly Duration _downLong = Duration.Seconds(5);
 
-    // The number of servers that have been up and are now down, and since when the servers that are up are no majority.
+    // The number of servers that were up and are now down, and when the majority was lost.
     private int _down;
     private Duration _lostAt;
 
@@ -65,7 +65,7 @@ internal sealed partial class StateWatch
         Mark(SimState.UnsyncedKept, status.LastIndex > seat.Durable && seat.LastIndex > seat.Durable);
     }
 
-    /// <summary>Records that an ambush has struck.</summary>
+    /// <summary>Records that an event-triggered fault was injected.</summary>
     public void Struck(Occasion occasion)
     {
         Mark(SimState.StruckWhenPromoted, occasion == Occasion.Promoted);
@@ -74,7 +74,7 @@ internal sealed partial class StateWatch
         Mark(SimState.LateAnswersAfterElection, occasion == Occasion.LateAnswers);
     }
 
-    /// <summary>Records that a disk operation was carried out or has failed.</summary>
+    /// <summary>Records that a disk operation was executed or has failed.</summary>
     public void Operated(int server, DiskOpKind kind, FileId file)
     {
         switch (kind)

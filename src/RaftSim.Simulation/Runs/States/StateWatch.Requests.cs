@@ -5,13 +5,13 @@ using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation.States;
 
-// States of the requests of callers and their replies.
+// States of client requests and their replies.
 internal sealed partial class StateWatch
 {
     private const int OpenMany = 10;
 
-    // The hashes of commands without a session: those that were applied, and those that were reported to a caller with
-    // an unknown outcome.
+    // The hashes of commands without a session: those that were applied, and those that were reported to a client with an
+    // unknown outcome.
     private readonly Lookup<ulong, bool> _done = new();
     private readonly Lookup<ulong, bool> _unknown = new();
     private readonly List<ulong> _unknowns = [];

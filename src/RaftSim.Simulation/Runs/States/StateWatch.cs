@@ -4,17 +4,13 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation.States;
 
 /// <summary>
-/// Records which states of the catalogue a world has reached. It watches the world like a checker but reports no
-/// violations; instead, a campaign reports the states that it has never reached.
+/// Tracks state coverage: which <see cref="SimState"/> values a world has reached. It observes the world like a checker but
+/// reports no violations; instead, a campaign reports the states that it has never reached.
 /// </summary>
 /// <param name="servers">The number of servers.</param>
 /// <param name="now">Returns the time since the start of the world.</param>
-/// <param name="look">
-/// Returns the current state of a leading server. By default, only the events of autopilots are used.
-/// </param>
-/// <remarks>
-/// This file keeps what is known of each server. Each of the other files detects the states of one topic.
-/// </remarks>
+/// <param name="look">Returns the current state of a leader. By default, only autopilot events are used.</param>
+/// <remarks>This file tracks the per-server state. Each of the other files detects the states of one topic.</remarks>
 internal sealed partial class StateWatch(int servers, Func<Duration> now, Func<int, ServerSight>? look = null) : IChecker
 {
     private readonly bool[] _reached = new bool[StatesReached.All.Length];
@@ -105,7 +101,7 @@ internal sealed partial class StateWatch(int servers, Func<Duration> now, Func<i
         return null;
     }
 
-    // What is known of a server as of its last step. While the server is down, this is the last step before it stopped.
+    // A server's state as of its last step. While the server is down, this is the last step before it stopped.
     private sealed class Seat
     {
         public bool IsUp { get; set; }
@@ -154,10 +150,10 @@ internal sealed partial class StateWatch(int servers, Func<Duration> now, Func<i
 
         public Duration LedTo { get; set; }
 
-        /// <summary>The last term in which the server has reported its vote for another one.</summary>
+        /// <summary>The last term in which the server sent a granted vote to another server.</summary>
         public Term VoteTold { get; set; }
 
-        /// <summary>When the server last received an answer to its heartbeats.</summary>
+        /// <summary>When the server last received a heartbeat response.</summary>
         public Duration HeardAt { get; set; }
 
         /// <summary>
@@ -169,10 +165,10 @@ internal sealed partial class StateWatch(int servers, Func<Duration> now, Func<i
 
         public ulong ChunkAsked { get; set; }
 
-        /// <summary>The number of requests that the server has not answered.</summary>
+        /// <summary>The number of pending requests on the server.</summary>
         public int Open { get; set; }
 
-        /// <summary>Whether the disk has names of files that are not synced.</summary>
+        /// <summary>Whether the disk has unsynced directory changes.</summary>
         public bool HasNewNames { get; set; }
 
         public bool Leads => IsUp && Role == RaftRole.Leader;

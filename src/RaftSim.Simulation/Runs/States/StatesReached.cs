@@ -59,9 +59,8 @@ public readonly record struct StatesReached(UInt128 Bits, UInt128 More = default
     public StatesReached Union(StatesReached other) => new(Bits | other.Bits, More | other.More);
 
     /// <summary>
-    /// Returns the states that this number of worlds of a swarm should have reached together, but did not. Returns none
-    /// for fewer than 2,000 worlds, for other faults than <see cref="FaultPlan.All"/>, and for runs of less than a
-    /// minute.
+    /// Returns the states that a swarm campaign with this many worlds is expected to reach, but did not. Returns none for fewer
+    /// than 2,000 worlds, for faults other than <see cref="FaultPlan.All"/>, and for runs of less than a minute.
     /// </summary>
     public IReadOnlyList<SimState> OwedBy(ulong worlds, FaultPlan faults, Duration duration)
     {

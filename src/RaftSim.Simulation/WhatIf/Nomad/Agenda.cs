@@ -1,6 +1,6 @@
 namespace RaftSim.Simulation.Nomad;
 
-/// <summary>The virtual time of the model of Nomad, its pending actions and its random numbers.</summary>
+/// <summary>The discrete-event scheduler of the Nomad model: virtual clock, event queue and PRNG.</summary>
 /// <param name="seed">The seed of the run.</param>
 internal sealed class Agenda(ulong seed)
 {
@@ -13,11 +13,13 @@ internal sealed class Agenda(ulong seed)
     /// <summary>The number of actions that were scheduled.</summary>
     public long Scheduled { get; private set; }
 
-    /// <summary>Schedules an action. That of a process waits while the process is paused, and ends with it.</summary>
+    /// <summary>
+    /// Schedules an action. If it has an owner, it is deferred while that process is paused, and dropped if the process ends.
+    /// </summary>
     public void After(Duration span, Action action, AgentProcess? owner = null) =>
         _pending.Enqueue((owner, action), (Now.Nanos + Math.Max(0, span.Nanos), ++Scheduled));
 
-    /// <summary>Carries out all actions up to a time.</summary>
+    /// <summary>Executes all actions up to a time.</summary>
     public void RunUntil(Duration end, Func<bool>? isCancelled)
     {
         while (_pending.TryPeek(out (AgentProcess? Owner, Action Do) next, out (long Time, long) due) && due.Time <= end.Nanos)

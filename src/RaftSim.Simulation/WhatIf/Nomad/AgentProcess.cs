@@ -1,8 +1,8 @@
 namespace RaftSim.Simulation.Nomad;
 
-/// <summary>One life of a server's process, from its start to its end. It owns the timers of that life.</summary>
+/// <summary>One incarnation of a server's process, from start to exit. It owns that incarnation's timers.</summary>
 /// <param name="number">The number of the server.</param>
-/// <param name="agenda">The time.</param>
+/// <param name="agenda">The event scheduler.</param>
 internal sealed class AgentProcess(int number, Agenda agenda)
 {
     // Tickers that are due at the same moment run in either order.
@@ -11,7 +11,7 @@ internal sealed class AgentProcess(int number, Agenda agenda)
     /// <summary>The number of the server.</summary>
     public int Number => number;
 
-    /// <summary>The time.</summary>
+    /// <summary>The event scheduler.</summary>
     public Agenda Agenda => agenda;
 
     /// <summary>False after the process has ended.</summary>
@@ -23,7 +23,7 @@ internal sealed class AgentProcess(int number, Agenda agenda)
     /// <summary>Whether the process is paused now.</summary>
     public bool IsPaused => agenda.Now < PausedUntil;
 
-    /// <summary>The processes to which this one keeps a connection for requests, by the numbers of their servers.</summary>
+    /// <summary>The processes to which this one holds an RPC connection, by server number.</summary>
     public SortedDictionary<int, AgentProcess> Connections { get; } = [];
 
     /// <summary>Schedules an action of this process.</summary>

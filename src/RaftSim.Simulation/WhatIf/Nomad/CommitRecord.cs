@@ -1,7 +1,7 @@
 namespace RaftSim.Simulation.Nomad;
 
-/// <summary>What the leaders of a modelled cluster have confirmed to callers.</summary>
-/// <param name="lost">Called when a server becomes the leader although it lacks some of that, after disks were wiped.</param>
+/// <summary>Tracks the commits that the leaders of a modelled cluster have acknowledged to clients.</summary>
+/// <param name="lost">Called when a server that lacks acknowledged entries becomes the leader, after disks were wiped.</param>
 internal sealed class CommitRecord(Action lost)
 {
     private (Term Term, LogIndex Index) _last;
@@ -12,7 +12,7 @@ internal sealed class CommitRecord(Action lost)
     /// <summary>The number of terms that had a leader.</summary>
     public int Elections { get; private set; }
 
-    /// <summary>Notes the commit index of a leader that serves requests.</summary>
+    /// <summary>Records the commit index of a leader that serves requests.</summary>
     public void Note(Term term, LogIndex commit)
     {
         if (term >= _last.Term)
@@ -22,7 +22,9 @@ internal sealed class CommitRecord(Action lost)
         }
     }
 
-    /// <summary>Notes the log of a new leader. One that has won an earlier term late will not commit anything.</summary>
+    /// <summary>
+    /// Records an election and checks the new leader's log. A late winner of an earlier term cannot commit anything.
+    /// </summary>
     public void Elected(Term term, LogTip tip)
     {
         Elections++;

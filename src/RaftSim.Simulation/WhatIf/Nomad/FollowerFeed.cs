@@ -1,8 +1,8 @@
 namespace RaftSim.Simulation.Nomad;
 
 /// <summary>
-/// What a Nomad leader sends to one follower: entries, and heartbeats beside them. Source: the behaviour of hashicorp/raft 1.7.
-/// After a failure the entries wait twice as long each time, up to 10 s, so a follower that returns catches up late.
+/// A Nomad leader's replication to one follower: appends and separate heartbeats. Source: the behaviour of hashicorp/raft 1.7.
+/// Failed appends back off exponentially up to 10 s, so a returning follower catches up late.
 /// </summary>
 internal sealed class FollowerFeed
 {
@@ -23,13 +23,13 @@ internal sealed class FollowerFeed
     private int _missedBeats;
     private bool _isDue;
 
-    /// <summary>Starts to feed a follower.</summary>
+    /// <summary>Starts replicating to a follower.</summary>
     /// <param name="process">The leader's process.</param>
     /// <param name="disk">The leader's disk.</param>
     /// <param name="wires">The network.</param>
     /// <param name="timeouts">Raft's timeouts.</param>
     /// <param name="follower">The follower.</param>
-    /// <param name="replied">Called with the follower's term when it has more entries, or a later term.</param>
+    /// <param name="replied">Called with the follower's term when its match index advances, or it has a later term.</param>
     public FollowerFeed(
         AgentProcess process, NomadDisk disk, Wires wires, NomadTimeouts timeouts, int follower, Action<Term> replied)
     {
@@ -43,7 +43,7 @@ internal sealed class FollowerFeed
     /// <summary>The number of the follower.</summary>
     public int Follower { get; }
 
-    /// <summary>The last index that the follower has confirmed.</summary>
+    /// <summary>The follower's match index.</summary>
     public LogIndex Match { get; private set; }
 
     /// <summary>When the follower last replied.</summary>
@@ -92,7 +92,7 @@ internal sealed class FollowerFeed
         }
     }
 
-    // The call keeps its place until the backoff is over.
+    // The RPC holds its in-flight slot until the backoff is over.
     private void Fail() => _process.After(Backoff(++_failures), () =>
     {
         _inFlight--;

@@ -4,8 +4,8 @@ using RaftSim.Autopilot;
 namespace RaftSim.Simulation.Nomad;
 
 /// <summary>
-/// How a Nomad server spreads what it knows of the others: rumours twice a second, a whole list once a minute, and attempts to
-/// reach failed servers. Source: the behaviour of memberlist and Serf, with the settings for wide-area networks.
+/// A Nomad server's gossip: broadcasts twice a second, a full push/pull sync once a minute, and reconnect attempts to failed
+/// servers. Source: the behaviour of memberlist and Serf, with the WAN settings.
 /// </summary>
 internal sealed class Gossip
 {
@@ -32,12 +32,12 @@ internal sealed class Gossip
         Members = new(process, servers, tags, Spread, changed);
     }
 
-    /// <summary>What the server believes.</summary>
+    /// <summary>The server's view of the membership.</summary>
     public MemberList Members { get; }
 
     private Agenda Agenda => _process.Agenda;
 
-    /// <summary>Starts a server that has run for long and knows these servers.</summary>
+    /// <summary>Starts in steady state, as a long-running server that knows these members.</summary>
     public void Resume(IEnumerable<Rumour> known)
     {
         foreach (Rumour rumour in known)
@@ -49,13 +49,14 @@ internal sealed class Gossip
     }
 
     /// <summary>
-    /// Starts a new process. It tries all of <c>retry_join</c>, one address after the other, and again after a pause if none has
-    /// responded; its own counts. Meanwhile it tries the members that it remembers, in random order, until one responds.
+    /// Starts a new process. It tries every <c>retry_join</c> address in turn, and retries after an interval if none has
+    /// responded; its own address counts as a response. Concurrently it tries its previously known members, in random order,
+    /// until one responds.
     /// </summary>
     /// <param name="listed">
-    /// Returns the servers of <c>retry_join</c>, with <see cref="JoinList.Silent"/> for a silent one.
+    /// Returns the servers of <c>retry_join</c>, with <see cref="JoinList.Silent"/> for an unresponsive address.
     /// </param>
-    /// <param name="retryInterval">The pause.</param>
+    /// <param name="retryInterval">The delay between rounds of join attempts.</param>
     /// <param name="remembered">The servers that were alive when it last ran.</param>
     public void Join(Func<int[]> listed, Duration retryInterval, int[] remembered)
     {
@@ -89,7 +90,7 @@ internal sealed class Gossip
         }
     }
 
-    /// <summary>Announces that the server will leave, then that it has left, and calls an action when that is sent.</summary>
+    /// <summary>Broadcasts the leave intent, then the left status, and calls an action when that is sent.</summary>
     public void Leave(Action sent)
     {
         Announce(Members.AnnounceLeaving, () => Announce(() => Members.Declare(_process.Number, GossipStatus.Left), sent));
@@ -153,8 +154,8 @@ internal sealed class Gossip
         }
     }
 
-    // The chance keeps the attempts of all servers together at about one for each failed server. The interval begins when an
-    // attempt has ended, so attempts are a minute apart while packets are dropped.
+    // The probability limits the cluster-wide attempts to about one per failed server. The interval starts when an attempt
+    // ends, so attempts are a minute apart while packets are dropped.
     private void Reconnect()
     {
         int[] failed = [.. Members.All.Where(static one => one.Status == GossipStatus.Failed).Select(static one => one.About)];
@@ -182,7 +183,8 @@ internal sealed class Gossip
         };
     }, () => ended?.Invoke(false));
 
-    // Another server's verdict is only a reason for suspicion. That includes autopilot's, which makes a failed server leave.
+    // A failure reported by another server only makes the member suspect. That includes autopilot's forced leave of a failed
+    // server.
     private void Merge(Rumour[] list) => Array.ForEach(list, rumour => Members.Hear(
         rumour.Status is GossipStatus.Suspect or GossipStatus.Failed
             || (rumour is { Status: GossipStatus.Left, IsLeaving: false }

@@ -7,7 +7,7 @@ namespace RaftSim.Simulation.Nomad;
 /// <param name="founders">The number of initial servers.</param>
 internal sealed class JoinList(ScenarioCluster cluster, int founders)
 {
-    /// <summary>In place of a server's number: an address that never responds.</summary>
+    /// <summary>A sentinel server number for an address that never responds.</summary>
     public const int Silent = -1;
 
     private const int Auto = -2;
@@ -15,14 +15,16 @@ internal sealed class JoinList(ScenarioCluster cluster, int founders)
     private readonly string[] _words =
         cluster.Timing.RetryJoin?.Split(',') ?? [.. Enumerable.Range(0, founders).Select(cluster.NameOf)];
 
-    /// <summary>The first word that is no server and no keyword; null if there is none.</summary>
+    /// <summary>The first item that is neither a server name nor a keyword; null if there is none.</summary>
     public string? Unknown => Array.Find(_words, word => Resolve(word) is null);
 
-    /// <summary>The most listed servers that a new one finds switched off, while all are replaced in turn.</summary>
+    /// <summary>
+    /// The maximum number of <c>retry_join</c> servers that a new server finds down during a rolling replacement.
+    /// </summary>
     public int ReplaceableCount =>
         Math.Min(founders - 1, _words.Select(Resolve).TakeWhile(static entry => entry != Auto).Count(static entry => entry >= 0));
 
-    /// <summary>The listed addresses that never respond, and come before any discovery.</summary>
+    /// <summary>The number of unresponsive addresses that precede any auto-join entry.</summary>
     public int SilentCount =>
         _words.Select(Resolve).TakeWhile(static entry => entry != Auto).Count(static entry => entry == Silent);
 

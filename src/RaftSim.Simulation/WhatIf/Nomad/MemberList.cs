@@ -3,7 +3,7 @@ using RaftSim.Autopilot;
 namespace RaftSim.Simulation.Nomad;
 
 /// <summary>
-/// What one Nomad server believes about all servers, and how rumours change that. Source: Das et al., "SWIM", 2002, and the
+/// One Nomad server's view of the membership, and how gossip updates change it. Source: Das et al., "SWIM", 2002, and the
 /// behaviour of memberlist and Serf.
 /// </summary>
 internal sealed class MemberList
@@ -21,7 +21,7 @@ internal sealed class MemberList
     /// <param name="process">The server's process.</param>
     /// <param name="servers">The number of servers.</param>
     /// <param name="tags">Its id, version and zone.</param>
-    /// <param name="spread">Passes on a rumour that was new.</param>
+    /// <param name="spread">Rebroadcasts an update that was new.</param>
     /// <param name="changed">Called when a server has joined, failed or left, but not for new tags.</param>
     public MemberList(AgentProcess process, int servers, AutopilotServer tags, Action<Rumour> spread, Action<int> changed)
     {
@@ -30,31 +30,36 @@ internal sealed class MemberList
         Assume(new(process.Number, GossipStatus.Alive, 1, tags, process.Number));
     }
 
-    /// <summary>How much this server doubts its own network, from 0 to 7. Its probes take that many intervals longer.</summary>
+    /// <summary>
+    /// Memberlist's local health score, from 0 (healthy) to 7. This server's probes take that many intervals longer.
+    /// </summary>
     public int Doubt { get; set => field = Math.Clamp(value, 0, DoubtMax); }
 
-    /// <summary>All servers that it has heard of, including itself.</summary>
+    /// <summary>All known members, including this server.</summary>
     public IEnumerable<Rumour> All => _members.OfType<Member>().Select(static member => member.Latest);
 
-    /// <summary>The same without those that have been dead for long, and that gossip has forgotten.</summary>
+    /// <summary>The members that have not been reaped as long dead.</summary>
     public IEnumerable<Rumour> Recent =>
         _members.OfType<Member>().Where(static member => !member.IsForgotten).Select(static member => member.Latest);
 
-    /// <summary>What it sends in an exchange of lists. A server that was made to leave must learn that, however late.</summary>
+    /// <summary>
+    /// The state sent in a push/pull sync. It includes all members that left: a server that was forced to leave must learn
+    /// that, however late.
+    /// </summary>
     public Rumour[] Shared => [.. Recent.Union(All.Where(static one => one.Status == GossipStatus.Left))];
 
-    /// <summary>Returns what this server believes about one; null if it has not heard of it.</summary>
+    /// <summary>Returns the latest known state of a member; null if it is unknown.</summary>
     public Rumour? Of(int server) => _members[server]?.Latest;
 
     /// <summary>Returns the other recent servers whose status is at most the given one.</summary>
     public IEnumerable<int> Others(GossipStatus most) =>
         Recent.Where(one => one.Status <= most && one.About != _process.Number).Select(static one => one.About);
 
-    /// <summary>Takes a rumour as long known, without passing it on.</summary>
+    /// <summary>Stores an update as long known, without broadcasting it.</summary>
     public void Assume(Rumour rumour) =>
         _members[rumour.About] = new(rumour, _process.Agenda.Now) { IsForgotten = rumour.Status >= GossipStatus.Failed };
 
-    /// <summary>Forgets servers that have been dead for a minute. They stay in the list that autopilot reads.</summary>
+    /// <summary>Reaps servers that have been dead for a minute. They stay in the list that autopilot reads.</summary>
     public void ForgetDead()
     {
         foreach (Member member in _members.OfType<Member>())
@@ -64,7 +69,7 @@ internal sealed class MemberList
         }
     }
 
-    /// <summary>Makes a statement of this server about one that it knows.</summary>
+    /// <summary>Sets the status of a known member, with this server as the source of the update.</summary>
     public void Declare(int server, GossipStatus status)
     {
         if (Of(server) is { } known)
@@ -80,7 +85,7 @@ internal sealed class MemberList
         Hear(own with { Incarnation = own.Incarnation + 1, IsLeaving = true }, isOwn: true);
     }
 
-    /// <summary>Handles a rumour from another server.</summary>
+    /// <summary>Handles an update from another server.</summary>
     public void Hear(Rumour rumour) => Hear(rumour, isOwn: false);
 
     private void Hear(Rumour rumour, bool isOwn)
@@ -102,7 +107,7 @@ internal sealed class MemberList
         }
     }
 
-    // Only the server itself can come back from the dead, with a higher incarnation, unless its failure was forgotten.
+    // Only the server itself can revive its entry, with a higher incarnation, unless the failed entry was reaped.
     private static bool IsNews(Member? known, Rumour rumour) => rumour.Status == GossipStatus.Alive
         ? known is null or { IsForgotten: true, Latest.Status: GossipStatus.Failed }
             || rumour.Incarnation > known.Latest.Incarnation

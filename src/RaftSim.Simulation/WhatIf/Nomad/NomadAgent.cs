@@ -40,13 +40,13 @@ internal sealed class NomadAgent
     /// <summary>Its gossip.</summary>
     public Gossip Gossip { get; }
 
-    /// <summary>Its term as a leader; null if it does not lead.</summary>
+    /// <summary>Its leadership session; null if it is not the leader.</summary>
     public NomadReign? Reign { get; private set; }
 
     /// <summary>Whether it leads and serves requests. That begins a little after the election.</summary>
     public bool IsReady { get; private set; }
 
-    /// <summary>Whether it has got SIGTERM.</summary>
+    /// <summary>Whether it has received SIGTERM.</summary>
     public bool IsEnding { get; private set; }
 
     /// <summary>The health that it reports as a leader.</summary>
@@ -71,7 +71,7 @@ internal sealed class NomadAgent
         }
     }
 
-    /// <summary>Starts as a server that has run for long.</summary>
+    /// <summary>Starts in steady state, as a long-running server.</summary>
     public void Resume(NomadPast past)
     {
         Elections.Follow(_disk.Term);
@@ -84,8 +84,9 @@ internal sealed class NomadAgent
     }
 
     /// <summary>
-    /// Handles SIGTERM, and calls an action when the process may end. That is at once, unless <c>leave_on_terminate</c> is set.
-    /// In neither case does a leader transfer leadership, so the others must notice its silence.
+    /// Handles SIGTERM, and calls an action when the process may end. That happens immediately, unless
+    /// <c>leave_on_terminate</c> is set. In neither case does a leader transfer leadership, so the others must detect the
+    /// missing heartbeats.
     /// </summary>
     public void Terminate(Action ended)
     {

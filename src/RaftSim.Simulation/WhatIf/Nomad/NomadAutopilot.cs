@@ -5,14 +5,14 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Nomad;
 
 /// <summary>
-/// The autopilot of one Nomad leader. <see cref="AutopilotEngine"/> decides; this class has Nomad's schedule and inputs. Health
-/// is computed every 2 s from gossip and from the last statistics that each server gave, however old they are. Servers are
-/// promoted and removed every 10 s. Source: the behaviour of raft-autopilot 0.1.6.
+/// The autopilot of one Nomad leader. <see cref="AutopilotEngine"/> makes the decisions; this class supplies Nomad's
+/// schedule and inputs. Health is computed every 2 s from gossip and from each server's last reported stats, however stale.
+/// Servers are promoted and removed every 10 s. Source: the behaviour of raft-autopilot 0.1.6.
 /// </summary>
 /// <param name="process">The leader's process.</param>
-/// <param name="reign">Its Raft.</param>
+/// <param name="reign">Its Raft leader state.</param>
 /// <param name="members">Its member list.</param>
-/// <param name="site">The cluster.</param>
+/// <param name="site">The state shared by all servers.</param>
 internal sealed class NomadAutopilot(AgentProcess process, NomadReign reign, MemberList members, NomadSite site)
 {
     private static readonly Duration _statsTimeout = Duration.Seconds(1);
@@ -21,10 +21,10 @@ internal sealed class NomadAutopilot(AgentProcess process, NomadReign reign, Mem
     private SortedDictionary<ServerId, WallTime> _firstSeen = [];
     private WallTime _firstStateTime = WallTime.None;
 
-    /// <summary>The time between two checks of health.</summary>
+    /// <summary>The interval between health checks.</summary>
     public static Duration HealthInterval { get; } = Duration.Seconds(2);
 
-    /// <summary>The time between two rounds of promotions and removals.</summary>
+    /// <summary>The interval between reconcile rounds (promotions and removals).</summary>
     public static Duration RoundInterval { get; } = Duration.Seconds(10);
 
     /// <summary>The latest health; null before the first check.</summary>
@@ -33,8 +33,8 @@ internal sealed class NomadAutopilot(AgentProcess process, NomadReign reign, Mem
     private Duration Now => process.Agenda.Now;
 
     /// <summary>
-    /// Starts after an election, and calls an action when it runs. The first check delays that by a second if a server does not
-    /// answer, and is then discarded.
+    /// Starts after an election, and invokes the callback once running. If a server does not respond, the first health check
+    /// delays the callback by a second and is discarded.
     /// </summary>
     public void Start(Action started) => Check(needsAll: true, () =>
     {
@@ -42,7 +42,7 @@ internal sealed class NomadAutopilot(AgentProcess process, NomadReign reign, Mem
         started();
     });
 
-    /// <summary>Starts as the autopilot of a leader that has led for long.</summary>
+    /// <summary>Starts as the autopilot of a long-established leader.</summary>
     public void Resume(NomadPast past)
     {
         _firstStateTime = past.LeadsSince;
@@ -144,7 +144,7 @@ internal sealed class NomadAutopilot(AgentProcess process, NomadReign reign, Mem
     {
         foreach (AutopilotRefusal refusal in plan.Refusals)
         {
-            // A server that gossip does not know has no name there.
+            // A server unknown to gossip has no name, so the reason contains its id.
             string text = reign.Tip.Votes.TryFind(refusal.Server, out ConfiguredServer kept)
                 ? refusal.Reason.Replace(kept.Id.Value, $"s{NomadAddresses.NumberAt(kept.Address)}", StringComparison.Ordinal)
                 : refusal.Reason;

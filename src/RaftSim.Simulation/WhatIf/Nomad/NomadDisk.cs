@@ -4,14 +4,14 @@ using RaftSim.Raft;
 namespace RaftSim.Simulation.Nomad;
 
 /// <summary>
-/// The last entry of a log, with the state that the log has built up. It represents the whole log, so a follower catches up
-/// with a single message.
+/// The last entry of a log, with the state accumulated by the log. It represents the whole log, so a follower catches up with a
+/// single message.
 /// </summary>
 /// <param name="Term">The term of the entry.</param>
 /// <param name="Index">Its index.</param>
 /// <param name="Votes">The latest configuration.</param>
 /// <param name="VotesIndex">The index of that configuration.</param>
-/// <param name="Settings">The settings of autopilot.</param>
+/// <param name="Settings">The autopilot settings.</param>
 internal sealed record LogTip(Term Term, LogIndex Index, Configuration Votes, LogIndex VotesIndex, AutopilotConfig Settings)
 {
     /// <summary>The log of a new server.</summary>
@@ -21,7 +21,7 @@ internal sealed record LogTip(Term Term, LogIndex Index, Configuration Votes, Lo
     public bool IsAheadOf(LogTip other) => Term > other.Term || (Term == other.Term && Index > other.Index);
 }
 
-/// <summary>What a server of the model keeps across restarts.</summary>
+/// <summary>The persistent state of a modelled server.</summary>
 /// <param name="id">The id of the server. An empty disk gets a new one.</param>
 internal sealed class NomadDisk(ServerId id)
 {

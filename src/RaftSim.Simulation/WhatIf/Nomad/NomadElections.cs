@@ -4,28 +4,28 @@ using RaftSim.Raft;
 namespace RaftSim.Simulation.Nomad;
 
 /// <summary>
-/// A Nomad server as follower and candidate. Source: the behaviour of hashicorp/raft 1.7. A follower looks at the leader's
-/// silence only every one to two timeouts, and refuses all votes until it has noticed that silence itself. So an election
-/// waits for the slowest server of a majority. A closed connection starts no election.
+/// A Nomad server as follower and candidate. Source: the behaviour of hashicorp/raft 1.7. A follower checks for leader contact
+/// only every one to two election timeouts, and rejects all vote requests until its own check has failed. An election therefore
+/// waits for the slowest server of a majority. A closed connection does not trigger an election.
 /// </summary>
 /// <param name="process">The server's process.</param>
 /// <param name="disk">Its disk.</param>
 /// <param name="wires">The network.</param>
 /// <param name="timeouts">Raft's timeouts.</param>
-/// <param name="changed">Called when the server begins to lead, and when it no longer does.</param>
+/// <param name="changed">Called when the server gains or loses leadership.</param>
 internal sealed class NomadElections(AgentProcess process, NomadDisk disk, Wires wires, NomadTimeouts timeouts, Action changed)
 {
     private int? _leader;
     private Duration? _lastContact;
     private bool _isCandidate;
 
-    // Every change of role begins a round. Timers and replies of earlier rounds are ignored.
+    // Incremented on every role change, so that timers and responses from earlier rounds are ignored.
     private int _round;
 
-    /// <summary>Whether the server leads.</summary>
+    /// <summary>Whether the server is the leader.</summary>
     public bool Leads => _leader == process.Number;
 
-    /// <summary>What the server reports to autopilot.</summary>
+    /// <summary>The stats that the server reports to autopilot.</summary>
     public ServerStats Stats => new(Leads ? Duration.Zero : Now - _lastContact ?? new(-1), disk.Tip.Term, disk.Tip.Index);
 
     private Duration Now => process.Agenda.Now;
@@ -54,7 +54,7 @@ internal sealed class NomadElections(AgentProcess process, NomadDisk disk, Wires
         changed();
     }
 
-    /// <summary>Handles a leader's entries, or with null its heartbeat. Returns this server's term.</summary>
+    /// <summary>Handles AppendEntries, or a heartbeat if the tip is null. Returns this server's term.</summary>
     public Term Append(int leader, Term term, LogTip? tip)
     {
         if (term < disk.Term)
@@ -77,7 +77,7 @@ internal sealed class NomadElections(AgentProcess process, NomadDisk disk, Wires
         return disk.Term;
     }
 
-    /// <summary>Starts an election, with a pre-vote unless the leader has asked for it.</summary>
+    /// <summary>Starts an election. It begins with a pre-vote, except in a leadership transfer.</summary>
     public void Campaign(bool isTransfer)
     {
         if (!Leads)

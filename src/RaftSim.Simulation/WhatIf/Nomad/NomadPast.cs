@@ -4,18 +4,18 @@ using RaftSim.Simulation.Scenarios;
 
 namespace RaftSim.Simulation.Nomad;
 
-/// <summary>The state of a Nomad cluster that has run for long, as the lines of a question describe it.</summary>
+/// <summary>The initial state of a long-running Nomad cluster, as described by a scenario.</summary>
 internal sealed class NomadPast
 {
-    // An upgrade takes three rounds: promote, demote, transfer, and one more for the old leader's vote.
+    // An upgrade takes three rounds: promote, demote, transfer, and one more to demote the old leader.
     private const int RoundsMax = 8;
 
     private readonly NomadSite _site;
 
-    /// <summary>Works out the state.</summary>
-    /// <param name="site">The cluster.</param>
-    /// <param name="agenda">The time, which is 0.</param>
-    /// <param name="founders">The tags of the servers that exist from the start.</param>
+    /// <summary>Computes the state.</summary>
+    /// <param name="site">The state shared by all servers.</param>
+    /// <param name="agenda">The scheduler, at time 0.</param>
+    /// <param name="founders">The tags of the initial servers.</param>
     /// <param name="describedAt">Until this time autopilot changes nothing.</param>
     public NomadPast(NomadSite site, Agenda agenda, AutopilotServer[] founders, Duration describedAt)
     {
@@ -43,7 +43,7 @@ internal sealed class NomadPast
             Enumerable.Range(0, founders.Length).Where(server => Votes(server) && !described[server].IsDown);
         Leader = cluster.Leader ?? agenda.Pick(candidates, 1).Cast<int?>().FirstOrDefault();
 
-        // Lines that name the servers without a vote leave nothing to the policy.
+        // If the scenario lists the non-voters explicitly, the promotion policy is not applied.
         bool isOpen = Array.TrueForAll(described, static one => one.Waiting is null);
         for (int round = 0; isOpen && round < RoundsMax && Leader is not null; round++)
         {
@@ -51,7 +51,7 @@ internal sealed class NomadPast
         }
     }
 
-    /// <summary>What gossip knows.</summary>
+    /// <summary>The gossip member list.</summary>
     public IReadOnlyList<Rumour> Members { get; }
 
     /// <summary>The log of every server.</summary>

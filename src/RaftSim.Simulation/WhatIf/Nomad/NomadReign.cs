@@ -4,15 +4,15 @@ using RaftSim.Raft;
 namespace RaftSim.Simulation.Nomad;
 
 /// <summary>
-/// Raft's part of one term of a Nomad leader: it appends, commits, changes the configuration one server at a time, and steps
-/// down when a majority has been silent for the lease. Source: the behaviour of hashicorp/raft 1.7.
+/// The Raft state of a Nomad leader for one term. It appends and commits entries, makes single-server configuration changes, and
+/// steps down if it has not heard from a majority within the lease timeout. Source: the behaviour of hashicorp/raft 1.7.
 /// </summary>
 /// <param name="process">The leader's process.</param>
 /// <param name="disk">Its disk.</param>
 /// <param name="wires">The network.</param>
 /// <param name="timeouts">Raft's timeouts.</param>
 /// <param name="elections">The server's role.</param>
-/// <param name="committed">Called when <see cref="Commit"/> has grown.</param>
+/// <param name="committed">Called when <see cref="Commit"/> has advanced.</param>
 internal sealed class NomadReign(
     AgentProcess process, NomadDisk disk, Wires wires, NomadTimeouts timeouts, NomadElections elections, Action committed)
 {
@@ -46,7 +46,7 @@ internal sealed class NomadReign(
         _followers.ForEach(static follower => follower.Feed.IsStopped = true);
     }
 
-    /// <summary>Appends a write, which may change the settings of autopilot. It is refused during a transfer.</summary>
+    /// <summary>Appends a write, which may change the autopilot settings. It is rejected during a leadership transfer.</summary>
     public void Write(AutopilotConfig? settings)
     {
         if (process.Agenda.Now >= _transferUntil)
@@ -55,7 +55,7 @@ internal sealed class NomadReign(
         }
     }
 
-    /// <summary>Adds a server without a vote, in place of any server with the same address and another id.</summary>
+    /// <summary>Adds a non-voter, replacing any server with the same address and a different id.</summary>
     public void Admit(ServerId id, ServerAddress address)
     {
         Remove(server => server.Address == address && server.Id != id);
@@ -63,7 +63,7 @@ internal sealed class NomadReign(
         Change(votes => votes.Contains(id) ? [.. votes.Servers] : [.. votes.Servers, added]);
     }
 
-    /// <summary>Gives a member its vote, or takes it.</summary>
+    /// <summary>Promotes or demotes a member.</summary>
     public void SetSuffrage(ServerId id, Suffrage suffrage) => Change(votes =>
         [.. votes.Servers.ToArray().Select(server => server.Id == id ? server with { Suffrage = suffrage } : server)]);
 
@@ -71,7 +71,7 @@ internal sealed class NomadReign(
     public void Remove(Func<ConfiguredServer, bool> isIt) =>
         Change(votes => [.. votes.Servers.ToArray().Where(server => !isIt(server))]);
 
-    /// <summary>Asks a voter to start an election at once.</summary>
+    /// <summary>Transfers leadership: makes a voter start an election immediately.</summary>
     public void Transfer(ServerAddress to)
     {
         foreach ((ConfiguredServer server, FollowerFeed feed) in _followers)

@@ -5,11 +5,11 @@ using RaftSim.Simulation.Scenarios;
 
 namespace RaftSim.Simulation.Nomad;
 
-/// <summary>What all servers of a modelled cluster share.</summary>
+/// <summary>The state shared by all servers of a modelled cluster.</summary>
 /// <param name="Wires">The network.</param>
 /// <param name="Servers">The number of servers, including those that are added later.</param>
 /// <param name="Cluster">Their description.</param>
-/// <param name="Commits">What leaders have confirmed.</param>
+/// <param name="Commits">The commits that leaders have acknowledged.</param>
 /// <param name="Raise">Reports an event of a leader's autopilot.</param>
 internal sealed record NomadSite(
     Wires Wires, int Servers, ScenarioCluster Cluster, CommitRecord Commits, Action<ServerEvent> Raise)
@@ -17,11 +17,13 @@ internal sealed record NomadSite(
     /// <summary>Raft's timeouts.</summary>
     public NomadTimeouts Timeouts => new(Cluster.Timing.RaftMultiplier ?? 1);
 
-    /// <summary>The policy. The community edition gives every stable server a vote, whatever its zone, version or tags.</summary>
+    /// <summary>
+    /// The promotion policy. The community edition promotes every stable server, regardless of zone, version or tags.
+    /// </summary>
     public IPromoter Promoter { get; } =
         Cluster.Product == Product.NomadEnterprise ? new AutopilotPromoter() : new StablePromoter();
 
-    /// <summary>Returns what the autopilot of a leader knows, without statistics.</summary>
+    /// <summary>Returns a leader's autopilot inputs, without server stats.</summary>
     public static AutopilotInputs InputsOf(
         int leader, LogTip tip, IEnumerable<Rumour> members, WallTime now, WallTime firstStateTime)
     {

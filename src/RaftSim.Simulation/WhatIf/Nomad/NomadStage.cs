@@ -7,14 +7,14 @@ using RaftSim.Simulation.Scenarios;
 namespace RaftSim.Simulation.Nomad;
 
 /// <summary>
-/// A model of a Nomad cluster, as the stage of a question. It has Nomad's elections, gossip and autopilot, but no disks, no
-/// bytes and no checkers. docs/WHAT_IF.md lists its rules, and tests/compat/WhatIf compares it with recordings.
+/// Runs a scenario on a model of a Nomad cluster. It models Nomad's elections, gossip and autopilot, but has no storage,
+/// serialization or checkers. docs/WHAT_IF.md lists its rules, and tests/compat/WhatIf compares it with recordings.
 /// </summary>
 internal sealed class NomadStage : Stage
 {
     private const string DefaultVersion = "0.1.0";
 
-    // Long enough for the first check of health.
+    // Long enough for the first health check.
     private static readonly Duration _warmUp = Duration.Seconds(4);
     private static readonly Duration _shortestGap = Duration.Seconds(1) / 5;
     private static readonly Duration _longestGap = Duration.Seconds(1) / 3;
@@ -28,7 +28,7 @@ internal sealed class NomadStage : Stage
     private readonly JoinList _joinList;
     private readonly Func<bool>? _isCancelled;
 
-    // The servers that were down before the run, and whose machines are taken to be off. No report says which, so the seed does.
+    // Initially down servers whose machines are assumed to be powered off. Cluster reports do not show this, so the seed decides.
     private readonly SortedSet<int> _offBefore = [];
     private int _wipes;
 
@@ -84,7 +84,7 @@ internal sealed class NomadStage : Stage
     private IEnumerable<NomadAgent> Running =>
         Enumerable.Range(0, ServerCount).Select(Wires.AgentOf).OfType<NomadAgent>().Where(static one => !one.Process.IsPaused);
 
-    // A leader that was paused or cut off may not know yet that it has a successor.
+    // A leader that was paused or partitioned may not know yet that it has a successor.
     private NomadAgent? Leading
     {
         get
@@ -102,10 +102,10 @@ internal sealed class NomadStage : Stage
         }
     }
 
-    /// <summary>Plays the scenario to its end.</summary>
+    /// <summary>Runs the scenario to its end.</summary>
     public SimulationResult Play()
     {
-        // The rate decides when a dead server is MaxTrailingLogs behind. If it is not known, runs must differ in it.
+        // The write rate determines when a dead server falls MaxTrailingLogs behind. If unspecified, it must vary between runs.
         if ((Scenario.RequestGap ?? _shortestGap + _agenda.Below(_longestGap - _shortestGap)) is { Nanos: > 0 } gap)
         {
             WriteEvery(gap);
@@ -131,7 +131,7 @@ internal sealed class NomadStage : Stage
             Faults = new(),
             Asked = [],
             Traits = $"a model of {Scenario.Cluster.Product.Title()}, which has no trace and does not count messages or requests",
-            ReplayCommand = string.Create(CultureInfo.InvariantCulture, $"the same question with seed {Scenario.Seed}"),
+            ReplayCommand = string.Create(CultureInfo.InvariantCulture, $"the same scenario with seed {Scenario.Seed}"),
         };
     }
 
@@ -161,7 +161,8 @@ internal sealed class NomadStage : Stage
 
     public override void Say(string what) => Teller?.Said(what);
 
-    // Nomad syncs before it replies, so a crash loses nothing that matters. The machine of a stopped server is switched off, too.
+    // Nomad syncs before it responds, so a crash loses nothing that matters. The machine of a stopped server is switched off,
+    // too.
     public override void Crash(int server, SimDiskCrash loss)
     {
         End(server, "crashes");
@@ -172,7 +173,7 @@ internal sealed class NomadStage : Stage
 
     public override void Shutdown(int server) => Shutdown(server, null);
 
-    // As a service manager does, it waits for a process that is about to end.
+    // Like a service manager, waits for a terminating process to exit first.
     public override void Restart(int server)
     {
         if (Wires.AgentOf(server) is { IsEnding: true })
@@ -256,15 +257,15 @@ internal sealed class NomadStage : Stage
         _joinList.ToServers(Enumerable.Range(0, ServerCount).Where(IsUp)),
         server => _offBefore.Contains(server) && !IsUp(server) ? JoinList.Silent : server);
 
-    // The leader's list, or else that of the first server that runs.
+    // Uses the leader's member list, or else that of the first running server.
     private GossipStatus? ListedStatus(int server) => (Leading ?? Running.FirstOrDefault())?.Gossip.Members.Of(server)?.Status;
 
-    // Callers ask any server, and a follower forwards only to a leader that gossip lists as alive.
+    // Clients call any server, and a follower forwards only to a leader that gossip lists as alive.
     private bool IsForwardedTo(int leader) => Running
         .Where(one => one.Process.Number != leader && !one.IsEnding && Wires.Reaches(one.Process.Number, leader))
         .Min(one => one.Gossip.Members.Of(leader)?.Status) is not >= GossipStatus.Failed;
 
-    // A server holds a request for a while if it finds no leader.
+    // Without a leader, a server holds a request until the RPC hold timeout.
     private void Forward(int server, ServerRequest request, Duration until)
     {
         if (Leading is { IsReady: true, Process.IsPaused: false } leader && Wires.Reaches(server, leader.Process.Number))
@@ -300,7 +301,7 @@ internal sealed class NomadStage : Stage
         Say($"s{server} is asked to stop");
         if (agent.Reign is { } reign)
         {
-            // A leader that leaves commits its own removal and steps down at once.
+            // A leader that leaves commits its own removal and steps down immediately.
             Later(Script.LookEvery / 2, () => Teller?.Committed(reign.Commit >= reign.Tip.VotesIndex ? reign.Tip.Votes : null));
         }
 

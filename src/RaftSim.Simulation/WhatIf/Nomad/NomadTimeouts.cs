@@ -4,15 +4,15 @@ namespace RaftSim.Simulation.Nomad;
 /// <param name="Multiplier">Nomad's <c>raft_multiplier</c>.</param>
 internal readonly record struct NomadTimeouts(int Multiplier)
 {
-    /// <summary>How long a follower bears the leader's silence, and how long a candidate waits for votes.</summary>
+    /// <summary>The election timeout: how long a follower waits for leader contact, and a candidate for votes.</summary>
     public Duration Election => Duration.Seconds(Multiplier);
 
-    /// <summary>The pause between two heartbeats.</summary>
+    /// <summary>The heartbeat interval.</summary>
     public Duration Heartbeat => Election / 10;
 
-    /// <summary>How long a leader keeps leading without replies from a majority.</summary>
+    /// <summary>The leader lease timeout: how long a leader keeps leadership without responses from a majority.</summary>
     public Duration Lease => Election / 2;
 
-    /// <summary>How long a leader waits for new entries before it sends its commit index alone.</summary>
+    /// <summary>The commit timeout: how long a leader waits for new entries before it sends only its commit index.</summary>
     public Duration Commit => Election / 20;
 }

@@ -1,8 +1,8 @@
 namespace RaftSim.Simulation.Nomad;
 
 /// <summary>
-/// Finds dead servers: every 5 s it probes the next server of a shuffled round, and suspects one that answers neither
-/// directly nor through three others. Source: the behaviour of memberlist, with its settings for wide-area networks.
+/// The SWIM failure detector. Every 5 s it probes the next server in a shuffled round, and suspects a server that acks neither
+/// the direct probe nor the indirect probes through three others. Source: the behaviour of memberlist, with its WAN settings.
 /// </summary>
 /// <param name="process">The server's process.</param>
 /// <param name="members">Its member list.</param>
@@ -17,12 +17,12 @@ internal sealed class Prober(AgentProcess process, MemberList members, Wires wir
     private bool _isBusy;
     private bool _isDue;
 
-    /// <summary>The time between two probes.</summary>
+    /// <summary>The probe interval.</summary>
     public static Duration Interval { get; } = Duration.Seconds(5);
 
     /// <summary>Starts to probe.</summary>
     /// <param name="first">The time of the first probe.</param>
-    /// <param name="isMidway">Whether the server has run for long, and is somewhere in a round.</param>
+    /// <param name="isMidway">Whether to start at a random position in a round, like a long-running server.</param>
     public void Begin(Duration first, bool isMidway)
     {
         int[] others = [.. members.Others(GossipStatus.Suspect)];
@@ -70,8 +70,8 @@ internal sealed class Prober(AgentProcess process, MemberList members, Wires wir
         return null;
     }
 
-    // A helper's report that it heard nothing comes after 6 s, too late for a probe of normal length. So the server doubts
-    // itself after every failure, and finds a second dead server more slowly.
+    // A relay's nack arrives after 6 s, too late for a probe with the normal timeout. Every failed probe therefore worsens this
+    // server's local health score (Lifeguard), so it detects a second dead server more slowly.
     private void Probe(Rumour target)
     {
         int self = process.Number;

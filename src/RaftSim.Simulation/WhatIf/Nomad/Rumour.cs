@@ -1,9 +1,9 @@
 namespace RaftSim.Simulation.Nomad;
 
-/// <summary>What gossip says of a server. For the same incarnation, a later status overrides an earlier one.</summary>
+/// <summary>A server's gossip status. For the same incarnation, a later status overrides an earlier one.</summary>
 internal enum GossipStatus : byte
 {
-    /// <summary>The server answers.</summary>
+    /// <summary>The server responds to probes.</summary>
     Alive,
 
     /// <summary>It missed a probe. Everything outside gossip still treats it as alive.</summary>
@@ -12,16 +12,16 @@ internal enum GossipStatus : byte
     /// <summary>It did not refute a suspicion in time.</summary>
     Failed,
 
-    /// <summary>It has left, or autopilot has made it leave.</summary>
+    /// <summary>It has left, or autopilot has forced it to leave.</summary>
     Left,
 }
 
-/// <summary>A statement about a server that spreads by gossip.</summary>
+/// <summary>A membership update about one server, disseminated by gossip.</summary>
 /// <param name="About">The number of the server.</param>
 /// <param name="Status">Its status.</param>
-/// <param name="Incarnation">Raised by the server itself to refute what others say.</param>
+/// <param name="Incarnation">Incremented by the server itself to refute updates from others.</param>
 /// <param name="Tags">Its id, version and zone.</param>
-/// <param name="From">The server that made the statement.</param>
+/// <param name="From">The server that originated the update.</param>
 internal sealed record Rumour(int About, GossipStatus Status, int Incarnation, Autopilot.AutopilotServer Tags, int From)
 {
     /// <summary>Whether the server has announced that it will leave. It still counts as alive, but is not admitted.</summary>

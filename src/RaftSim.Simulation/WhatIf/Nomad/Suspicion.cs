@@ -4,11 +4,11 @@ using System.Numerics;
 namespace RaftSim.Simulation.Nomad;
 
 /// <summary>
-/// How long a server is suspected before it counts as failed: 30 s with up to five servers. With more it begins at six times
-/// that, and falls back as four other servers confirm it. Source: Dadgar et al., "Lifeguard", 2018, with memberlist's settings
-/// for wide-area networks.
+/// The suspicion timeout, after which a suspect server counts as failed: 30 s with up to five servers. With more, it starts at
+/// six times that and shrinks to the minimum as four other servers confirm the suspicion. Source: Dadgar et al., "Lifeguard",
+/// 2018, with memberlist's WAN settings.
 /// </summary>
-/// <param name="accuser">The server that raised it.</param>
+/// <param name="accuser">The server that first reported the suspicion.</param>
 /// <param name="since">When it began.</param>
 /// <param name="members">The number of servers that gossip knows.</param>
 internal sealed class Suspicion(int accuser, Duration since, int members)
@@ -28,7 +28,7 @@ internal sealed class Suspicion(int accuser, Duration since, int members)
     // 1 - ln(confirmations + 1) / ln(5).
     private static ReadOnlySpan<int> PerMilleLeft => [1000, 569, 317, 139, 0];
 
-    /// <summary>Counts another accuser. Returns whether that shortened the suspicion.</summary>
+    /// <summary>Records a confirmation. Returns whether that shortened the timeout.</summary>
     public bool Confirm(int from)
     {
         bool isNew = _accusers.Count <= _wanted && !_accusers.Contains(from);

@@ -1,6 +1,6 @@
 namespace RaftSim.Simulation.Nomad;
 
-/// <summary>The network between the servers of the model: packets for gossip, and calls over TCP for everything else.</summary>
+/// <summary>The network of the Nomad model: datagrams for gossip, and RPCs over TCP for everything else.</summary>
 /// <param name="servers">The number of servers.</param>
 internal sealed class Wires(int servers)
 {
@@ -15,7 +15,7 @@ internal sealed class Wires(int servers)
     private readonly bool[] _isBlocked = new bool[servers * servers];
     private readonly Duration[] _delays = new Duration[servers * servers];
 
-    /// <summary>How long gossip waits for an address that is silent.</summary>
+    /// <summary>Gossip's connect timeout for an unresponsive address.</summary>
     public static Duration DialTimeout => Duration.Seconds(30);
 
     /// <summary>Returns the agent of a server; null if the server is down.</summary>
@@ -24,10 +24,10 @@ internal sealed class Wires(int servers)
     /// <summary>Connects a server's new agent.</summary>
     public void Attach(int server, NomadAgent agent) => (_agents[server], _isPoweredOff[server]) = (agent, false);
 
-    /// <summary>Disconnects a server. Its machine refuses connections, unless it is off and therefore silent.</summary>
+    /// <summary>Disconnects a server. Its machine refuses connections, or drops them silently if it is powered off.</summary>
     public void Detach(int server, bool isPoweredOff) => (_agents[server], _isPoweredOff[server]) = (null, isPoweredOff);
 
-    /// <summary>Separates some servers from all others, in place of an earlier partition.</summary>
+    /// <summary>Partitions some servers from all others, replacing any earlier partition.</summary>
     public void Split(int[] side)
     {
         Array.Clear(_side);
@@ -61,11 +61,11 @@ internal sealed class Wires(int servers)
         }
     }
 
-    /// <summary>Calls another server. Either the reply or the failure arrives, at the latest after 10 s.</summary>
-    /// <param name="from">The caller.</param>
+    /// <summary>Makes an RPC. It completes or fails within 10 s.</summary>
+    /// <param name="from">The sender.</param>
     /// <param name="to">The server that is called.</param>
-    /// <param name="serve">Runs on that server, and returns what the caller does with the reply.</param>
-    /// <param name="failed">What the caller does if the call is refused or times out.</param>
+    /// <param name="serve">Runs on that server, and returns the sender's response callback.</param>
+    /// <param name="failed">Runs on the sender if the connection is refused or the call times out.</param>
     public void Call(AgentProcess from, int to, Func<NomadAgent, Action> serve, Action? failed = null) =>
         new Exchange(this, from, to, serve, failed, _callTimeout, _firstRetransmission).Send();
 
@@ -85,7 +85,7 @@ internal sealed class Wires(int servers)
 
         private Duration Latency => wires.LatencyOf(from.Number, to);
 
-        // TCP needs both directions, and tries again at growing intervals.
+        // TCP needs both directions, and retransmits with exponential backoff.
         public void Send()
         {
             if (wires.Reaches(from.Number, to) && wires.Reaches(to, from.Number) && !wires._isPoweredOff[to])

@@ -1,16 +1,16 @@
 namespace RaftSim.Simulation.Scenarios;
 
-/// <summary>Varies a question as reality would: servers start slowly, and steps come early or late.</summary>
+/// <summary>Adds timing jitter to a scenario: servers start slowly, and steps come early or late.</summary>
 internal static class Adversity
 {
     private static readonly Duration _slack = Duration.Seconds(2);
 
-    /// <summary>The longest time that a server takes to start.</summary>
+    /// <summary>The maximum startup delay of a server.</summary>
     public static Duration StartMax { get; } = Duration.Seconds(10);
 
     /// <summary>
-    /// Returns one variant. Each pause before an action changes by up to 2 s plus a tenth, but keeps half of its length.
-    /// Expectations and the end move with the action before them.
+    /// Returns one variant. The interval before each action changes by up to 2 s plus 10%, but keeps at least half of its length.
+    /// Expectations and the end of the run shift with the preceding action.
     /// </summary>
     public static SimScenario Vary(SimScenario question, ulong seed)
     {
@@ -34,7 +34,7 @@ internal static class Adversity
 
         return question with { Steps = steps, Duration = question.Duration + shift, StartDelay = UpTo(StartMax) };
 
-        // Plans fail at the extremes, so each end gets a quarter of the draws.
+        // Plans fail at the extremes, so each bound gets a quarter of the draws.
         Duration UpTo(Duration most) =>
             new(Math.Clamp((random.Between(Duration.Zero, most * 2) - (most / 2)).Nanos, 0, most.Nanos));
     }

@@ -1,6 +1,6 @@
 namespace RaftSim.Simulation.Scenarios;
 
-/// <summary>The product whose servers a question is about.</summary>
+/// <summary>The product whose servers a scenario simulates.</summary>
 internal enum Product : byte
 {
     /// <summary>RaftSim's own servers.</summary>
@@ -19,16 +19,16 @@ internal static class Products
     private static readonly string[] _words = ["raftsim", "nomad", "nomad-enterprise"];
     private static readonly string[] _titles = ["RaftSim", "Nomad", "Nomad Enterprise"];
 
-    /// <summary>The words of all products in the language.</summary>
+    /// <summary>The keywords of all products in the scenario language.</summary>
     public static IReadOnlyList<string> Words => _words;
 
-    /// <summary>The word in the language.</summary>
+    /// <summary>The product's keyword in the scenario language.</summary>
     public static string Word(this Product product) => _words[(int)product];
 
-    /// <summary>The name in a sentence.</summary>
+    /// <summary>The display name.</summary>
     public static string Title(this Product product) => _titles[(int)product];
 
-    /// <summary>Finds a product by its word or its title, in any letter case; null for an unknown name.</summary>
+    /// <summary>Finds a product by keyword or display name, ignoring case; null for an unknown name.</summary>
     public static Product? Find(string text) =>
         Array.FindIndex(_words, word => string.Equals(word, text.Replace(' ', '-'), StringComparison.OrdinalIgnoreCase))
             is >= 0 and int place ? (Product)place : null;

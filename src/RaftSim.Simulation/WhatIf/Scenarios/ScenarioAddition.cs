@@ -3,7 +3,7 @@ using RaftSim.Autopilot;
 
 namespace RaftSim.Simulation.Scenarios;
 
-/// <summary>Reads <c>add N [version V] [zone ZONE]</c>: servers that join during a run.</summary>
+/// <summary>Parses <c>add N [version V] [zone ZONE]</c>: servers that join during a run.</summary>
 internal static class ScenarioAddition
 {
     private const string Form = "add N [version V] [zone ZONE]";

@@ -5,7 +5,9 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Scenarios;
 
-/// <summary>The make-up of a scenario's cluster: its servers, those that are added later, and the autopilot settings.</summary>
+/// <summary>
+/// The description of a scenario's cluster: its servers, those that are added later, and the autopilot settings.
+/// </summary>
 internal sealed record ScenarioCluster
 {
     /// <summary>A cluster with default servers and settings.</summary>
@@ -17,24 +19,24 @@ internal sealed record ScenarioCluster
     /// <summary>The timeouts of every server.</summary>
     public ScenarioTiming Timing { get; init; } = ScenarioTiming.Default;
 
-    /// <summary>The server that leads when the clock starts; null if the seed decides.</summary>
+    /// <summary>The leader when the scenario's clock starts; null if the seed decides.</summary>
     public int? Leader { get; init; }
 
     /// <summary>The servers that the scenario describes, by number. All others have the defaults.</summary>
     public IReadOnlyList<ScenarioServer> Servers { get; init; } = [];
 
-    /// <summary>The number of zones over which the servers are distributed in turn; 0 for no zones.</summary>
+    /// <summary>The number of zones over which the servers are distributed round-robin; 0 for no zones.</summary>
     public int Zones { get; init; }
 
     /// <summary>The number of servers that are added during the run. They have the highest numbers.</summary>
     public int Added { get; init; }
 
-    /// <summary>The autopilot settings that the lines give; null for the defaults.</summary>
+    /// <summary>The autopilot settings that the scenario specifies; null for the defaults.</summary>
     public AutopilotConfig? Settings { get; init; }
 
     /// <summary>
-    /// The names of the settings that the lines give. Zones and versions of servers enable the settings that they need,
-    /// unless a line gives those.
+    /// The names of the explicitly specified settings. Zones and upgrade versions of servers enable the settings that they need,
+    /// unless those are specified explicitly.
     /// </summary>
     public IReadOnlyList<string> Named { get; init; } = [];
 
@@ -42,10 +44,14 @@ internal sealed record ScenarioCluster
     public bool IsPlain => Servers.Count == 0 && Zones == 0 && Added == 0 && Settings is null
         && Timing == ScenarioTiming.Default;
 
-    /// <summary>Whether the lines list the members without a vote. Every other server that is no replica then has one.</summary>
+    /// <summary>
+    /// Whether the scenario lists the non-voters. If so, every other server is a voter unless it is a read replica.
+    /// </summary>
     public bool ListsVotes => Servers.Any(static server => server.Waiting is not null);
 
-    /// <summary>Whether the lines describe one moment of the cluster's life. Autopilot changes nothing before it.</summary>
+    /// <summary>
+    /// Whether the scenario describes the cluster's state at one point in time. Autopilot changes nothing before that time.
+    /// </summary>
     public bool IsSnapshot => Leader is not null || ListsVotes || Servers.Any(static server => server.HasJustDied);
 
     /// <summary>The settings that the first leader writes.</summary>
@@ -89,8 +95,8 @@ internal sealed record ScenarioCluster
         At(server).Name is { Length: > 0 } name ? name : string.Create(CultureInfo.InvariantCulture, $"s{server}");
 
     /// <summary>
-    /// Returns the description of a server that is added without one. It has the versions of most initial servers. If these
-    /// have names, it gets the next free name of their pattern.
+    /// Returns the description of a server that is added without one. It gets the most common versions among the initial servers.
+    /// If these have names, it gets the next unused name in their pattern.
     /// </summary>
     public ScenarioServer Newcomer(int server, int founders)
     {
@@ -108,7 +114,7 @@ internal sealed record ScenarioCluster
 
     private string NameAfter(int server)
     {
-        // In names such as node-3.dc1, the number that counts is before what they all end with.
+        // In names such as node-3.dc1, the sequence number precedes the common suffix.
         string name = NameOf(server - 1);
         int dot = name.IndexOf('.', StringComparison.Ordinal);
         string ending = dot > 0 && NameOf(0).EndsWith(name[dot..], StringComparison.Ordinal) ? name[dot..] : "";
@@ -164,7 +170,7 @@ internal sealed record ScenarioCluster
         InitialAutopilot = Config,
     };
 
-    // The voters form the cluster, and the members without a vote join it.
+    // The voters form the cluster, and the non-voters join it.
     private ServerOptions Enlist(int server, int founders, ServerOptions options)
     {
         if (!ListsVotes || server >= founders)
@@ -178,7 +184,7 @@ internal sealed record ScenarioCluster
             : options with { Peers = [options.Peers[server]], Join = [.. voters.Select(static voter => voter.Address)] };
     }
 
-    /// <summary>Returns the tags by which autopilot knows a server's zone, upgrade version and kind.</summary>
+    /// <summary>Returns the tags from which autopilot reads a server's zone, upgrade version and non-voter flag.</summary>
     public IReadOnlyDictionary<string, string> TagsOf(int server, int founders)
     {
         ScenarioServer one = At(server);

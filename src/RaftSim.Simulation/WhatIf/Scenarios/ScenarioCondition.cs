@@ -6,7 +6,7 @@ using RaftSim.Simulation.Stories;
 namespace RaftSim.Simulation.Scenarios;
 
 /// <summary>A condition on the state of a cluster, which a scenario expects or forbids.</summary>
-/// <param name="who">Finds servers.</param>
+/// <param name="who">Resolves server names.</param>
 internal sealed class ScenarioCondition(ScenarioWho who)
 {
     private const string Below = "below";

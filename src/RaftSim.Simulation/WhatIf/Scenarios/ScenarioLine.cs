@@ -30,7 +30,7 @@ internal sealed class ScenarioLine
     /// <summary>The words. Text in quotation marks is one word. Keywords are in lower case.</summary>
     public string[] Words { get; }
 
-    /// <summary>Returns the line with a version in place of the word <c>newer</c>.</summary>
+    /// <summary>Replaces the word <c>newer</c> with a version.</summary>
     public void SetNewer(string version)
     {
         for (int i = 0; i < Words.Length; i++)
@@ -53,7 +53,7 @@ internal sealed class ScenarioLine
         }
     }
 
-    /// <summary>Returns the location of a violated rule.</summary>
+    /// <summary>Adds the line and column to an error.</summary>
     public ScenarioMistake Explain(Problem problem)
     {
         int place = Math.Max(0, Array.FindIndex(Words, word => ReferenceEquals(word, problem.Word)));

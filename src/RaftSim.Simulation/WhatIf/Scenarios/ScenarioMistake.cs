@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace RaftSim.Simulation.Scenarios;
 
-/// <summary>The first error in a scenario.</summary>
+/// <summary>The first parse error in a scenario.</summary>
 /// <param name="Line">The number of the line, starting at 1.</param>
 /// <param name="Column">The column at which the invalid word starts, counted from 1.</param>
 /// <param name="Text">The text of the line, without comment and extra spaces.</param>
@@ -16,7 +16,7 @@ public sealed record ScenarioMistake(int Line, int Column, string Text, string R
     /// <summary>The valid words, from which a suggestion is made; empty if any text is allowed.</summary>
     public IReadOnlyList<string> Choices { get; init; } = [];
 
-    /// <summary>The location, in the form with which messages start.</summary>
+    /// <summary>The line and column, formatted as the prefix of an error message.</summary>
     public string Place => string.Create(CultureInfo.InvariantCulture, $"line {Line}, column {Column}");
 
     /// <summary>Returns one line with the location, the value and the rule.</summary>

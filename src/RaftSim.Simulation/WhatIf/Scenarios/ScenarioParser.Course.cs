@@ -22,7 +22,7 @@ internal sealed partial class ScenarioParser
             : null;
     }
 
-    // The rules that need all lines about the cluster.
+    // Validates the rules that depend on several cluster lines.
     private Problem? RequirePossible(ScenarioLine line)
     {
         ScenarioCluster cluster = Scenario.Cluster;

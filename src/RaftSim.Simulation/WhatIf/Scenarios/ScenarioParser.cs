@@ -42,7 +42,7 @@ internal sealed partial class ScenarioParser(SimScenario? given = null)
     /// <summary>The first error; null if there is none.</summary>
     public ScenarioMistake? Mistake { get; private set; }
 
-    /// <summary>The names of traits in the language.</summary>
+    /// <summary>Returns the names of traits in the scenario language.</summary>
     public static IEnumerable<string> NamesOf(SwarmTraits traits) =>
         _traits.Where(trait => (traits & trait) != SwarmTraits.None).Select(trait => FaultCounts.Kebab(trait.ToString()));
 

@@ -21,15 +21,19 @@ internal sealed record ScenarioServer
     /// <summary>Whether the server is already down when the run starts.</summary>
     public bool IsDown { get; init; }
 
-    /// <summary>Whether it dies at the moment that the lines describe, so that the others have yet to notice.</summary>
+    /// <summary>
+    /// Whether it fails at the time of the described state, so that the others have not detected the failure yet.
+    /// </summary>
     public bool HasJustDied { get; init; }
 
-    /// <summary>Whether it is down at the first event, noticed or not.</summary>
+    /// <summary>Whether it is down at the first event, detected or not.</summary>
     public bool IsDead => IsDown || HasJustDied;
 
-    /// <summary>For a member without a vote, how long it has been healthy; null if it has its vote by the policy.</summary>
+    /// <summary>
+    /// For a listed non-voter, how long it has been healthy; null if the promotion policy decides its suffrage.
+    /// </summary>
     public Duration? Waiting { get; init; }
 
-    /// <summary>Whether no line denies it a vote.</summary>
+    /// <summary>Whether it is neither a read replica nor a listed non-voter.</summary>
     public bool Votes => !IsReplica && Waiting is null;
 }

@@ -4,7 +4,8 @@ using RaftSim.Autopilot;
 namespace RaftSim.Simulation.Scenarios;
 
 /// <summary>
-/// Parses and formats autopilot settings as NAME=VALUE. Names can have the form of options, and are case-insensitive.
+/// Parses and formats autopilot settings as NAME=VALUE. Names are case-insensitive, and may be hyphenated like command-line
+/// options.
 /// </summary>
 internal static class ScenarioSettings
 {
@@ -24,7 +25,7 @@ internal static class ScenarioSettings
     /// <summary>Returns the name in a setting of the form NAME=VALUE; null if there is no such setting.</summary>
     public static string? NameOf(string setting) => _names.FirstOrDefault(name => IsSame(name, setting.Split('=')[0]));
 
-    /// <summary>Changes one setting. Returns the problem if it is invalid.</summary>
+    /// <summary>Changes one setting. Returns an error if it is invalid.</summary>
     public static Problem? TryRead(string setting, ref AutopilotConfig config)
     {
         string[] parts = setting.Split('=');
@@ -53,7 +54,7 @@ internal static class ScenarioSettings
         return isRight ? null : new($"'{setting}': {rule}", setting);
     }
 
-    /// <summary>Returns all settings in the form that the parser accepts.</summary>
+    /// <summary>Formats all settings in scenario syntax.</summary>
     public static string Write(AutopilotConfig config) => string.Create(
         CultureInfo.InvariantCulture,
         $"CleanupDeadServers={Flag(config.CleanupDeadServers)} LastContactThreshold={config.LastContactThreshold} "

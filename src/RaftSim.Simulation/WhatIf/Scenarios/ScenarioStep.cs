@@ -3,12 +3,12 @@ namespace RaftSim.Simulation.Scenarios;
 /// <summary>A timed line of a scenario: an action or an expectation.</summary>
 /// <param name="At">The time since the start of the run.</param>
 /// <param name="Text">The original text of the line.</param>
-/// <param name="Do">Carries out the line.</param>
+/// <param name="Do">Executes the line.</param>
 internal sealed record ScenarioStep(Duration At, string Text, Action<Stage> Do)
 {
     /// <summary>The first word of the line, in lower case.</summary>
     public string Verb { get; } = Text.Split(' ')[0].ToLowerInvariant();
 
-    /// <summary>Returns the line in the form that the parser accepts.</summary>
+    /// <summary>Formats the line in scenario syntax.</summary>
     public override string ToString() => $"at {At} {Text}";
 }

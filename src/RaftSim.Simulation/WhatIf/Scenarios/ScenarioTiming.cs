@@ -4,8 +4,8 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Scenarios;
 
 /// <summary>
-/// The settings of the line <c>timing</c>: what every server has in its own configuration, unlike the replicated settings of
-/// autopilot. Null means the product's default.
+/// The settings of the <c>timing</c> line: each server's local configuration, as opposed to the replicated autopilot settings.
+/// Null means the product's default.
 /// </summary>
 internal sealed record ScenarioTiming
 {
@@ -31,7 +31,7 @@ internal sealed record ScenarioTiming
 
     private static readonly string[] _ofNomad = ["raft_multiplier", "leave_on_terminate", "retry_join", "retry_interval"];
 
-    /// <summary>No setting is given.</summary>
+    /// <summary>The product's defaults.</summary>
     public static ScenarioTiming Default { get; } = new();
 
     /// <summary>RaftSim's <see cref="ServerOptions.ElectionTimeout"/>.</summary>
@@ -55,20 +55,24 @@ internal sealed record ScenarioTiming
     /// <summary>Nomad's <c>leave_on_terminate</c>: a server that gets SIGTERM leaves the cluster.</summary>
     public bool? LeaveOnTerminate { get; init; }
 
-    /// <summary>Nomad's <c>retry_join</c>, as server names with commas. By default, the initial servers in their order.</summary>
+    /// <summary>
+    /// Nomad's <c>retry_join</c>, as comma-separated server names. By default, the initial servers in their order.
+    /// </summary>
     public string? RetryJoin { get; init; }
 
-    /// <summary>Nomad's <c>retry_interval</c>: the pause after a pass through <see cref="RetryJoin"/> without success.</summary>
+    /// <summary>
+    /// Nomad's <c>retry_interval</c>: the backoff after an unsuccessful pass through <see cref="RetryJoin"/>.
+    /// </summary>
     public Duration? RetryInterval { get; init; }
 
-    /// <summary>How many times as long as its default the slowest of RaftSim's timeouts is, rounded up; at least 1.</summary>
+    /// <summary>The largest ratio of a RaftSim timeout to its default, rounded up; at least 1.</summary>
     public long Slowness => new[]
     {
         (ElectionTimeout, _plain.ElectionTimeout), (FailureTimeout, _plain.FailureTimeout),
         (AutopilotStateInterval, _plain.AutopilotStateInterval), (AutopilotReconcileInterval, _plain.AutopilotReconcileInterval),
     }.Max(static ((Duration? Given, Duration Usual) time) => (((time.Given ?? time.Usual).Nanos - 1) / time.Usual.Nanos) + 1);
 
-    /// <summary>Changes one setting of a product. Returns the problem if it is invalid.</summary>
+    /// <summary>Changes one setting of a product. Returns an error if it is invalid.</summary>
     public static Problem? TryRead(string setting, Product product, ref ScenarioTiming timing)
     {
         string[] parts = setting.Split('=');
@@ -115,10 +119,10 @@ internal sealed record ScenarioTiming
         AutopilotReconcileInterval = AutopilotReconcileInterval ?? options.AutopilotReconcileInterval,
     };
 
-    /// <summary>Returns the problem if a RaftSim server would refuse these settings.</summary>
+    /// <summary>Returns an error if a RaftSim server would reject these settings.</summary>
     public Problem? Check() => ApplyTo(_plain).Problems() is [string first, ..] ? first : null;
 
-    /// <summary>Returns the given settings of a product in the form that the parser accepts; empty if there are none.</summary>
+    /// <summary>Formats the specified settings of a product in scenario syntax; empty if there are none.</summary>
     public string Write(Product product)
     {
         Duration?[] times =

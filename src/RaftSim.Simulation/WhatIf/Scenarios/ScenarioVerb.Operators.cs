@@ -3,7 +3,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Scenarios;
 
-// The verbs for actions of operators and for expectations.
+// The verbs for operator actions and expectations.
 internal sealed partial class ScenarioVerb
 {
     private static readonly Duration _restartTime = Duration.Seconds(1);
@@ -48,7 +48,8 @@ internal sealed partial class ScenarioVerb
         Ask(stage, asked, new RemoveServerRequest(null, stage.AddressOf(gone).Value));
     }
 
-    // The configuration changes by one server at a time. The operator gives up if the leader refuses or is gone.
+    // The configuration changes by one server at a time. The operator times out if the leader rejects a removal or there is no
+    // leader.
     private static void RemoveDead(Stage stage)
     {
         Queue<int> dead = new(Enumerable.Range(0, stage.ServerCount).Where(server => stage.IsHere(server) && !stage.IsUp(server)

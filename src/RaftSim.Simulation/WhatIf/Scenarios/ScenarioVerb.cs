@@ -8,8 +8,8 @@ namespace RaftSim.Simulation.Scenarios;
 
 /// <summary>Parses the action or expectation of a line.</summary>
 /// <param name="words">The words of the line, without the time.</param>
-/// <param name="who">Finds servers.</param>
-/// <param name="cluster">The make-up of the cluster.</param>
+/// <param name="who">Resolves server names.</param>
+/// <param name="cluster">The description of the cluster.</param>
 internal sealed partial class ScenarioVerb(string[] words, ScenarioWho who, ScenarioCluster cluster)
 {
     /// <summary>The name of the checker under which a failed expectation is reported.</summary>
@@ -42,7 +42,7 @@ internal sealed partial class ScenarioVerb(string[] words, ScenarioWho who, Scen
     /// <summary>Every verb.</summary>
     public static ReadOnlySpan<string> Verbs => _verbs;
 
-    /// <summary>Carries out the line.</summary>
+    /// <summary>Executes the line.</summary>
     public Action<Stage> Do { get; private set; } = _ => { };
 
     /// <summary>
@@ -50,7 +50,7 @@ internal sealed partial class ScenarioVerb(string[] words, ScenarioWho who, Scen
     /// </summary>
     public int FirstAdded { get; init; }
 
-    /// <summary>The violated rule; null if the line is valid.</summary>
+    /// <summary>Parses the line. Returns the error, or null if the line is valid.</summary>
     public Problem? TryRead() => words switch
     {
         ["crash", _, _, ..] when !who.Names(words[^1]) && words is not ([.., "any", _] or [.., "any", _, "voters"]) =>
@@ -204,7 +204,7 @@ internal sealed partial class ScenarioVerb(string[] words, ScenarioWho who, Scen
             : new($"'{text}' must be none, or at least {Links.BytesPerSecondMin} bytes per second", text);
     }
 
-    // The leader is not known before the step is carried out.
+    // The leader is not known before the step executes.
     private Problem? Link(string one, string other, Action<Stage, int, int> action) => Both(one, other, (stage, from, to) =>
     {
         if (from == to)

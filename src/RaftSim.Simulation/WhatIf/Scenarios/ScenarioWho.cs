@@ -3,13 +3,13 @@ using System.Globalization;
 namespace RaftSim.Simulation.Scenarios;
 
 /// <summary>
-/// Finds the servers to which words refer: the leader, one server, a zone, a number of random servers, or all.
+/// Resolves the WHO arguments of a scenario to servers: the leader, one server, a zone, a number of random servers, or all.
 /// </summary>
 /// <param name="cluster">The descriptions of the servers.</param>
 /// <param name="founders">The number of servers at the start of the run.</param>
 internal sealed class ScenarioWho(ScenarioCluster cluster, int founders)
 {
-    /// <summary>The server that leads.</summary>
+    /// <summary>The keyword for the current leader.</summary>
     public const string Leader = "leader";
 
     private const string Follower = "follower";
@@ -34,7 +34,7 @@ internal sealed class ScenarioWho(ScenarioCluster cluster, int founders)
         .Where(zone => zone.Length > 0).Distinct(StringComparer.Ordinal);
 
     /// <summary>
-    /// Returns a function that finds one server when it is needed, or the problem if the word refers to no server.
+    /// Creates a function that resolves one server at execution time. Returns an error if the word refers to no server.
     /// </summary>
     public Problem? TryFind(string word, out Func<Stage, int> find)
     {
@@ -66,8 +66,8 @@ internal sealed class ScenarioWho(ScenarioCluster cluster, int founders)
     }
 
     /// <summary>
-    /// Finds several servers by the names of servers and zones, and by <c>any N</c> or <c>any N voters</c>, which the seed
-    /// chooses among those that are up.
+    /// Resolves several servers from server names, zone names, and <c>any N</c> or <c>any N voters</c>, which the seed chooses
+    /// among the running servers.
     /// </summary>
     public Problem? TryFindAll(ReadOnlySpan<string> words, out Func<Stage, int[]> find)
     {

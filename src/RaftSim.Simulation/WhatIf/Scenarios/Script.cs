@@ -4,7 +4,7 @@ using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Simulation.Scenarios;
 
-/// <summary>Carries out the lines of a scenario in one run: timed actions, expectations and forbidden conditions.</summary>
+/// <summary>Executes the lines of a scenario in one run: timed actions, expectations and forbidden conditions.</summary>
 /// <param name="stage">The cluster.</param>
 internal sealed class Script(Stage stage)
 {
@@ -14,7 +14,7 @@ internal sealed class Script(Stage stage)
     private bool _isSplit;
     private ulong _choices;
 
-    /// <summary>The time between two observations of <see cref="Watch"/>.</summary>
+    /// <summary>The interval at which the callbacks of <see cref="Watch"/> are polled.</summary>
     public static Duration LookEvery { get; } = Duration.Milliseconds(100);
 
     /// <summary>When the scenario's clock started.</summary>
@@ -52,14 +52,14 @@ internal sealed class Script(Stage stage)
         return [.. up.OrderBy(server => draw.At(server).Bits(Draw.OnlyValue)).Take(count).Order()];
     }
 
-    /// <summary>Calls a function ten times a second until it returns false.</summary>
+    /// <summary>Polls a callback ten times a second until it returns false.</summary>
     public void Watch(Func<bool> look)
     {
         _looks.Add(look);
         LookLater();
     }
 
-    /// <summary>Notes a new partition, which replaces any earlier one, or with false that the network has healed.</summary>
+    /// <summary>Records a new partition, which replaces any earlier one, or with false that the network has healed.</summary>
     public void NotePartition(bool isSplit)
     {
         if (_isSplit && isSplit)
@@ -71,7 +71,7 @@ internal sealed class Script(Stage stage)
         _isSplit = isSplit;
     }
 
-    /// <summary>Lets a link fail and recover repeatedly.</summary>
+    /// <summary>Makes a link fail and recover repeatedly.</summary>
     public void Flap(int one, int other, Duration every, Duration span)
     {
         Duration end = stage.Now + span;
@@ -79,7 +79,7 @@ internal sealed class Script(Stage stage)
 
         void Change(bool isCut)
         {
-            // The story already mentions the flapping link as a whole.
+            // The report already mentions the flapping link as a whole.
             stage.Teller?.BeginQuiet();
             if (isCut && stage.Now < end)
             {
@@ -98,10 +98,7 @@ internal sealed class Script(Stage stage)
         }
     }
 
-    /// <summary>
-    /// Restarts servers with another version, one after the other. Each restart waits until the cluster is healthy
-    /// again.
-    /// </summary>
+    /// <summary>Performs a rolling upgrade. Each restart waits until the cluster is healthy again.</summary>
     public void UpgradeInPlace(int[] servers, string version, Duration down)
     {
         int next = 0;
@@ -141,7 +138,7 @@ internal sealed class Script(Stage stage)
         });
     }
 
-    // Faults of the seed may strike before that moment.
+    // Skips the comparison with the description if the seed injects faults, because they may occur before this time.
     private void ReachDescribed()
     {
         stage.ReachDescribed();
@@ -189,7 +186,7 @@ internal sealed class Script(Stage stage)
         stage.Teller?.EndQuiet();
     }
 
-    // A failed expectation is part of a story. Without a story, it ends the run.
+    // A failed expectation is added to the report. Without a recorder, it ends the run.
     private void Attempt(Action action, string line = "")
     {
         try

@@ -16,28 +16,29 @@ public sealed record SimScenario
     public ulong Seed { get; init; } = 1;
 
     /// <summary>
-    /// The number of servers at the start, 1 to 1000; <see langword="null"/>: 3, or by the seed of a swarm.
+    /// The number of servers at the start, 1 to 1000; <see langword="null"/>: 3, or drawn from the seed in a swarm.
     /// </summary>
     public int? Servers { get; init; }
 
     /// <summary>
-    /// The number of redundancy zones, 0 to <see cref="SimWorld.ZonesMax"/>; only of a swarm. <see langword="null"/>: by
+    /// The number of redundancy zones, 0 to <see cref="SimWorld.ZonesMax"/>; swarm only. <see langword="null"/>: drawn from
     /// the seed.
     /// </summary>
     public int? Zones { get; init; }
 
-    /// <summary>Whether the make-up of the world follows from the seed. Default: no, it is a calm one.</summary>
+    /// <summary>
+    /// Whether the world's configuration is drawn from the seed. Default: no, it has the default configuration.
+    /// </summary>
     public bool IsSwarm { get; init; }
 
     /// <summary>The traits that keep their defaults instead of being drawn from the seed. Default: none.</summary>
     public SwarmTraits Calm { get; init; }
 
-    /// <summary>The faults that the seed causes. Default: none.</summary>
+    /// <summary>The faults to inject, scheduled by the seed. Default: none.</summary>
     public FaultPlan Faults { get; init; } = FaultPlan.None;
 
     /// <summary>
-    /// The mean time between two requests; zero for no requests. <see langword="null"/>: none, or as the seed of a swarm
-    /// has it.
+    /// The mean interval between requests; zero for no requests. <see langword="null"/>: none, or drawn from the seed in a swarm.
     /// </summary>
     public Duration? RequestGap { get; init; }
 
@@ -45,12 +46,12 @@ public sealed record SimScenario
     public Duration Duration { get; init; } = Duration.Seconds(60);
 
     /// <summary>
-    /// The length of the run for which the seed schedules newcomers and faults. A shortened run thus stays the same up
-    /// to its end. Above 0; <see langword="null"/>: for <see cref="Duration"/>.
+    /// The length of the run for which the seed schedules joining servers and faults. A shortened run thus stays the same
+    /// up to its end. Above 0; <see langword="null"/>: for <see cref="Duration"/>.
     /// </summary>
     public Duration? Planned { get; init; }
 
-    /// <summary>The limits on durations that the run must meet. Default: none.</summary>
+    /// <summary>The time bounds that the run must meet. Default: none.</summary>
     public IReadOnlyList<Requirement> Requirements { get; init; } = [];
 
     /// <summary>The decisions of the seed that take effect; <see langword="null"/>: all.</summary>
@@ -62,16 +63,16 @@ public sealed record SimScenario
     /// <summary>The conditions that must never hold during the run.</summary>
     internal IReadOnlyList<ScenarioNever> Nevers { get; init; } = [];
 
-    /// <summary>The servers and their settings. Only for a world that is no swarm.</summary>
+    /// <summary>The servers and their settings. Not used in a swarm.</summary>
     internal ScenarioCluster Cluster { get; init; } = ScenarioCluster.Plain;
 
     /// <summary>Whether the run starts when the cluster is stable, and not when its servers start.</summary>
     internal bool StartsSettled { get; init; }
 
-    /// <summary>How long a server does nothing after a line has started it. Only <see cref="Adversity"/> sets it.</summary>
+    /// <summary>The startup delay of a server that a step starts. Only <see cref="Adversity"/> sets it.</summary>
     internal Duration StartDelay { get; init; }
 
-    /// <summary>Whether the scenario has more than a world with its faults, its work and its decisions.</summary>
+    /// <summary>Whether the scenario has more than a world with its faults, its workload and its decisions.</summary>
     internal bool IsScript => Steps.Count > 0 || Nevers.Count > 0 || Requirements.Count > 0 || StartsSettled
         || !ReferenceEquals(Cluster, ScenarioCluster.Plain);
 
@@ -80,10 +81,10 @@ public sealed record SimScenario
     /// </summary>
     internal Duration DescribedAt => Steps.Select(static step => step.At).Append(Duration.Seconds(10)).Min();
 
-    /// <summary>The time between two requests in a story, unless the scenario gives one.</summary>
+    /// <summary>The request interval in a what-if run, unless the scenario specifies one.</summary>
     internal static Duration UsualGap => Duration.Milliseconds(200);
 
-    /// <summary>Whether disks may be lost, damaged or copied. Then even correct servers can break a rule.</summary>
+    /// <summary>Whether disks may be lost, corrupted or copied. Then even correct servers can violate an invariant.</summary>
     private bool MayHarmData => IsSwarm || Faults.Kinds.Count > 0
         || Steps.Any(static step => step.Verb is "wipe" or "rot" or "copy-disk");
 
@@ -127,16 +128,16 @@ public sealed record SimScenario
         return isRight;
     }
 
-    /// <summary>Runs the scenario. A violated rule does not throw: it is in the result.</summary>
+    /// <summary>Runs the scenario. An invariant violation does not throw: it is in the result.</summary>
     /// <inheritdoc cref="World" path="/param"/>
     public SimulationResult Run(
         TextWriter? trace = null, DecisionLog? decisions = null, Func<SimOptions, SimOptions>? adjust = null) =>
         World(trace, decisions, adjust).Course.RunAndClose(Duration);
 
     /// <summary>
-    /// Runs the scenario on a stable cluster and returns what an operator would have observed. There are a few writes a
-    /// second, unless the scenario specifies otherwise. A failed expectation is part of the story and does not end the
-    /// run. The cluster need not recover.
+    /// Runs the scenario on a stable cluster and returns a report of what an operator would have observed. There are a few writes
+    /// a second, unless the scenario specifies otherwise. A failed expectation is added to the report and does not end the run.
+    /// The cluster need not recover.
     /// </summary>
     /// <param name="seed">The seed, in place of <see cref="Seed"/>.</param>
     /// <param name="prepare">Called with the world before it runs, to set its record or trace. Default: nothing.</param>
@@ -144,13 +145,14 @@ public sealed record SimScenario
     public RunStory Tell(ulong seed, Action<SimWorld>? prepare = null) => TellUnless(null, seed, prepare, isChecked: true);
 
     /// <summary>
-    /// Returns the same story as <see cref="Tell"/>, in a fraction of the time: only the basic rules of Raft are checked, and
-    /// the <see cref="FinalRest"/> is skipped. Neither applies if the scenario can harm data.
+    /// Returns the same report as <see cref="Tell"/>, in a fraction of the time: only the basic Raft invariants are
+    /// checked, and the quiescent end of the run is skipped (<see cref="FinalRest"/>). Neither shortcut applies if the
+    /// scenario can lose data.
     /// </summary>
     /// <param name="isCancelled">As soon as it returns true, <see cref="OperationCanceledException"/> is thrown.</param>
     /// <param name="seed">The seed, in place of <see cref="Seed"/>.</param>
     /// <param name="prepare">Called with the world before it runs. Default: nothing.</param>
-    /// <param name="isChecked">Whether all checkers watch the whole run in any case.</param>
+    /// <param name="isChecked">Whether to disable both shortcuts, so that all checkers observe the whole run.</param>
     internal RunStory TellUnless(Func<bool>? isCancelled, ulong seed, Action<SimWorld>? prepare = null, bool isChecked = false)
     {
         SimScenario asked = this with { Seed = seed, StartsSettled = true, RequestGap = RequestGap ?? UsualGap };
@@ -181,7 +183,7 @@ public sealed record SimScenario
         if (Cluster.Product != Product.RaftSim)
         {
             throw new InvalidOperationException(
-                $"product {Cluster.Product.Word()}: only RaftSim's servers run in a world; ask it with raftsim what-if");
+                $"product {Cluster.Product.Word()}: only RaftSim's servers run in a world; use raftsim what-if");
         }
 
         Func<SimOptions, SimOptions> make = adjust ?? (options => options);
@@ -216,7 +218,7 @@ public sealed record SimScenario
         Steps = [.. Steps.Where(step => step.At <= end)],
     };
 
-    /// <summary>The scenario as <see cref="Parse"/> reads it.</summary>
+    /// <summary>Formats the scenario in the syntax that <see cref="Parse"/> accepts.</summary>
     public override string ToString() => Write(_ => "");
 
     /// <summary>Formats the scenario, with a comment after each decision.</summary>

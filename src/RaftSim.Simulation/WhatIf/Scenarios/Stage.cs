@@ -6,12 +6,13 @@ using RaftSim.Simulation.Stories;
 namespace RaftSim.Simulation.Scenarios;
 
 /// <summary>
-/// The cluster on which a scenario is played: what its lines can observe and do. There are two kinds, RaftSim's own servers
-/// (<see cref="WorldStage"/>) and a model of Nomad's. Servers are numbered from 0.
+/// The simulated cluster that a scenario runs against: the state its lines can observe and the actions they can take. There
+/// are two implementations, RaftSim's own servers (<see cref="WorldStage"/>) and a model of Nomad's. Servers are numbered
+/// from 0.
 /// </summary>
 internal abstract class Stage
 {
-    /// <summary>Creates a stage for one run of a scenario.</summary>
+    /// <summary>Creates a backend for one run of a scenario.</summary>
     protected Stage(SimScenario scenario)
     {
         Scenario = scenario;
@@ -21,10 +22,10 @@ internal abstract class Stage
     /// <summary>The scenario, with the seed of this run.</summary>
     public SimScenario Scenario { get; }
 
-    /// <summary>Carries out the lines of the scenario.</summary>
+    /// <summary>Executes the lines of the scenario.</summary>
     public Script Script { get; }
 
-    /// <summary>Records the story of the run. Default: no story. The run is the same with and without it.</summary>
+    /// <summary>Records the report of the run. Default: none. Recording does not affect the run.</summary>
     public StoryTeller? Teller { get; set; }
 
     /// <summary>The time since the servers first started.</summary>
@@ -36,7 +37,7 @@ internal abstract class Stage
     /// <summary>The number of servers, including those that are added later.</summary>
     public abstract int ServerCount { get; }
 
-    /// <summary>The server that leads; null for none.</summary>
+    /// <summary>The current leader; null for none.</summary>
     public abstract int? Leader { get; }
 
     /// <summary>The leader's latest configuration; null without a leader.</summary>
@@ -48,10 +49,10 @@ internal abstract class Stage
     /// <summary>The health that the leader reports; null without a leader, and before its first check.</summary>
     public abstract AutopilotState? Health { get; }
 
-    /// <summary>The time between two checks of health.</summary>
+    /// <summary>The interval between health checks.</summary>
     public abstract Duration HealthInterval { get; }
 
-    /// <summary>How long a follower waits for its leader before it starts an election, at least.</summary>
+    /// <summary>The minimum election timeout.</summary>
     public abstract Duration ElectionTimeout { get; }
 
     /// <summary>The configuration that the servers have stored when the clock starts, for a start without a leader.</summary>
@@ -80,7 +81,7 @@ internal abstract class Stage
         return null;
     }
 
-    /// <summary>Adds a planned action to the story, instead of its single steps.</summary>
+    /// <summary>Adds a scripted action to the report as one event, suppressing its individual steps.</summary>
     public void Tell(string form, params ReadOnlySpan<int> servers) => Teller?.Tell(form, servers);
 
     /// <summary>Returns the id that a server has now.</summary>
@@ -101,30 +102,30 @@ internal abstract class Stage
     /// <summary>Returns whether the network delivers messages from one server to another, whatever their processes do.</summary>
     public abstract bool Reaches(int from, int to);
 
-    /// <summary>Returns whether the cluster's list of members shows a server as failed.</summary>
+    /// <summary>Returns whether the cluster's member list shows a server as failed.</summary>
     public abstract bool IsListedAsFailed(int server);
 
-    /// <summary>Returns whether that list shows, more exactly, that it has left.</summary>
+    /// <summary>Returns whether the member list shows, more specifically, that a server has left.</summary>
     public virtual bool IsListedAsLeft(int server) => false;
 
-    /// <summary>Returns whether a server has lost the disk with which it got an entry in the configuration.</summary>
+    /// <summary>Returns whether a server has lost the disk that its configuration entry refers to.</summary>
     public abstract bool IsWiped(int server, in ConfiguredServer entry);
 
-    /// <summary>Returns what is wrong with a server's disk.</summary>
+    /// <summary>Returns the current fault of a server's disk.</summary>
     public virtual Trouble DiskTroubleOf(int server) => Trouble.None;
 
-    /// <summary>Handles the moment that the lines about the cluster describe, before any event at that time.</summary>
+    /// <summary>Called at the time of the cluster state that the scenario describes, before any event at that time.</summary>
     public virtual void ReachDescribed()
     {
     }
 
-    /// <summary>Lets the run go on after its end.</summary>
+    /// <summary>Continues the run past the end of the scenario.</summary>
     public abstract void RunFor(Duration span);
 
     /// <summary>Schedules an action.</summary>
     public abstract void Later(Duration span, Action action);
 
-    /// <summary>Reports something that happens to the cluster. Servers are named by their numbers, as s0.</summary>
+    /// <summary>Logs a cluster event. Servers are named by number, such as s0.</summary>
     public abstract void Say(string what);
 
     /// <inheritdoc cref="SimWorld.Crash(int, SimDiskCrash)"/>
@@ -148,7 +149,7 @@ internal abstract class Stage
     /// <inheritdoc cref="SimWorld.Pause(int, Duration)"/>
     public abstract void Pause(int server, Duration span);
 
-    /// <summary>Starts a new server, which asks the members that are up for admission.</summary>
+    /// <summary>Starts a new server, which sends join requests to the running members.</summary>
     public abstract void Add(int server);
 
     /// <inheritdoc cref="SimWorld.Isolate"/>
@@ -166,7 +167,7 @@ internal abstract class Stage
     /// <inheritdoc cref="SimWorld.MendLink"/>
     public abstract void MendLink(int one, int other);
 
-    /// <summary>Adds a time to every message between two servers, in both directions. Zero ends it.</summary>
+    /// <summary>Adds latency to every message between two servers, in both directions. Zero removes it.</summary>
     public abstract void Delay(int one, int other, Duration oneWay);
 
     /// <inheritdoc cref="SimWorld.Heal"/>

@@ -5,7 +5,7 @@ using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Simulation.Scenarios;
 
-/// <summary>RaftSim's own servers in a simulated world, as the stage of a scenario.</summary>
+/// <summary>Runs a scenario on RaftSim's own servers in a simulated world.</summary>
 /// <param name="world">The world.</param>
 /// <param name="scenario">The scenario.</param>
 internal sealed class WorldStage(SimWorld world, SimScenario scenario) : Stage(scenario)
@@ -52,7 +52,7 @@ internal sealed class WorldStage(SimWorld world, SimScenario scenario) : Stage(s
 
     public override bool IsWiped(int server, in ConfiguredServer entry) => world.DiskOf(server) != entry.Disk;
 
-    // Only a pause and a stalled disk disturb a server up to a time in the future.
+    // Only a pause or a stalled disk sets DisturbedAt to a time in the future.
     public override Trouble DiskTroubleOf(int server) => world.At(server) switch
     {
         { DisturbedAt: long until } when until > world.Timeline.Now => Trouble.StalledDisk,

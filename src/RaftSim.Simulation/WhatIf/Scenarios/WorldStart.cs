@@ -6,8 +6,8 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation.Scenarios;
 
 /// <summary>
-/// Brings RaftSim's servers into the state that a scenario describes before its clock starts: at rest, under a leader that has
-/// led for long, and at any point of autopilot's round.
+/// Brings RaftSim's servers into the state that a scenario describes before its clock starts: steady, with a long-established
+/// leader, and at an arbitrary phase of autopilot's reconcile interval.
 /// </summary>
 /// <param name="stage">The cluster.</param>
 internal sealed class WorldStart(WorldStage stage)
@@ -25,7 +25,7 @@ internal sealed class WorldStart(WorldStage stage)
 
     private IEnumerable<int> Founders => Enumerable.Range(0, stage.ServerCount - _cluster.Added);
 
-    // How long to wait for something that may never come about.
+    // The timeout for conditions that may never hold.
     private Duration Patience => Duration.Seconds(60) + (stage.ElectionTimeout * 20) + (stage.HealthInterval * 2);
 
     private bool Leads => stage.Leader is int leader && _world.Status(leader).HasCommittedThisTerm;
@@ -33,7 +33,7 @@ internal sealed class WorldStart(WorldStage stage)
     /// <summary>Runs the world up to the start of the scenario's clock.</summary>
     public void Prepare()
     {
-        // Lines that list the members without a vote leave nothing to the policy.
+        // If the scenario lists the non-voters explicitly, autopilot must not promote them yet.
         Hold(_cluster.ListsVotes);
         _world.RunUntil(() => Leads, Patience);
         MoveLeadership();
@@ -62,12 +62,12 @@ internal sealed class WorldStart(WorldStage stage)
         ulong round = (ulong)Options.AutopilotReconcileInterval.Nanos;
         _world.RunFor(new((long)Math.BigMul(unchecked(_world.Seed * GoldenStep), round, out _)));
 
-        // A young autopilot would promote servers without waiting.
+        // Backdate autopilot's state, because a newly started autopilot promotes servers without waiting for stabilization.
         Duration age = Older(_cluster.Config.ServerStabilizationTime) + stage.HealthInterval;
         Rewrite(first => first + new Duration(-age.Nanos), (_, since) => since + new Duration(-age.Nanos));
     }
 
-    /// <summary>Lets autopilot act, from the moment that the lines describe.</summary>
+    /// <summary>Resumes autopilot at the time of the described state.</summary>
     public void Release()
     {
         Hold(false);
@@ -93,7 +93,8 @@ internal sealed class WorldStart(WorldStage stage)
         }
     }
 
-    // The voters have formed the cluster alone. From their next start on, they list all servers as in any other world.
+    // The voters have bootstrapped the cluster alone. From their next start on, their initial peers are all servers, as in any
+    // other world.
     private void ListAll()
     {
         ListedPeer[] all =
@@ -121,7 +122,7 @@ internal sealed class WorldStart(WorldStage stage)
         }
     }
 
-    // Waits for a health check of all servers, each of which is as expected.
+    // Waits for a health check that covers all servers and in which each satisfies the predicate.
     private void AwaitChecked(Func<AutopilotServerState, bool> isAsExpected)
     {
         AutopilotState? last = null;
@@ -132,7 +133,7 @@ internal sealed class WorldStart(WorldStage stage)
             && state.Servers.Count == members && state.Servers.All(isAsExpected);
     }
 
-    // Waits until a whole round of autopilot has changed neither the votes nor the leader.
+    // Waits until a whole autopilot round has changed neither the configuration nor the leader.
     private void AwaitRest()
     {
         Duration quiet = Options.AutopilotReconcileInterval + Options.FailureTimeout + (stage.HealthInterval * 2);
@@ -146,7 +147,7 @@ internal sealed class WorldStart(WorldStage stage)
             && stage.Now < end);
     }
 
-    // Changes the past as the leader's autopilot remembers it.
+    // Rewrites the timestamps in the leader's autopilot state.
     private void Rewrite(Func<WallTime, WallTime> first, Func<int, WallTime, WallTime> since)
     {
         if (stage.Leader is not int leader || stage.Health is not { } state)

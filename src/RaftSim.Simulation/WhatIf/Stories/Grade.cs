@@ -5,7 +5,7 @@ namespace RaftSim.Simulation.Stories;
 /// <summary>The grades of a verdict, from the best to the worst.</summary>
 internal enum GradeLevel : byte
 {
-    /// <summary>Nothing of the following happens in any run.</summary>
+    /// <summary>No run meets the condition of a worse grade.</summary>
     Unharmed,
 
     /// <summary>Writes stop for a second or more in some run.</summary>
@@ -21,8 +21,8 @@ internal enum GradeLevel : byte
     Lost,
 }
 
-/// <summary>Grades the runs of a question by the worst of them.</summary>
-/// <param name="runs">The stories; at least one. If they are in order, the worst is last.</param>
+/// <summary>Grades the runs of a scenario by the worst of them.</summary>
+/// <param name="runs">The run reports; at least one. If they are sorted, the worst is last.</param>
 internal sealed class Grade(IReadOnlyList<RunStory> runs)
 {
     /// <summary>The grade.</summary>
@@ -34,10 +34,10 @@ internal sealed class Grade(IReadOnlyList<RunStory> runs)
         _ => Outage.Length > 0 ? GradeLevel.Outage : GradeLevel.Unharmed,
     };
 
-    /// <summary>The grade as one word, for programs.</summary>
+    /// <summary>The machine-readable label of the grade.</summary>
     public string Word => WordOf(Level);
 
-    /// <summary>The least strength with which a run ends.</summary>
+    /// <summary>The lowest resilience with which any run ends.</summary>
     public Strength After => Weakest.After;
 
     /// <summary>The lowest real failure tolerance at any time of any run.</summary>
@@ -82,7 +82,7 @@ internal sealed class Grade(IReadOnlyList<RunStory> runs)
         + Invariant($"{Voters(After.Voters, "working ")} (was {Weakest.Before.Voters}), ")
         + Invariant($"failure tolerance {After.Tolerance} (was {Weakest.Before.Tolerance})");
 
-    /// <summary>Returns a grade as one word.</summary>
+    /// <summary>Returns the machine-readable label of a grade.</summary>
     public static string WordOf(GradeLevel level) => FaultCounts.Kebab(level.ToString());
 
     private static string Voters(int count, string kind = "") => Invariant($"{count} {kind}{(count == 1 ? "voter" : "voters")}");

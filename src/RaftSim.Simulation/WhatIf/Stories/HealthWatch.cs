@@ -5,13 +5,13 @@ using static RaftSim.Simulation.Stories.StoryText;
 
 namespace RaftSim.Simulation.Stories;
 
-/// <summary>Follows the health that the cluster reports, and notes where it differs from the truth.</summary>
+/// <summary>Tracks the health that the cluster reports, and records where it differs from the actual state.</summary>
 /// <param name="stage">The cluster.</param>
 /// <param name="notes">Receives the events.</param>
 /// <param name="members">The members.</param>
 internal sealed class HealthWatch(Stage stage, StoryNotes notes, MemberWatch members)
 {
-    // Every product needs a few seconds to notice a failure. Only a longer delay is worth a sentence.
+    // Every product needs a few seconds to detect a failure. Only a longer delay is reported.
     private static readonly Duration _hiddenMax = Duration.Seconds(10);
 
     private readonly List<StoryReport> _reports = [];
@@ -21,20 +21,20 @@ internal sealed class HealthWatch(Stage stage, StoryNotes notes, MemberWatch mem
     private StoryHealth _lastOfLeader;
     private bool _isOnBrink;
 
-    /// <summary>Every change of the report.</summary>
+    /// <summary>Every change of the reported health.</summary>
     public IReadOnlyList<StoryReport> Reports => _reports;
 
-    /// <summary>The last trouble of each server that was in trouble while it was reported as healthy.</summary>
+    /// <summary>The last fault of each server that was faulty while reported as healthy.</summary>
     public IReadOnlyDictionary<int, Trouble> Hidden => _hidden;
 
-    /// <summary>Remembers why a leader's autopilot regards a server as unhealthy.</summary>
+    /// <summary>Stores why a leader's autopilot regards a server as unhealthy.</summary>
     public void Raised(in ServerEvent raised)
     {
         int colon = raised.Text.IndexOf(": ", StringComparison.Ordinal);
         _reasons[raised.Subject] = colon < 0 ? "" : raised.Text[colon..];
     }
 
-    /// <summary>Notes what has changed since the last look.</summary>
+    /// <summary>Records the changes since the last poll.</summary>
     public void Look(int? leader)
     {
         int before = notes.Events.Count;
@@ -57,7 +57,7 @@ internal sealed class HealthWatch(Stage stage, StoryNotes notes, MemberWatch mem
             LookForHiddenTrouble(member, state is not null && member.IsHealthy == true ? trouble : Trouble.None);
         }
 
-        // Before its first check, a leader answers that the cluster is unhealthy.
+        // Before its first check, a leader reports the cluster as unhealthy.
         StoryHealth health = state is { Healthy: true } ? StoryHealth.Healthy : StoryHealth.Unhealthy;
         StoryReport report = new(stage.SinceStart, leader is null ? StoryHealth.NoLeader : health, state?.FailureTolerance ?? 0);
         if (_reports.Count == 0 || (_reports[^1].Health, _reports[^1].Tolerance) != (report.Health, report.Tolerance))

@@ -2,7 +2,7 @@ using RaftSim.Simulation.Scenarios;
 
 namespace RaftSim.Simulation.Stories;
 
-/// <summary>The part that a server has in its cluster.</summary>
+/// <summary>A server's role in its cluster.</summary>
 internal enum LaneRole : byte
 {
     /// <summary>It does not exist yet.</summary>
@@ -11,23 +11,23 @@ internal enum LaneRole : byte
     /// <summary>It was removed, or is not admitted yet.</summary>
     Outside,
 
-    /// <summary>It is a member without a vote.</summary>
+    /// <summary>It is a non-voting member.</summary>
     NonVoter,
 
-    /// <summary>It votes.</summary>
+    /// <summary>It is a voter.</summary>
     Voter,
 
-    /// <summary>It leads.</summary>
+    /// <summary>It is the leader.</summary>
     Leader,
 }
 
-/// <summary>What a picture shows of a server.</summary>
-/// <param name="Role">Its part.</param>
-/// <param name="Trouble">What is really wrong with it.</param>
+/// <summary>The state of a server in its lane of the timeline chart.</summary>
+/// <param name="Role">Its role.</param>
+/// <param name="Trouble">Its actual fault, if any.</param>
 /// <param name="IsUnhealthy">Whether a leader reports it as unhealthy.</param>
 internal readonly record struct LaneState(LaneRole Role, Trouble Trouble, bool IsUnhealthy);
 
-/// <summary>Follows the state of each server, for the picture of a run.</summary>
+/// <summary>Tracks the state of each server, for the timeline chart of a run.</summary>
 /// <param name="stage">The cluster.</param>
 /// <param name="members">The members.</param>
 internal sealed class LaneWatch(Stage stage, MemberWatch members)
@@ -38,7 +38,7 @@ internal sealed class LaneWatch(Stage stage, MemberWatch members)
     /// <summary>Every change, in order of time.</summary>
     public IReadOnlyList<(Duration At, int Server, LaneState State)> Changes => _changes;
 
-    /// <summary>Notes what has changed since the last look.</summary>
+    /// <summary>Records the changes since the last poll.</summary>
     public void Look(int? leader)
     {
         for (int server = 0; server < _states.Length; server++)

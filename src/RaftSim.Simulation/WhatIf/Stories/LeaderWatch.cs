@@ -3,7 +3,7 @@ using static RaftSim.Simulation.Stories.StoryText;
 
 namespace RaftSim.Simulation.Stories;
 
-/// <summary>Follows the leadership, and finds the reason for every change.</summary>
+/// <summary>Tracks leadership, and determines the reason for every change.</summary>
 /// <param name="stage">The cluster.</param>
 /// <param name="notes">Receives the events.</param>
 /// <param name="members">The members.</param>
@@ -19,13 +19,13 @@ internal sealed class LeaderWatch(Stage stage, StoryNotes notes, MemberWatch mem
     private (int To, string Why, Duration At)? _transfer;
     private string? _processNews;
 
-    /// <summary>Notes that a transfer of leadership was requested, with the end of a sentence that says why.</summary>
+    /// <summary>Records a leadership transfer request. The reason is worded as the end of a sentence.</summary>
     public void Transferring(int to, string why) => _transfer = (to, why, stage.SinceStart);
 
-    /// <summary>Notes what has happened to a server's process, which two looks may be too far apart to see.</summary>
+    /// <summary>Records a stop or restart of the leader's process, which could fall between two polls.</summary>
     public void Heard(int server, string news) => _processNews = server == _leader ? news : _processNews;
 
-    /// <summary>Notes what has changed since the last look.</summary>
+    /// <summary>Records the changes since the last poll.</summary>
     public void Look(int? leader)
     {
         if (leader != _leader && _leader is int former)
@@ -40,7 +40,7 @@ internal sealed class LeaderWatch(Stage stage, StoryNotes notes, MemberWatch mem
         }
     }
 
-    /// <summary>Notes a time without a leader that lasts to the end.</summary>
+    /// <summary>Records a leaderless period that lasts until the end of the run.</summary>
     public void End()
     {
         if (_loss is { } loss)
@@ -89,12 +89,13 @@ internal sealed class LeaderWatch(Stage stage, StoryNotes notes, MemberWatch mem
     // A server holds a request for a few seconds, and tries a transfer three times.
     private bool IsRecent(Duration at) => stage.SinceStart - at <= Duration.Seconds(5) + (stage.ElectionTimeout * 4);
 
-    // A leader that commits its own removal is gone before the next look, so only its successor shows that.
+    // A leader that commits its own removal steps down before the next poll, so only its successor's configuration shows the
+    // removal.
     private string WhyElse(int former) => stage.Votes?.Contains(stage.IdOf(former)) == false
         ? Removal
         : "does not hear from a majority in time";
 
-    // Null if nothing is visibly wrong.
+    // Returns null if no cause is observable.
     private string? WhyLost(int former)
     {
         if (members.Find(former) is not { } member)

@@ -5,7 +5,7 @@ using static RaftSim.Simulation.Stories.StoryText;
 
 namespace RaftSim.Simulation.Stories;
 
-/// <summary>A member of the cluster, and what the story has said about it.</summary>
+/// <summary>A cluster member and its tracked health state.</summary>
 /// <param name="number">The number of the server.</param>
 /// <param name="entry">Its entry in the configuration.</param>
 internal sealed class StoryMember(int number, ConfiguredServer entry)
@@ -16,23 +16,23 @@ internal sealed class StoryMember(int number, ConfiguredServer entry)
     /// <summary>Its entry in the last committed configuration.</summary>
     public ConfiguredServer Entry { get; set; } = entry;
 
-    /// <summary>Whether it has a vote.</summary>
+    /// <summary>Whether it is a voter.</summary>
     public bool IsVoter => Entry.Suffrage == Suffrage.Voter;
 
-    /// <summary>Whether the last report listed it as healthy; null if no report has listed it yet.</summary>
+    /// <summary>Whether the last health check listed it as healthy; null if no check has listed it yet.</summary>
     public bool? IsHealthy { get; set; }
 
-    /// <summary>Whether any report has listed it as healthy.</summary>
+    /// <summary>Whether any health check has listed it as healthy.</summary>
     public bool WasHealthy { get; set; }
 
     /// <summary>Whether it was listed as failed since it was last healthy.</summary>
     public bool HasFailed { get; set; }
 
-    /// <summary>For how long without a break it has been in trouble, and yet reported as healthy.</summary>
+    /// <summary>How long it has continuously been faulty while reported as healthy.</summary>
     public Duration HiddenFor { get; set; }
 }
 
-/// <summary>Follows the committed configuration: admissions, promotions, demotions, removals and refusals.</summary>
+/// <summary>Tracks the committed configuration: admissions, promotions, demotions, removals and refusals.</summary>
 /// <param name="stage">The cluster.</param>
 /// <param name="notes">Receives the events.</param>
 internal sealed class MemberWatch(Stage stage, StoryNotes notes)
@@ -42,13 +42,13 @@ internal sealed class MemberWatch(Stage stage, StoryNotes notes)
     private readonly SortedSet<int> _removed = [];
     private Configuration? _votes;
 
-    /// <summary>The members by the last committed configuration, in the order of their numbers.</summary>
+    /// <summary>The members in the last committed configuration, in the order of their numbers.</summary>
     public StoryMember[] All { get; private set; } = [];
 
-    /// <summary>The servers that were removed and are still no members.</summary>
+    /// <summary>The servers that were removed and have not rejoined.</summary>
     public IReadOnlyCollection<int> Removed => _removed;
 
-    /// <summary>Returns the member with a number; null if that server is no member.</summary>
+    /// <summary>Returns the member with a number; null if that server is not a member.</summary>
     public StoryMember? Find(int server)
     {
         foreach (StoryMember member in All)
@@ -62,7 +62,7 @@ internal sealed class MemberWatch(Stage stage, StoryNotes notes)
         return null;
     }
 
-    /// <summary>Returns what is wrong with a member while a server leads.</summary>
+    /// <summary>Returns a member's actual fault. Reachability is relative to the given leader.</summary>
     public Trouble TroubleOf(StoryMember member, int? leader) => member.Number switch
     {
         int server when stage.IsWiped(server, member.Entry) => Trouble.Wiped,
@@ -73,14 +73,16 @@ internal sealed class MemberWatch(Stage stage, StoryNotes notes)
         int server => stage.DiskTroubleOf(server),
     };
 
-    /// <summary>Returns those of some members that are in trouble while a server leads.</summary>
+    /// <summary>Returns the names and faults of the faulty members. Reachability is relative to the given leader.</summary>
     public (string Name, Trouble Trouble)[] InTrouble(int? leader, IEnumerable<StoryMember> members) =>
     [
         .. members.Select(member => (stage.NameOf(member.Number), Trouble: TroubleOf(member, leader)))
             .Where(static one => one.Trouble != Trouble.None),
     ];
 
-    /// <summary>Returns how many more voters answer a leader than it needs; negative if it has no majority.</summary>
+    /// <summary>
+    /// Returns the number of responsive voters in excess of the quorum; negative if the leader has no majority.
+    /// </summary>
     public int SpareOf(int leader)
     {
         int voters = 0;
@@ -94,7 +96,7 @@ internal sealed class MemberWatch(Stage stage, StoryNotes notes)
         return answering - ((voters / 2) + 1);
     }
 
-    /// <summary>Returns how strong the cluster really is while a server leads.</summary>
+    /// <summary>Returns the cluster's actual resilience. Reachability is relative to the given leader.</summary>
     public Strength StrengthOf(int? leader)
     {
         (int voters, int working) = (0, 0);
@@ -130,7 +132,7 @@ internal sealed class MemberWatch(Stage stage, StoryNotes notes)
         }
     }
 
-    /// <summary>Notes the servers that autopilot has removed before the clock started.</summary>
+    /// <summary>Records the servers that autopilot has removed before the clock started.</summary>
     public void NoteAbsent()
     {
         foreach (int server in Enumerable.Range(0, stage.ServerCount).Where(one => stage.IsHere(one) && Find(one) is null))
@@ -140,7 +142,7 @@ internal sealed class MemberWatch(Stage stage, StoryNotes notes)
         }
     }
 
-    /// <summary>Notes how a committed configuration differs from the one before.</summary>
+    /// <summary>Records how a committed configuration differs from the one before.</summary>
     public void Look(Configuration votes)
     {
         if (ReferenceEquals(votes, _votes))
@@ -180,7 +182,8 @@ internal sealed class MemberWatch(Stage stage, StoryNotes notes)
         All = [.. members.OrderBy(static member => member.Number)];
     }
 
-    // A server can be removed and admitted again between two looks. One that has only moved was a member all the time.
+    // A server can be removed and admitted again between two polls. One that has only changed its address was a member
+    // throughout.
     private static bool IsSame(in ConfiguredServer before, in ConfiguredServer now) =>
         before.Disk == now.Disk && (before.AddedAt == now.AddedAt || before.Address != now.Address);
 
@@ -200,7 +203,7 @@ internal sealed class MemberWatch(Stage stage, StoryNotes notes)
         }
     }
 
-    // Autopilot announces the changes that it makes.
+    // Autopilot raises an event for each change that it issues.
     private bool WasIssued(StoryMember member, params EventAction[] actions) =>
         _issued.RemoveWhere(issued => issued.Server == member.Entry.Id && actions.Contains(issued.Action)) > 0;
 }

@@ -1,13 +1,13 @@
 namespace RaftSim.Simulation.Stories;
 
-/// <summary>A run as an operator would have observed it: <see cref="SimScenario.Tell"/>.</summary>
+/// <summary>The report of a run, as an operator would have observed it: <see cref="SimScenario.Tell"/>.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RunStory
 {
     /// <summary>The seed of the run.</summary>
     public required ulong Seed { get; init; }
 
-    /// <summary>The lines of the story in order of time. The last line describes the end.</summary>
+    /// <summary>The lines of the report in chronological order. The last line describes the end.</summary>
     public required IReadOnlyList<StoryLine> Lines { get; init; }
 
     /// <summary>Each failed expectation, with the actual state.</summary>
@@ -17,7 +17,8 @@ public sealed record RunStory
     public required Duration Leaderless { get; init; }
 
     /// <summary>
-    /// The total time during which one more failure would have stopped the cluster, or there was no leader.
+    /// The total time with a reported failure tolerance of 0: one more failure would have stopped the cluster, or there was no
+    /// leader.
     /// </summary>
     public required Duration OnTheBrink { get; init; }
 
@@ -26,22 +27,22 @@ public sealed record RunStory
     /// </summary>
     public required Duration? HealthyFrom { get; init; }
 
-    /// <summary>The time from the start of the servers to the start of the story.</summary>
+    /// <summary>The time from the start of the servers to the start of the report.</summary>
     public required Duration StartedAt { get; init; }
 
-    /// <summary>The result of the run. A violation in it is a defect of the servers, not a part of the story.</summary>
+    /// <summary>The result of the run. A violation in it is a defect of the servers, not an outcome of the scenario.</summary>
     public required SimulationResult Result { get; init; }
 
     /// <summary>
-    /// The longest time without a completed write. It includes time without a leader or without any server to ask, and an outage
-    /// that lasts to the end.
+    /// The longest write unavailability: the longest time without a completed write. It includes time without a leader or without
+    /// any server to call, and an outage that lasts to the end.
     /// </summary>
     public Duration Standstill => LongestOutage ?? Result.Times.Standstill;
 
-    /// <summary>Whether the cluster takes writes in the end, and has lost no data.</summary>
+    /// <summary>Whether the cluster accepts writes at the end, and has lost no data.</summary>
     internal bool Survives => LostAt is null && !LosesData && Result.Violation is null;
 
-    /// <summary>When writes stopped for good; null if they did not.</summary>
+    /// <summary>When writes stopped permanently; null if they did not.</summary>
     internal Duration? LostAt { get; init; }
 
     /// <summary>Whether committed entries were lost.</summary>
@@ -56,16 +57,16 @@ public sealed record RunStory
     /// <summary>Every change of the reported health. The first is at 0.</summary>
     internal IReadOnlyList<StoryReport> Reports { get; init; } = [];
 
-    /// <summary>The lines, with each long stretch in which only the health flaps as one line.</summary>
+    /// <summary>The lines, with each long period of health flapping collapsed into one line.</summary>
     internal IReadOnlyList<StoryLine> ShortLines { get => field ?? Lines; init; }
 
     /// <summary>Every change of a server's state.</summary>
     internal IReadOnlyList<(Duration At, int Server, LaneState State)> Lanes { get; init; } = [];
 
-    /// <summary>The strength at the start.</summary>
+    /// <summary>The resilience at the start.</summary>
     internal Strength Before { get; init; }
 
-    /// <summary>The strength at the end.</summary>
+    /// <summary>The resilience at the end.</summary>
     internal Strength After { get; init; }
 
     /// <summary>The fewest working voters and the lowest real failure tolerance at any time.</summary>
@@ -77,7 +78,7 @@ public sealed record RunStory
     /// <summary>The leader at the end; null for none.</summary>
     internal int? Leader { get; init; }
 
-    /// <summary>The voters at the end, by the last committed configuration.</summary>
+    /// <summary>The voters at the end, according to the last committed configuration.</summary>
     internal IReadOnlyList<int> Voters { get; init; } = [];
 
     /// <summary>The other members at the end.</summary>
@@ -86,13 +87,13 @@ public sealed record RunStory
     /// <summary>The names of the servers that were removed and did not return.</summary>
     internal IReadOnlyList<string> Removed { get; init; } = [];
 
-    /// <summary>The members that are in trouble at the end.</summary>
+    /// <summary>The members that are faulty at the end.</summary>
     internal IReadOnlyList<(string Name, Trouble Trouble)> LastTroubles { get; init; } = [];
 
-    /// <summary>The members that were in trouble at some time, and yet reported as healthy.</summary>
+    /// <summary>The members that were at some time faulty while reported as healthy.</summary>
     internal IReadOnlyList<(string Name, Trouble Trouble)> HiddenTroubles { get; init; } = [];
 
-    /// <summary>Formats a time: in tenths of a second, and in whole seconds from ten seconds on.</summary>
+    /// <summary>Rounds a time for display: to tenths of a second, and to whole seconds from ten seconds on.</summary>
     public static Duration Round(Duration time)
     {
         Duration step = time < Duration.Seconds(10) ? Duration.Milliseconds(100) : Duration.Seconds(1);

@@ -2,15 +2,15 @@ using System.Globalization;
 
 namespace RaftSim.Simulation.Stories;
 
-/// <summary>Compares runs, whichever servers the seed has chosen in them.</summary>
+/// <summary>Compares runs, regardless of which servers the seed has chosen in them.</summary>
 internal static class StoryCourse
 {
     private static readonly Duration _sameTime = Duration.Seconds(3);
     private static readonly Duration _sameWait = Duration.Seconds(1);
 
     /// <summary>
-    /// Returns the outcome of a run as a text. It is equal for runs in which the same things happen to each server, as often and
-    /// in the same order, and which end alike.
+    /// Returns a key for the outcome of a run. Runs have equal keys if they have the same per-server event sequences and the same
+    /// final state.
     /// </summary>
     public static string Of(RunStory story)
     {
@@ -49,19 +49,19 @@ internal static class StoryCourse
         ];
     }
 
-    // Whether a check shows a server as unhealthy just before its removal is a matter of a moment.
+    // Whether a health check shows a server as unhealthy just before its removal depends on timing, so that event is ignored.
     private static string History((StoryEvent Event, string Label)[] events) => string.Join(',', events
         .Where((one, at) => one.Event.Kind != StoryEventKind.Unhealthy || at + 1 == events.Length
             || events[at + 1].Event.Kind != StoryEventKind.Removed)
         .Select(static one => one.Label));
 
-    // The other kinds accompany these, or appear only above a threshold of time.
+    // The other kinds accompany these, or appear only above a duration threshold.
     private static bool Counts(StoryEventKind kind) => kind is StoryEventKind.NewLeader or StoryEventKind.Unhealthy
         or StoryEventKind.HealthyAgain or StoryEventKind.Removed or StoryEventKind.Admitted or StoryEventKind.Promoted
         or StoryEventKind.Demoted or StoryEventKind.Refused or StoryEventKind.DataLost or StoryEventKind.Broken
         or StoryEventKind.Violation;
 
-    // Which server wins an election is chance, so a new leader is an event of the cluster.
+    // Which server wins an election is random, so a new leader counts as a cluster-wide event.
     private static int SubjectOf(StoryEvent happened) => happened.Kind == StoryEventKind.NewLeader ? -1 : happened.Server;
 
     // Labels each event with its key and with the number of the last action on its server, or else of the last action of all.

@@ -1,24 +1,24 @@
 namespace RaftSim.Simulation.Stories;
 
-/// <summary>The kinds of event in a story.</summary>
+/// <summary>The kinds of event in a run report.</summary>
 internal enum StoryEventKind : byte
 {
     /// <summary>The operator or the world does something.</summary>
     Action,
 
-    /// <summary>A time without a leader begins, however short.</summary>
+    /// <summary>A leaderless period begins, however short.</summary>
     NoLeader,
 
     /// <summary>A server becomes the leader.</summary>
     NewLeader,
 
-    /// <summary>The leader's report lists a server that was healthy as unhealthy, for any reason.</summary>
+    /// <summary>The leader reports a previously healthy server as unhealthy, for any reason.</summary>
     Unhealthy,
 
     /// <summary>A server is listed as failed.</summary>
     Failed,
 
-    /// <summary>The leader's report lists a server as healthy again.</summary>
+    /// <summary>The leader reports a server as healthy again.</summary>
     HealthyAgain,
 
     /// <summary>A server is no longer a member.</summary>
@@ -27,16 +27,16 @@ internal enum StoryEventKind : byte
     /// <summary>A server becomes a member.</summary>
     Admitted,
 
-    /// <summary>A member gets a vote.</summary>
+    /// <summary>A non-voter is promoted to voter.</summary>
     Promoted,
 
-    /// <summary>A member loses its vote.</summary>
+    /// <summary>A voter is demoted to non-voter.</summary>
     Demoted,
 
     /// <summary>Autopilot refuses a change.</summary>
     Refused,
 
-    /// <summary>A server has been in trouble for a while, and is still reported as healthy.</summary>
+    /// <summary>A server has been faulty for a while, and is still reported as healthy.</summary>
     LooksHealthy,
 
     /// <summary>One more failure would stop the cluster.</summary>
@@ -61,11 +61,11 @@ internal enum StoryEventKind : byte
     Remark,
 }
 
-/// <summary>One event of a story.</summary>
-/// <param name="At">The time since the start of the story.</param>
-/// <param name="Form">The sentence, without a full stop; empty if another sentence covers the event.</param>
+/// <summary>One event of a run report.</summary>
+/// <param name="At">The time since the start of the report.</param>
+/// <param name="Form">The sentence template, without a full stop; empty if another sentence covers the event.</param>
 /// <param name="Server">The affected server; -1 for none.</param>
-/// <param name="Key">What happens, without names, times and amounts; empty for actions.</param>
+/// <param name="Key">A comparison key without names, times and amounts; empty for actions.</param>
 internal sealed record StoryEvent(Duration At, string Form, int Server, string Key)
 {
     /// <summary>The kind of event.</summary>

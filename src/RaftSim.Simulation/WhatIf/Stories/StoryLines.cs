@@ -28,7 +28,7 @@ internal static class StoryLines
                 continue;
             }
 
-            // An action does not take the time of an earlier event that it did not cause.
+            // An action starts a new line, so that it does not get the timestamp of an earlier event that it did not cause.
             while (to < all.Length && all[to].At < all[from].At + Together
                 && (all[to].Kind != StoryEventKind.Action || all[from].Kind == StoryEventKind.Action
                     || all[to].At == all[from].At))
@@ -50,7 +50,7 @@ internal static class StoryLines
         return FoldRepetitions(lines, all);
     }
 
-    /// <summary>Returns the lines with one line in place of most of each long stretch in which only the health changes.</summary>
+    /// <summary>Collapses most of each long period in which only the health changes into one line.</summary>
     public static IReadOnlyList<StoryLine> FoldFlapping(IReadOnlyList<StoryLine> lines, StoryEvent[] events)
     {
         List<StoryLine> folded = [];
@@ -112,7 +112,7 @@ internal static class StoryLines
         return folded;
     }
 
-    // The longest wait of a run must stay visible.
+    // The longest outage of a run must stay visible.
     private static StoryLine Fold(StoryLine first, StoryLine last, StoryEvent[] events, string text)
     {
         Range range = first.Events.Start..last.Events.End;

@@ -8,21 +8,21 @@ internal sealed class StoryNotes(Stage stage)
 {
     private readonly List<StoryEvent> _events = [];
 
-    /// <summary>The events, in the order in which they were noted.</summary>
+    /// <summary>The events, in the order in which they were recorded.</summary>
     public IReadOnlyList<StoryEvent> Events => _events;
 
-    /// <summary>Whether events are noted: between the start and the end of the scenario's clock.</summary>
+    /// <summary>Whether events are recorded: between the start and the end of the scenario's clock.</summary>
     public bool IsOpen { get; set; }
 
-    /// <summary>Returns an event that happens now.</summary>
+    /// <summary>Creates an event at the current time.</summary>
     public StoryEvent Make(StoryEventKind kind, string form, int server = -1, string detail = "") =>
         new(stage.SinceStart, form, server, kind == StoryEventKind.Action ? "" : $"{kind}{detail}") { Kind = kind };
 
-    /// <summary>Notes an event that happens now.</summary>
+    /// <summary>Records an event at the current time.</summary>
     public void Add(StoryEventKind kind, string form, int server = -1, string detail = "") =>
         Add(Make(kind, form, server, detail));
 
-    /// <summary>Notes an event.</summary>
+    /// <summary>Records an event.</summary>
     public void Add(StoryEvent happened)
     {
         if (IsOpen)

@@ -2,14 +2,14 @@ using System.Globalization;
 
 namespace RaftSim.Simulation.Stories;
 
-/// <summary>Says in a few sentences what the stories of many runs have in common.</summary>
-/// <param name="runs">The stories.</param>
+/// <summary>Summarizes the reports of many runs in a few sentences.</summary>
+/// <param name="runs">The run reports.</param>
 internal sealed class StorySummary(IReadOnlyList<RunStory> runs)
 {
-    // The times of one event differ by this much merely because callers write at random moments.
+    // The times of one event differ by this much merely because clients write at random moments.
     private static readonly Duration _noise = Duration.Seconds(2);
 
-    // How a run ends, from the worst to the best. Each run has exactly one ending.
+    // The final state of a run, from worst to best. Each run has exactly one.
     private enum Ending : byte
     {
         NoLeader,
@@ -72,7 +72,7 @@ internal sealed class StorySummary(IReadOnlyList<RunStory> runs)
         _ => Ending.Undisturbed,
     };
 
-    // A cluster is also healthy while a server is away or waits for its vote, but it has not recovered then.
+    // A cluster is also healthy while a server is removed or awaits promotion, but it has not recovered then.
     private static Duration WholeFrom(RunStory run) => run.HealthyFrom is { Nanos: > 0 } from
         ? run.Events.Where(static one => one.Kind is StoryEventKind.Admitted or StoryEventKind.Promoted)
             .Select(static one => one.At).Append(from).Max()

@@ -7,8 +7,8 @@ using static RaftSim.Simulation.Stories.StoryText;
 namespace RaftSim.Simulation.Stories;
 
 /// <summary>
-/// Records a run as an operator would observe it: what happens to servers, what autopilot does, and what the cluster
-/// reports. It observes the cluster ten times a second and does not affect the run.
+/// Records a run as an operator would observe it: what happens to servers, what autopilot does, and what the cluster reports. It
+/// polls the cluster ten times a second and does not affect the run.
 /// </summary>
 internal sealed class StoryTeller
 {
@@ -29,7 +29,7 @@ internal sealed class StoryTeller
     private bool _isQuiet;
     private bool _hasLostData;
 
-    /// <summary>Creates the teller of one run.</summary>
+    /// <summary>Creates the recorder of one run.</summary>
     public StoryTeller(Stage stage)
     {
         _stage = stage;
@@ -65,15 +65,13 @@ internal sealed class StoryTeller
         });
     }
 
-    /// <summary>Ignores the reports of the world from now on, because the story already contains their cause.</summary>
+    /// <summary>Suppresses the world's log messages from now on, because the report already contains their cause.</summary>
     public void BeginQuiet() => _isQuiet = true;
 
-    /// <summary>Records the reports of the world again.</summary>
+    /// <summary>Stops suppressing the world's log messages.</summary>
     public void EndQuiet() => _isQuiet = false;
 
-    /// <summary>
-    /// Records a planned action, instead of everything that the world reports until <see cref="EndQuiet"/>.
-    /// </summary>
+    /// <summary>Records a scripted action, and suppresses the world's log messages until <see cref="EndQuiet"/>.</summary>
     public void Tell(string form, ReadOnlySpan<int> servers)
     {
         if (!_isListening)
@@ -89,7 +87,7 @@ internal sealed class StoryTeller
         }
     }
 
-    /// <summary>Records a report of the world, unless the story already contains its cause.</summary>
+    /// <summary>Records a log message of the world, unless the report already contains its cause.</summary>
     public void Said(string what)
     {
         if (!_isListening)
@@ -130,10 +128,10 @@ internal sealed class StoryTeller
         }
     }
 
-    /// <summary>Notes that the operator asks for a transfer of leadership to a server.</summary>
+    /// <summary>Records that the operator requests a leadership transfer to a server.</summary>
     public void Transferring(int to) => _leaders.Transferring(to, "at the operator's request");
 
-    /// <summary>Notes a configuration that was committed by a leader which is gone before the next look.</summary>
+    /// <summary>Records a configuration committed by a leader that steps down before the next poll.</summary>
     public void Committed(Configuration? votes)
     {
         if (_isListening && votes is not null)
@@ -142,10 +140,10 @@ internal sealed class StoryTeller
         }
     }
 
-    /// <summary>Notes that a caller tries a write, through a server if it finds one.</summary>
+    /// <summary>Records a client's write attempt, and the server that it was sent to, if any.</summary>
     public void WriteSent(int? server = null)
     {
-        // While a majority works, the caller of a server that is out of touch with it would try another.
+        // While a majority is available, a client whose server cannot reach it would retry on another server.
         bool isAskedInVain = server is int asked && _stage.Leader is int leader
             && (_members.Find(asked) is not { } member || !_members.TroubleOf(member, leader).Answers())
             && _members.SpareOf(leader) >= 0;
@@ -155,7 +153,7 @@ internal sealed class StoryTeller
         }
     }
 
-    /// <summary>Notes that the cluster goes on without entries that it had committed.</summary>
+    /// <summary>Records that the cluster has lost committed entries.</summary>
     public void DataLost()
     {
         _hasLostData = true;
@@ -233,7 +231,7 @@ internal sealed class StoryTeller
         };
     }
 
-    // The report of the first look at or after a time.
+    // Returns the health at the first poll at or after a time.
     private (StoryHealth Health, int Tolerance, int RealTolerance) ReportAt(StoryReport[] reports, Duration time)
     {
         StoryReport report = Array.FindLast(reports, report => report.At < time + Script.LookEvery);
@@ -264,7 +262,7 @@ internal sealed class StoryTeller
         _writes.Look(leader);
         _lanes.Look(leader);
 
-        // A leader that is cut off from the majority says nothing about the strength of the others.
+        // If the leader is partitioned from the majority, ignore it when computing the resilience of the others.
         Strength strength = _members.StrengthOf(leader is int server && _members.SpareOf(server) >= 0 ? leader : null);
         if (_strengths.Count == 0 || _strengths[^1].Strength != strength)
         {
@@ -279,7 +277,7 @@ internal sealed class StoryTeller
             _leaders.Heard(server, does is "starts" ? "has restarted" : "is shutting down");
         }
 
-        // The story already mentions a requested stop and a planned restart.
+        // The report already mentions a requested stop and a planned restart.
         bool isKnown = _isQuiet || does is "stops" || does.StartsWith("receives request", StringComparison.Ordinal)
             || (does is "starts" && _restarting.Remove(server, out Duration until) && _stage.SinceStart <= until);
         string deed = Rename(WorldWords.OfDeed(does), _stage.NameOf);
@@ -293,7 +291,7 @@ internal sealed class StoryTeller
         }
     }
 
-    // Finds out whether the cluster survives, and returns the result including that time.
+    // Extends the run to determine whether the cluster survives. The returned result includes any violation in that extra time.
     private SimulationResult Conclude(SimulationResult result, Duration end)
     {
         StoryMember[] voters = Array.FindAll(_members.All, static member => member.IsVoter);
@@ -310,7 +308,7 @@ internal sealed class StoryTeller
             result = failed.Result ?? result;
         }
 
-        // No rule of Raft holds if a majority loses its disks, so a violation is then no bug.
+        // No Raft invariant holds if a majority loses its disks, so a violation is then not a bug.
         if (result.Violation is { } violation)
         {
             _writes.Abort(end);

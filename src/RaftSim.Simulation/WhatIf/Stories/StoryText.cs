@@ -3,28 +3,30 @@ using System.Text;
 
 namespace RaftSim.Simulation.Stories;
 
-/// <summary>Makes sentences.</summary>
+/// <summary>Builds the sentences of a report from templates.</summary>
 internal static class StoryText
 {
-    /// <summary>The place of the servers in a sentence.</summary>
+    /// <summary>The placeholder for the server names in a template.</summary>
     public const string Who = "{who}";
 
-    /// <summary>The ending of a second verb, which it has only for a single server.</summary>
+    /// <summary>The placeholder for the singular "s" of a second verb; empty for several servers.</summary>
     public const string Singular = "{s}";
 
-    /// <summary>Names as a list in a sentence.</summary>
+    /// <summary>Joins names as "a, b and c".</summary>
     public static string Join(IReadOnlyList<string> names) => names.Count < 2
         ? string.Concat(names)
         : $"{string.Join(", ", names.Take(names.Count - 1))} and {names[^1]}";
 
-    /// <summary>A sentence about some servers, with a full stop. One that says "it" is repeated for each server.</summary>
+    /// <summary>
+    /// Expands a template to a sentence with a full stop. A template that contains "it" or "its" is repeated for each server.
+    /// </summary>
     public static string Sentence(string form, IReadOnlyList<string> names) =>
         names.Count > 1 && form.Contains(Who, StringComparison.Ordinal)
             && form.Split(' ').Any(static word => word is "it" or "its")
             ? string.Join(' ', names.Select(name => Sentence(form, [name])))
             : Clause(char.ToUpperInvariant(form[0]) + form[1..], names) + ".";
 
-    /// <summary>A part of a sentence about some servers, whose verbs agree with their number.</summary>
+    /// <summary>Expands a template to a clause whose verbs agree with the number of servers.</summary>
     public static string Clause(string form, IReadOnlyList<string> names)
     {
         string text = form;
@@ -39,7 +41,7 @@ internal static class StoryText
             .Replace(Who, Join(names), StringComparison.Ordinal);
     }
 
-    /// <summary>Puts the names of servers in place of s0, s1 and so on.</summary>
+    /// <summary>Replaces s0, s1 and so on with the names of the servers.</summary>
     public static string Rename(string text, Func<int, string> nameOf)
     {
         StringBuilder renamed = new();

@@ -1,6 +1,6 @@
 namespace RaftSim.Simulation.Stories;
 
-/// <summary>A time as it varies over many runs.</summary>
+/// <summary>The minimum, median and maximum of a time over many runs.</summary>
 /// <param name="Earliest">The lowest value.</param>
 /// <param name="Median">The median.</param>
 /// <param name="Latest">The highest value.</param>

@@ -1,9 +1,9 @@
 namespace RaftSim.Simulation.Stories;
 
-/// <summary>What is really wrong with a server, whatever the cluster reports. The worst comes first.</summary>
+/// <summary>A server's actual fault, regardless of what the cluster reports. Ordered from most to least severe.</summary>
 internal enum Trouble : byte
 {
-    /// <summary>Nothing.</summary>
+    /// <summary>No fault.</summary>
     None,
 
     /// <summary>The disk with which it became a member was wiped.</summary>
@@ -15,7 +15,7 @@ internal enum Trouble : byte
     /// <summary>Its process is paused.</summary>
     Paused,
 
-    /// <summary>Messages to or from the leader are lost.</summary>
+    /// <summary>It is partitioned from the leader in at least one direction.</summary>
     CutOff,
 
     /// <summary>Its disk does not respond.</summary>
@@ -28,10 +28,10 @@ internal enum Trouble : byte
     SlowDisk,
 }
 
-/// <summary>Describes troubles.</summary>
+/// <summary>Describes server faults.</summary>
 internal static class Troubles
 {
-    /// <summary>Returns what a sentence says after the name of a server with this trouble.</summary>
+    /// <summary>Returns the description of a fault, worded to follow a server's name.</summary>
     public static string Words(this Trouble trouble) => trouble switch
     {
         Trouble.Wiped => "has lost all data",
@@ -43,10 +43,10 @@ internal static class Troubles
         _ => "has a slow disk",
     };
 
-    /// <summary>Returns whether a server with this trouble answers the leader.</summary>
+    /// <summary>Returns whether a server with this fault responds to the leader.</summary>
     public static bool Answers(this Trouble trouble) => trouble is Trouble.None or > Trouble.CutOff;
 
-    /// <summary>Returns a clause such as "s1 and s2 are down and s0 has a full disk"; empty if none is in trouble.</summary>
+    /// <summary>Returns a clause such as "s1 and s2 are down and s0 has a full disk"; empty if none is faulty.</summary>
     public static string Describe(IEnumerable<(string Name, Trouble Trouble)> servers) => StoryText.Join(
     [
         .. servers.Where(static one => one.Trouble != Trouble.None).GroupBy(static one => one.Trouble)

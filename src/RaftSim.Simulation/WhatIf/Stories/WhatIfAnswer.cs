@@ -1,13 +1,13 @@
 namespace RaftSim.Simulation.Stories;
 
-/// <summary>The stories of one question under many seeds: how it usually goes, and how it goes in the worst case.</summary>
+/// <summary>The result of running one scenario under many seeds: the typical run and the worst run.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WhatIfAnswer
 {
     private readonly RunStory[] _fromBest;
     private readonly bool _hasWorstUsualOutcome;
 
-    /// <summary>Takes the stories of all runs; at least one, or <see cref="ArgumentException"/>.</summary>
+    /// <summary>Aggregates the reports of all runs. Throws <see cref="ArgumentException"/> if there are none.</summary>
     public WhatIfAnswer(IEnumerable<RunStory> stories)
     {
         ArgumentNullException.ThrowIfNull(stories);
@@ -31,7 +31,7 @@ public sealed class WhatIfAnswer
         ];
         if (_fromBest.Length == 0)
         {
-            throw new ArgumentException("must have at least one story", nameof(stories));
+            throw new ArgumentException("must have at least one report", nameof(stories));
         }
 
         RunStory[] most =
@@ -41,25 +41,26 @@ public sealed class WhatIfAnswer
         _hasWorstUsualOutcome = ReferenceEquals(most[^1], Worst);
     }
 
-    /// <summary>How many runs there are.</summary>
+    /// <summary>The number of runs.</summary>
     public int Count => _fromBest.Length;
 
-    /// <summary>All of them, the best first.</summary>
+    /// <summary>All runs, from best to worst.</summary>
     public IReadOnlyList<RunStory> FromBest => _fromBest;
 
-    /// <summary>The middle one of those that have the most frequent course.</summary>
+    /// <summary>The typical run: the median of the runs with the most frequent outcome.</summary>
     public RunStory Usual { get; }
 
-    /// <summary>How many runs have that course.</summary>
+    /// <summary>The number of runs with the most frequent outcome.</summary>
     public int UsualCount { get; }
 
     /// <summary>
-    /// The worst: with a violation, a lost cluster, most unmet expectations, the least strength at the end and at any time, no
-    /// leader in the end, the longest time without writes, without a leader, and without failure tolerance, the slowest recovery.
+    /// The worst run. The criteria, in order: a violation, a lost cluster, most unmet expectations, the lowest resilience at the
+    /// end and at any time, no leader at the end, the longest time without writes, without a leader, and without failure
+    /// tolerance, and the slowest recovery.
     /// </summary>
     public RunStory Worst => _fromBest[^1];
 
-    /// <summary>Whether the worst run has the events of the usual one, in the same order and at about the same times.</summary>
+    /// <summary>Whether the worst run has the events of the typical one, in the same order and at about the same times.</summary>
     public bool IsWorstUsual => _hasWorstUsualOutcome && StoryCourse.AreAlike(Usual, Worst);
 
     /// <summary>The number of runs in which the cluster survives.</summary>
@@ -68,7 +69,7 @@ public sealed class WhatIfAnswer
     /// <summary>The number of runs with an unmet expectation.</summary>
     internal int BrokenCount => _fromBest.Count(static story => story.Broken.Count > 0);
 
-    /// <summary>For how long writes stop in the runs that survive; null if none does.</summary>
+    /// <summary>The range of the longest write outages in the runs that survive; null if none does.</summary>
     internal TimeRange? Standstills => SurvivorCount == 0
         ? null
         : TimeRange.Of(_fromBest.Where(static story => story.Survives).Select(static story => story.Standstill));
@@ -76,7 +77,7 @@ public sealed class WhatIfAnswer
     /// <summary>One line: whether the cluster survives, in how many runs, and for how long writes stop.</summary>
     internal string Verdict => new StorySummary(_fromBest).Verdict();
 
-    /// <summary>How bad the worst runs are.</summary>
+    /// <summary>The grade, determined by the worst runs.</summary>
     internal Grade Grade => new(_fromBest);
 
     /// <summary>Sentences about the health in which the runs end.</summary>

@@ -1,12 +1,12 @@
 namespace RaftSim.Simulation.Stories;
 
-/// <summary>Rewords the terse lines of a trace for a story. Servers are still named by their numbers, as s0.</summary>
+/// <summary>Rewords the terse lines of a trace for a report. Servers are still named by number, such as s0.</summary>
 internal static class WorldWords
 {
-    /// <summary>Returns a text of a server without the region in its names.</summary>
+    /// <summary>Removes the region suffix from the names in a server's message.</summary>
     public static string OfServer(string text) => text.Replace(".global", "", StringComparison.Ordinal);
 
-    /// <summary>Rewords what a server does, without its name.</summary>
+    /// <summary>Rewords a server's action, given without the server's name.</summary>
     public static string OfDeed(string does) => does.Split(' ') switch
     {
         ["is", "asked", "to", "stop"] => "stops",

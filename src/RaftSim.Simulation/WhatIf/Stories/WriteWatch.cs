@@ -6,15 +6,15 @@ using RaftSim.Simulation.Scenarios;
 namespace RaftSim.Simulation.Stories;
 
 /// <summary>
-/// Measures for how long writes stop. An outage begins when a caller tries a write, or the leader is lost or cannot commit. It
-/// ends when a leader next commits anything, or can do so again while no write waits.
+/// Measures write outages. An outage begins when a client attempts a write, or the leader is lost or cannot commit. It ends when
+/// a leader next commits anything, or is able to commit again while no write is pending.
 /// </summary>
 /// <param name="stage">The cluster.</param>
 /// <param name="notes">Receives the events.</param>
-/// <param name="members">Knows which members answer the leader.</param>
+/// <param name="members">Tracks which members respond to the leader.</param>
 internal sealed class WriteWatch(Stage stage, StoryNotes notes, MemberWatch members)
 {
-    // Writes that were under way at the end may still complete, although no later one will.
+    // Writes that were in flight at the end may still complete, although no later one will.
     private const int CommitsToSurvive = 3;
 
     private Duration? _since;
@@ -22,22 +22,25 @@ internal sealed class WriteWatch(Stage stage, StoryNotes notes, MemberWatch memb
     private bool _awaitsCommit;
     private LogIndex _committed;
 
-    /// <summary>From this length on, a story mentions an outage.</summary>
+    /// <summary>The minimum length of an outage that a report mentions.</summary>
     public static Duration Noticeable { get; } = Duration.Seconds(1);
 
-    /// <summary>The longest outage; zero if there always was a leader, and no write waited for more than two looks.</summary>
+    /// <summary>The longest outage; zero if there always was a leader, and no write waited for more than two polls.</summary>
     public Duration Longest { get; private set; }
 
-    /// <summary>When writes stopped for good; null if they did not.</summary>
+    /// <summary>When writes stopped permanently; null if they did not.</summary>
     public Duration? LostAt { get; private set; }
 
-    /// <summary>How long after the end the writes that waited then completed; null if none waited for long, or in vain.</summary>
+    /// <summary>
+    /// How long after the end of the run the pending writes completed; null if none was pending for long, or they never
+    /// completed.
+    /// </summary>
     public Duration? ResumedAfterEnd { get; private set; }
 
-    // A write that was under way at one look is seen to complete only at the next.
+    // A write that is in flight at one poll is seen to complete only at the next.
     private bool IsOutage => _hadNoLeader || stage.SinceStart - _since > Script.LookEvery * 2;
 
-    /// <summary>Notes that a caller tries a write.</summary>
+    /// <summary>Records a client's write attempt.</summary>
     public void Sent()
     {
         LookBetween();
@@ -45,14 +48,14 @@ internal sealed class WriteWatch(Stage stage, StoryNotes notes, MemberWatch memb
         _awaitsCommit = true;
     }
 
-    /// <summary>Notes that a line is about to be carried out. If it stops a write under way, the outage begins with it.</summary>
+    /// <summary>Called before a step executes. If the step blocks an in-flight write, the outage begins with the step.</summary>
     public void BeforeAction()
     {
         LookBetween();
         _since = _since is null || IsOutage ? _since : stage.SinceStart;
     }
 
-    /// <summary>Notes what has changed since the last look.</summary>
+    /// <summary>Records the changes since the last poll.</summary>
     public void Look(int? leader)
     {
         bool canCommit = leader is int one && !stage.IsPaused(one) && members.SpareOf(one) >= 0;
@@ -74,7 +77,7 @@ internal sealed class WriteWatch(Stage stage, StoryNotes notes, MemberWatch memb
         _committed = stage.Committed;
     }
 
-    /// <summary>Handles the end of a run that cannot go on.</summary>
+    /// <summary>Handles the end of a run that cannot continue.</summary>
     public void Abort(Duration end)
     {
         if (_since is { } since)
@@ -84,8 +87,8 @@ internal sealed class WriteWatch(Stage stage, StoryNotes notes, MemberWatch memb
     }
 
     /// <summary>
-    /// Handles the end of the run. The run goes on unseen until writes complete, so that an election in progress does not count
-    /// as a loss, nor a leader without a majority as survival.
+    /// Handles the end of the run. The run continues unrecorded until writes complete, so that an election in progress does not
+    /// count as a loss, nor a leader without a majority as survival.
     /// </summary>
     public void End()
     {
@@ -104,7 +107,8 @@ internal sealed class WriteWatch(Stage stage, StoryNotes notes, MemberWatch memb
         }
     }
 
-    // A time without a leader is measured from look to look, and the outage must cover it.
+    // Leaderless time is measured at the regular polls and the outage must cover it, so extra polls are skipped after a leader
+    // loss.
     private void LookBetween()
     {
         if (!_hadNoLeader)

@@ -15,10 +15,10 @@ internal sealed class Calls(SimWorld world)
 
     public int Acknowledged { get; private set; }
 
-    /// <summary>For tests: replaces the reply that a server gives to a caller.</summary>
+    /// <summary>For tests: replaces the reply that a server sends to a client.</summary>
     public Func<ServerRequest, ServerReply, ServerReply>? Falsify { get; set; }
 
-    /// <summary>For tests: changes every human-readable text, which must not change any result.</summary>
+    /// <summary>For tests: rewrites every human-readable message, which must not change any result.</summary>
     public Func<string, string>? Reword { get; set; }
 
     /// <inheritdoc cref="SimWorld.Request"/>
@@ -28,15 +28,16 @@ internal sealed class Calls(SimWorld world)
     public SimRequest Propose(int server, ReadOnlyMemory<byte> payload) => Request(server, new ProposeRequest(payload));
 
     /// <summary>
-    /// Sends a request to a server that is up. If the workload makes commands or queries, one of those replaces the
-    /// given one. It depends only on the bytes of the given one, so that a repeated request stays a repeated request.
+    /// Sends a request to a server that is up. If the workload has custom commands or queries, one of those replaces the given
+    /// request. The replacement depends only on the original's bytes, so that a retry stays identical.
     /// </summary>
     public SimRequest Call(int server, ServerRequest request) =>
         Request(server, world.Commands.Translate(server, request, mayBeMalformed: false));
 
     /// <summary>
-    /// The same for callers of the workload. Only their requests may be malformed or wait for a batch, because faults and
-    /// checkers need theirs in the log. If the server is down, the caller learns that, and the result is <see langword="null"/>.
+    /// Like <see cref="Call"/>, for workload clients. Only their requests may be malformed or wait for a batch, because faults
+    /// and checkers need theirs in the log. If the server is down, the client gets an error, and the result is
+    /// <see langword="null"/>.
     /// </summary>
     public SimRequest? CallAsProgram(int server, ServerRequest request, Action<ServerReply>? answered = null)
     {
@@ -50,7 +51,7 @@ internal sealed class Calls(SimWorld world)
         return null;
     }
 
-    /// <summary>Lets a job wait for a tenure of its server.</summary>
+    /// <summary>Registers a job to wait for a leadership session on its server.</summary>
     public void WantTenure(int server, ITenureHolder holder) =>
         world.Loop.Take(world.At(server), ServerInput.TenureWanted(holder));
 

@@ -1,8 +1,8 @@
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// Lets some runs of consecutive requests come to one server at nearly the same time. The gap before such a crowd is longer, so
-/// the average rate stays the same. Whether a request belongs to one follows from the seed and its number alone.
+/// Turns some groups of consecutive requests into bursts, which reach one server at nearly the same time. The gap before a burst
+/// is longer, so the average rate is unchanged. Whether a request is in a burst depends only on the seed and its number.
 /// </summary>
 internal sealed class Crowds(ulong seed, bool areOn)
 {
@@ -11,10 +11,10 @@ internal sealed class Crowds(ulong seed, bool areOn)
 
     private readonly Draw _draw = Draw.Of(seed, Concern.Crowd);
 
-    /// <summary>Returns the draws that a request shares with its crowd; null if it comes alone.</summary>
+    /// <summary>Returns the draws that a request shares with its burst; null if it is not in one.</summary>
     public Draw? Of(ulong request) => CrowdOf(request)?.At(RequestPart);
 
-    /// <summary>The same, but only if the whole crowd makes the same kind of request.</summary>
+    /// <summary>Like <see cref="Of"/>, but only if all requests of the burst are of the same kind.</summary>
     public Draw? KindOf(ulong request) => CrowdOf(request)?.PerMille(CrowdKey.IsAlike, 600) == true ? Of(request) : null;
 
     /// <summary>Returns the average gap before a request.</summary>
@@ -28,7 +28,7 @@ internal sealed class Crowds(ulong seed, bool areOn)
     private Draw? CrowdOf(ulong request) =>
         areOn && _draw.At(request / Size) is var crowd && crowd.PerMille(CrowdKey.IsCrowd, 200) ? crowd : null;
 
-    // The keys of one run of requests.
+    // Draw keys for one group of requests.
     private static class CrowdKey
     {
         public const ushort IsCrowd = 1;

@@ -4,8 +4,8 @@ using RaftSim.Server;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// Makes the rare requests of a workload, about one a second: those that only look, name nothing that exists, or go to the
-/// limits. None of them changes the membership or the leader.
+/// Generates a workload's rare requests, about one per second: diagnostic reads, requests for nonexistent targets, and boundary
+/// values. None of them changes the membership or the leader.
 /// </summary>
 internal sealed class RareRequests(SimWorld world)
 {
@@ -16,7 +16,7 @@ internal sealed class RareRequests(SimWorld world)
     // The first entry is a configuration, so no session has its index.
     private LogIndex Session => (_opening?.Reply as SessionReply)?.Session ?? new LogIndex(1);
 
-    /// <summary>Perhaps makes a request. <paramref name="gap"/> is the average time between two calls.</summary>
+    /// <summary>Sends a request with some probability. <paramref name="gap"/> is the average time between two calls.</summary>
     public void Act(Draw draw, int server, Duration gap)
     {
         int perMille = (int)Math.Min(gap.Nanos / 1_000_000, 500);
@@ -48,7 +48,7 @@ internal sealed class RareRequests(SimWorld world)
         return isCommand ? new ProposeRequest(bytes) : new QueryRequest(bytes);
     }
 
-    // Only between members, because an invitation would bring a removed server back.
+    // Only between members, because a join request would re-add a removed server.
     private JoinRequest? Join(Draw draw, int server)
     {
         int other = draw.Below(RareKey.Other, world.ServerCount);
@@ -68,7 +68,7 @@ internal sealed class RareRequests(SimWorld world)
         bool IsMember(int one) => world.Status(leader).Configuration.Contains(world.Status(one).Self);
     }
 
-    // Unlike a real client, this caller goes on after it has closed its session, and repeats numbers that it has given up.
+    // Unlike a real client, this one keeps using a closed session, and reuses sequence numbers that it has abandoned.
     private ServerRequest InSession(Draw draw)
     {
         ulong number = 1 + draw.Below(RareKey.Number, 4UL);
@@ -86,7 +86,7 @@ internal sealed class RareRequests(SimWorld world)
             });
         }
 
-        // The oldest open number is just inside or just outside its range.
+        // The oldest outstanding sequence number is just inside or just outside its valid range.
         ulong oldest = draw.Below(RareKey.Oldest, number + 2);
         number = draw.PerMille(RareKey.IsFarAhead, 150) ? oldest + Limits.SessionWindow - (number % 2) : number;
         return act switch

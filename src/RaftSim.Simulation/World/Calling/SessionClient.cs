@@ -1,8 +1,8 @@
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// A program that uses one client session after another. It calls commands, gives some of them up, and now and then renews or
-/// closes its session, or lets it expire. All of this depends only on the draws.
+/// A client that uses one session after another. It proposes commands, cancels some of them, and occasionally renews or closes
+/// its session, or lets it expire. All of this depends only on the draws.
 /// </summary>
 internal sealed class SessionClient(SimWorld world)
 {
@@ -10,7 +10,7 @@ internal sealed class SessionClient(SimWorld world)
 
     private SimSession? _session;
 
-    /// <summary>Takes a turn. A new session asks <paramref name="server"/> first.</summary>
+    /// <summary>Performs one client step. A new session contacts <paramref name="server"/> first.</summary>
     public void Act(Draw draw, int server, Func<byte[]> payload)
     {
         if (_session is null or { IsOver: true })
@@ -45,10 +45,10 @@ internal sealed class SessionClient(SimWorld world)
         }
     }
 
-    /// <summary>Gives up the session and all its calls, without closing it.</summary>
+    /// <summary>Abandons the session and all its calls, without closing it.</summary>
     public void Leave() => _session?.Leave();
 
-    // The keys of one act.
+    // Draw keys for one step.
     private static class ClientKey
     {
         public const ushort Act = 1;

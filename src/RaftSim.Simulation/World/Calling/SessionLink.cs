@@ -3,8 +3,8 @@ using RaftSim.Server;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// Carries the attempts of a session to servers, as a connection of gRPC does. It loses replies, breaks while a request is under
-/// way, delivers requests after their caller has moved on, and meets servers that do not know the caller's token yet.
+/// Simulates the gRPC connection of a session. It loses replies, breaks while a request is in flight, delivers requests after the
+/// client has stopped waiting, and reaches servers that do not know the client's token yet.
 /// </summary>
 internal sealed class SessionLink(SimWorld world, Draw draws)
 {
@@ -15,7 +15,7 @@ internal sealed class SessionLink(SimWorld world, Draw draws)
     private readonly int _denialsPerMille = draws.PerMille(LinkKey.HasNewToken, 150) ? 600 : 0;
     private ulong _count;
 
-    /// <summary>Sends a request, and later passes on one reply. Returns the request if it has reached a server.</summary>
+    /// <summary>Sends a request, and later delivers one reply. Returns the request if it has reached a server.</summary>
     public SimRequest? Send(int server, ServerRequest request, Action<ServerReply> answered)
     {
         Draw draw = draws.At(_count++);
@@ -32,12 +32,12 @@ internal sealed class SessionLink(SimWorld world, Draw draws)
                 // The reply is lost.
                 return world.Calls.CallAsProgram(server, request, _ => answered(_broken));
             case 1:
-                // The request is late.
+                // The request is delayed.
                 world.Callers.After(delay, () => Deliver(server, request));
                 world.Callers.After(Duration.Zero, () => answered(_broken));
                 return null;
             case 2 or 3:
-                // The next attempt runs beside this one.
+                // The next attempt runs concurrently with this one.
                 world.Callers.After(Duration.Zero, () => answered(_broken));
                 return world.Calls.CallAsProgram(server, request);
             default:
@@ -45,7 +45,7 @@ internal sealed class SessionLink(SimWorld world, Draw draws)
         }
     }
 
-    // After the faults, the checks need a cluster without callers.
+    // After the faults, the checks need a cluster without client traffic.
     private void Deliver(int server, ServerRequest request)
     {
         if (!world.Callers.HaveStopped)
@@ -54,7 +54,7 @@ internal sealed class SessionLink(SimWorld world, Draw draws)
         }
     }
 
-    // The keys of a link, and of its attempts.
+    // Draw keys for a link and its attempts.
     private static class LinkKey
     {
         public const ushort HasNewToken = 1;

@@ -3,8 +3,8 @@ using RaftSim.Server;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// The callers of the HTTP API that ask one question. They share requests as <see cref="ReadRounds{TServer, TRound}"/> decides,
-/// and some give up. They belong to one program with all servers, so that callers of different servers meet, too.
+/// Simulates HTTP API clients that issue the same read. <see cref="ReadRounds{TServer, TRound}"/> coalesces their requests, and
+/// some of them cancel. All servers share one instance, as in a single process, so that reads of different servers interact, too.
 /// </summary>
 internal sealed class SharedReaders(SimWorld world, ServerRequest question)
 {
@@ -14,7 +14,7 @@ internal sealed class SharedReaders(SimWorld world, ServerRequest question)
 
     private readonly ReadRounds<SimServer, Round> _rounds = new(static server => new Round(server));
 
-    /// <summary>Lets one more caller ask a server.</summary>
+    /// <summary>Adds a client that reads from a server.</summary>
     public void Read(Draw draw, int server)
     {
         Round round = _rounds.Join(world.At(server), out bool isFirst);
@@ -55,7 +55,7 @@ internal sealed class SharedReaders(SimWorld world, ServerRequest question)
         }
     }
 
-    // Lets the next round follow one that has ended or takes too long.
+    // Schedules the next round once this one has completed or timed out.
     private void Pass(Round round)
     {
         if (round.IsPassed)
@@ -84,7 +84,7 @@ internal sealed class SharedReaders(SimWorld world, ServerRequest question)
         public bool IsPassed { get; set; }
     }
 
-    // The keys of one caller, and of the round that it sends.
+    // Draw keys for one client and the round that it sends.
     private static class ReaderKey
     {
         public const ushort GivesUp = 1;

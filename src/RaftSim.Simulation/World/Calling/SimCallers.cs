@@ -2,7 +2,7 @@ using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation;
 
-/// <summary>The hosts, the clock and the timers of the programs that call servers.</summary>
+/// <summary>The hosts, clock and timers of the simulated clients.</summary>
 internal sealed class SimCallers(Timeline timeline)
 {
     private readonly SlotPool<Action> _timers = new();
@@ -10,10 +10,10 @@ internal sealed class SimCallers(Timeline timeline)
     /// <summary>The host of the latest incarnation of each server, by its number.</summary>
     public Lookup<int, SimHost> Hosts { get; } = new();
 
-    /// <summary>How long the world has stood still.</summary>
+    /// <summary>How long the world has been suspended.</summary>
     public Duration Slept { get; set; }
 
-    /// <summary>The time of all callers. Their clocks are exact.</summary>
+    /// <summary>The current time for all clients. Their clocks do not drift.</summary>
     public MonoTime Now => new(timeline.Now - Slept.Nanos);
 
     /// <summary>Whether the workload has ended.</summary>
@@ -22,7 +22,7 @@ internal sealed class SimCallers(Timeline timeline)
     /// <summary>Whether a session was used that could have expired.</summary>
     public bool HasUsedSession { get; set; }
 
-    /// <summary>Runs code of callers. It includes classes of the product, so an exception is a violation.</summary>
+    /// <summary>Runs client code. It includes production classes, so an exception is a violation.</summary>
     public static void Guard(Action action)
     {
         try
@@ -32,11 +32,11 @@ internal sealed class SimCallers(Timeline timeline)
         catch (Exception exception)
             when (exception is not (ViolationException or SimulationFailedException or OperationCanceledException))
         {
-            throw new ViolationException("no-exceptions", $"a caller threw {exception}");
+            throw new ViolationException("no-exceptions", $"a client threw {exception}");
         }
     }
 
-    /// <summary>Runs an action after a time, as an event of its own.</summary>
+    /// <summary>Runs an action after a delay, as a separate event.</summary>
     public void After(Duration span, Action action) =>
         timeline.Schedule(timeline.Now + span.Nanos, SimEventKind.Caller, slot: _timers.Put(action));
 

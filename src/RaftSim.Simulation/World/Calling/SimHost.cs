@@ -3,8 +3,9 @@ using RaftSim.Server;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// Passes the requests of callers to one incarnation of a server, as <c>ServerHost</c> does. <see cref="OpenCalls{TCaller}"/> and
-/// <see cref="InputQueue"/> decide; this class replaces the thread pool and the server's sleeping thread with events.
+/// Passes client requests to one incarnation of a server, as <c>ServerHost</c> does. The logic is in
+/// <see cref="OpenCalls{TCaller}"/> and <see cref="InputQueue"/>; this class replaces the thread pool and the server's dedicated
+/// thread with events.
 /// </summary>
 internal sealed class SimHost
 {
@@ -37,10 +38,10 @@ internal sealed class SimHost
 
     private MonoTime Now => _world.Callers.Now;
 
-    /// <summary>Returns the refusal of a request if too many callers wait. Only a test has as many.</summary>
+    /// <summary>Returns an error if too many requests are pending. Only tests reach that limit.</summary>
     public ErrorReply? Objection(ServerRequest request) => _calls.Objection(request);
 
-    /// <summary>Accepts a request. Unless it may gather with others, the server receives it at once.</summary>
+    /// <summary>Accepts a request. Unless it may be batched, the server receives it immediately.</summary>
     public void Call(SimRequest call, bool mayGather)
     {
         _isPoolBusy = mayGather && _draw.At(_draws++).PerMille(HostKey.IsPoolBusy, 50);
@@ -62,17 +63,19 @@ internal sealed class SimHost
         ScheduleBatchIfDue();
     }
 
-    /// <summary>Passes an input to the server at once.</summary>
+    /// <summary>Passes an input to the server immediately.</summary>
     public void Post(in ServerInput input)
     {
         _inputs.Post(input);
         RunRound();
     }
 
-    /// <summary>Passes the reply of the server to the caller, if that still waits.</summary>
+    /// <summary>Delivers the server's reply to the client, if it is still waiting.</summary>
     public void Answer(SimRequest request, ServerReply reply) => Tell(End(request), reply);
 
-    /// <summary>Ends the wait of a caller, and returns it; null if it no longer waits. The request goes on.</summary>
+    /// <summary>
+    /// Removes and returns a pending call; null if it is no longer pending. The server still processes the request.
+    /// </summary>
     public SimRequest? End(SimRequest request)
     {
         SimRequest? caller = _calls.Remove(request.Id);
@@ -80,7 +83,7 @@ internal sealed class SimHost
         return caller;
     }
 
-    /// <summary>Answers all callers, because the server has stopped. Requests that still wait are lost.</summary>
+    /// <summary>Fails all pending calls, because the server has stopped. Queued requests are lost.</summary>
     public void Close()
     {
         _isClosed = true;
@@ -90,7 +93,7 @@ internal sealed class SimHost
         }
     }
 
-    // The server may be in the middle of a step, so the caller continues after it.
+    // The server may be in the middle of a step, so the client's callback runs after it.
     private void Tell(SimRequest? caller, ServerReply reply)
     {
         if (caller?.Answered is { } answered)
@@ -151,7 +154,7 @@ internal sealed class SimHost
         }
     }
 
-    // The server's own thread enforces the time limits.
+    // Simulates the server's dedicated thread, which enforces the maximum batching delays.
     private void Wake()
     {
         _sleepsUntil = _sleepsUntil > Now ? _sleepsUntil : MonoTime.Never;
@@ -194,7 +197,7 @@ internal sealed class SimHost
         _inputs.Forget();
     }
 
-    // The keys of a host, and of its calls and work items.
+    // Draw keys for a host, its calls and its work items.
     private static class HostKey
     {
         public const ushort FullBatch = 1;

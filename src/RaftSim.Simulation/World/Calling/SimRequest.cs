@@ -23,13 +23,13 @@ public sealed class SimRequest
     /// <summary>The request.</summary>
     public ServerRequest Request { get; }
 
-    /// <summary>When the request was made, since the start of the world.</summary>
+    /// <summary>When the request was sent, since the start of the world.</summary>
     public Duration AskedAt { get; }
 
     /// <summary>The reply; <see langword="null"/> until there is one.</summary>
     public ServerReply? Reply { get; internal set; }
 
-    /// <summary>When the reply came.</summary>
+    /// <summary>When the reply arrived.</summary>
     public Duration? AnsweredAt { get; internal set; }
 
     /// <summary>Whether the server stopped before it replied, so that there will be no reply.</summary>
@@ -40,6 +40,6 @@ public sealed class SimRequest
 
     internal int Incarnation { get; }
 
-    /// <summary>Receives what the caller learns: the reply, or that the server has stopped.</summary>
+    /// <summary>The client's callback. It receives the reply, or an error if the server has stopped.</summary>
     internal Action<ServerReply>? Answered { get; init; }
 }

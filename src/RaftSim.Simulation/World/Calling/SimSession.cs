@@ -4,8 +4,8 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// Runs one client session, as <c>ClientSession</c> does. <see cref="SessionCalls"/> decides; this class replaces tasks and
-/// timers with events.
+/// Runs one client session, as <c>ClientSession</c> does. The logic is in <see cref="SessionCalls"/>; this class replaces tasks
+/// and timers with events.
 /// </summary>
 internal sealed class SimSession
 {
@@ -38,16 +38,16 @@ internal sealed class SimSession
     /// <summary>Whether a server has opened the session.</summary>
     public bool IsOpen => _session.Id > LogIndex.Zero;
 
-    /// <summary>Whether the session could not be opened, has expired, or was given up.</summary>
+    /// <summary>Whether the session could not be opened, has expired, or was abandoned.</summary>
     public bool IsOver { get; private set; }
 
     /// <summary>The number of calls without a reply.</summary>
     public int Calls => _calls.Count;
 
-    /// <summary>Whether enough commands wait for their turn.</summary>
+    /// <summary>Whether enough commands are queued behind the session's window.</summary>
     public bool IsCrowded => Calls > _window + 2;
 
-    // The first two pauses end exactly after 60 ms.
+    // Retry timeouts. The first two backoffs add up to exactly 60 ms.
     private static ReadOnlySpan<int> RepeatMilliseconds => [0, 60, 2_000, 60_000, 60_000, 60_000];
 
     private MonoTime Now => _world.Callers.Now;
@@ -58,7 +58,7 @@ internal sealed class SimSession
     /// <summary>Begins to renew the session.</summary>
     public void Keep() => Attempt(Begin(_session.Keep(Now)));
 
-    /// <summary>Calls a command.</summary>
+    /// <summary>Proposes a command.</summary>
     public void Propose(byte[] payload)
     {
         Call call = Begin(_session.Propose(payload, Now));
@@ -72,10 +72,10 @@ internal sealed class SimSession
         }
     }
 
-    /// <summary>Gives up one of the <see cref="Calls"/>.</summary>
+    /// <summary>Cancels the pending call at a position below <see cref="Calls"/>.</summary>
     public void Abandon(int position) => End(_calls[position]);
 
-    /// <summary>Gives up all calls, the latest first, so that no waiting one gets its turn.</summary>
+    /// <summary>Cancels all calls, newest first, so that no queued call is admitted.</summary>
     public void Leave()
     {
         IsOver = true;
@@ -85,7 +85,7 @@ internal sealed class SimSession
         }
     }
 
-    /// <summary>Gives up all calls, and closes the session.</summary>
+    /// <summary>Cancels all calls, and closes the session.</summary>
     public void Close()
     {
         Leave();
@@ -105,7 +105,7 @@ internal sealed class SimSession
         ServerRequest request = _session.Attempt(call.State, askedAt);
         if (request is ProposeRequest { Session.Number: var number } && number != (call.Number ??= number))
         {
-            throw new ViolationException("exactly-once", $"a client session repeats its command {call.Number} as {number}");
+            throw new ViolationException("exactly-once", $"a client session retries its command {call.Number} as {number}");
         }
 
         call.Sent = _link.Send((_firstServer + call.State.Server) % _world.ServerCount, request, reply =>
@@ -196,18 +196,20 @@ internal sealed class SimSession
     {
         public SessionCall State { get; } = state;
 
-        /// <summary>The number of a command in its first attempt. Under another one, it could be applied again.</summary>
+        /// <summary>
+        /// The command's sequence number in its first attempt. A retry with another one could be applied twice.
+        /// </summary>
         public ulong? Number { get; set; }
 
         public SimRequest? Sent { get; set; }
 
-        /// <summary>Whether the next renewal is planned when this call ends.</summary>
+        /// <summary>Whether the next renewal is scheduled when this call ends.</summary>
         public bool Renews { get; set; }
 
         public bool IsOver { get; set; }
     }
 
-    // The keys of one session.
+    // Draw keys for one session.
     private static class SessionKey
     {
         public const ushort Lifetime = 1;

@@ -3,25 +3,25 @@ using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation;
 
-/// <summary>Makes the commands and queries of the user's workload, and runs the user's callers.</summary>
+/// <summary>Generates the commands and queries of a user-supplied workload, and runs its custom clients.</summary>
 internal sealed class UserCommands(SimWorld world)
 {
     private const int CommandAttemptsMax = 1_000;
     private const int CommandsPerFatal = 100;
 
-    /// <summary>Whether the workload makes commands for a state machine that the user supplies.</summary>
+    /// <summary>Whether the workload generates commands for a user-supplied state machine.</summary>
     public bool HasOwnCommands => Words is not null;
 
-    // WithWorkload may set only how many requests are made, and leave their content to the options.
+    // WithWorkload may set only the request rate, and leave the payloads to the options.
     private Workload? Words =>
         world.Course.Work.Command is null && world.Options.Workload is { Command: not null } own ? own : OwnWork;
 
     private Workload? OwnWork => world.Course.Work.Command is null ? null : world.Course.Work;
 
-    /// <summary>Creates the callers of <see cref="Workload.Caller"/>, if there are any.</summary>
+    /// <summary>Creates the custom clients of <see cref="Workload.Caller"/>, if there are any.</summary>
     public ISimCaller? MakeCaller() => Words?.Caller?.Invoke();
 
-    /// <summary>Runs the code of such callers. If it throws, the run fails, but no server is blamed.</summary>
+    /// <summary>Runs custom client code. If it throws, the run fails, but no server is blamed.</summary>
     public void AsCaller(Action act) => world.Watched(() =>
     {
         try
@@ -31,7 +31,7 @@ internal sealed class UserCommands(SimWorld world)
         catch (Exception exception)
             when (exception is not (ViolationException or SimulationFailedException or OperationCanceledException))
         {
-            throw Unfit($"the caller threw {exception}");
+            throw Unfit($"the client threw {exception}");
         }
     });
 
@@ -89,7 +89,7 @@ internal sealed class UserCommands(SimWorld world)
             _ => request,
         };
 
-    // The same random numbers must give the same bytes, because sessions repeat commands, and replays repeat runs.
+    // The same random numbers must give the same bytes, because sessions retry commands, and runs must be reproducible.
     private byte[] Make(Func<Prng, byte[]> make, string what, ulong number)
     {
         ulong key = Draw.Of(world.Seed, Concern.Workload).At(number).Key;

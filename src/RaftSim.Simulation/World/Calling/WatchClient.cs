@@ -2,7 +2,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation;
 
-/// <summary>A caller that follows the events of the state machine, and moves from server to server.</summary>
+/// <summary>A client that watches the state machine's events, and switches between servers.</summary>
 internal sealed class WatchClient(SimWorld world)
 {
     private const int AheadMax = 4;
@@ -11,7 +11,7 @@ internal sealed class WatchClient(SimWorld world)
     private SimRequest? _open;
     private LogIndex _place;
 
-    /// <summary>Makes the next request, unless the last one still waits.</summary>
+    /// <summary>Sends the next request, unless the previous one is still pending.</summary>
     public void Act(Draw draw, int server)
     {
         if (_open is { IsOver: false })
@@ -21,7 +21,7 @@ internal sealed class WatchClient(SimWorld world)
 
         if (_open is { Request: WatchRequest, Reply: WatchReply reply })
         {
-            // After a loss, a real reader would get this index with the state.
+            // After missing events, a real client would get this index by re-reading the state.
             _place = LogIndex.Max(_place, reply.Through);
         }
 

@@ -4,62 +4,64 @@ using RaftSim.Server;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// What callers do to a world while it runs: mostly commands, some reads, some in sessions, each through a random server.
-/// A state machine of your own gets commands and queries of your own by <see cref="Of"/>.
+/// The client load on a running world: mostly commands, some reads, some in sessions, each sent to a random server. Use
+/// <see cref="Of"/> to supply commands and queries for a custom state machine.
 /// </summary>
 public sealed record Workload
 {
     /// <summary>
-    /// Makes the commands; the checks after the faults, and the faults that write, use it, too. Its random source must decide
-    /// everything. <see langword="null"/>: commands for <see cref="TallyMachine"/>.
+    /// Generates the commands. The post-fault checks and the faults that write use it, too. The result must depend only on the
+    /// random source. <see langword="null"/>: commands for <see cref="TallyMachine"/>.
     /// </summary>
     public Func<Prng, byte[]>? Command { get; init; }
 
     /// <summary>
-    /// Makes the queries, as <see cref="Command"/> does the commands, without which it is not allowed.
-    /// <see langword="null"/>: the state machine is asked nothing when the commands are your own.
+    /// Generates the queries in the same way as <see cref="Command"/>, which must also be set. <see langword="null"/>: with
+    /// custom commands, the state machine is never queried.
     /// </summary>
     public Func<Prng, byte[]>? Query { get; init; }
 
     /// <summary>
-    /// Creates, for each run, callers that remember their answers. They get half of the turns. Not allowed without
-    /// <see cref="Command"/>. Default: none.
+    /// Creates, for each run, stateful clients that remember their replies. They get half of the workload's steps. Not allowed
+    /// without <see cref="Command"/>. Default: none.
     /// </summary>
     public Func<ISimCaller>? Caller { get; init; }
 
     /// <summary>A workload without requests.</summary>
     public static Workload None { get; } = new() { Gap = Duration.Zero };
 
-    /// <summary>Whether it keeps asking for something to be written.</summary>
+    /// <summary>Whether the workload sends a steady stream of writes.</summary>
     internal bool Writes => Gap > Duration.Zero && Gap <= Duration.Seconds(1) && ReadsPerMille <= 900;
 
-    /// <summary>Whether callers sometimes come in crowds, and their requests gather in batches and shared reads.</summary>
+    /// <summary>Whether requests sometimes arrive in bursts, and are coalesced into batches and shared reads.</summary>
     internal bool HasCrowds { get; init; }
 
-    /// <summary>Whether requests come as fast as <see cref="Gap"/> says only in waves, with few requests between them.</summary>
+    /// <summary>
+    /// Whether the load alternates between waves at the rate of <see cref="Gap"/> and phases with few requests.
+    /// </summary>
     internal bool HasWaves { get; init; }
 
-    /// <summary>Time between two requests, on average; 0 for no requests. Default 50 ms.</summary>
+    /// <summary>The mean interval between requests; 0 for no requests. Default 50 ms.</summary>
     public Duration Gap { get; init; } = Duration.Milliseconds(50);
 
     /// <summary>How many of 1000 requests are reads. Default 200.</summary>
     public int ReadsPerMille { get; init; } = 200;
 
-    /// <summary>How many of 1000 requests callers with sessions make. Default 0.</summary>
+    /// <summary>How many of 1000 requests come from clients with sessions. Default 0.</summary>
     public int SessionsPerMille { get; init; }
 
-    /// <summary>How many callers have sessions. At least 1; default 3.</summary>
+    /// <summary>How many clients have sessions. At least 1; default 3.</summary>
     public int SessionClients { get; init; } = 3;
 
     /// <summary>
-    /// Most bytes of a command. At least 8; default 64. One command in 32 is up to 64 times as long. Not used with
+    /// The maximum command size in bytes. At least 8; default 64. One command in 32 is up to 64 times as long. Not used with
     /// <see cref="Command"/>.
     /// </summary>
     public int PayloadBytesMax { get; init; } = 64;
 
-    /// <summary>A workload for a state machine of your own: about 20 requests a second, one in five of them a read.</summary>
-    /// <param name="command">Makes a command from random numbers, and from nothing else.</param>
-    /// <param name="query">Makes a query in the same way. Default: the state machine is asked nothing.</param>
+    /// <summary>A workload for a custom state machine: about 20 requests per second, one in five of them a read.</summary>
+    /// <param name="command">Generates a command that depends only on the random source.</param>
+    /// <param name="query">Generates a query in the same way. Default: the state machine is never queried.</param>
     public static Workload Of(Func<Prng, byte[]> command, Func<Prng, byte[]>? query = null)
     {
         ArgumentNullException.ThrowIfNull(command);
@@ -67,8 +69,8 @@ public sealed record Workload
     }
 
     /// <summary>
-    /// Throws <see cref="ArgumentOutOfRangeException"/> that names the value and the rule when a chance, a number or the gap is
-    /// out of range.
+    /// Throws <see cref="ArgumentOutOfRangeException"/> that names the value and the rule when a probability, a number or the gap
+    /// is out of range.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void Validate()
@@ -82,7 +84,7 @@ public sealed record Workload
         Rule.Require(Caller is null || Command is not null, nameof(Caller), "alone", "must be set together with Command");
     }
 
-    /// <summary>The same, with the values of another one where this one has the defaults.</summary>
+    /// <summary>Returns a copy in which values that are at their defaults are taken from another workload.</summary>
     internal Workload Over(Workload other)
     {
         Workload usual = new();
@@ -98,17 +100,17 @@ public sealed record Workload
     }
 }
 
-/// <summary>Makes the requests of a workload: what the n-th is follows from the seed and n alone.</summary>
+/// <summary>Generates the requests of a workload. The n-th request depends only on the seed and n.</summary>
 internal sealed class WorkloadDriver(SimWorld world, Workload workload)
 {
     // Enough for checkers that need some writes, and cheap to simulate.
     private static readonly Duration _easyGap = Duration.Milliseconds(160);
 
-    // A steady load costs most of a run's time, and shows little that a wave does not.
+    // A steady load costs most of a run's time, and finds little that periodic waves of load do not.
     private const ulong WavePeriod = 65;
     private const ulong WaveRequests = 40;
 
-    // The part of a request's draw that belongs to the client with a session, or to the caller of a shared read.
+    // Sub-streams of a request's draw. Session clients and shared reads both use ClientPart.
     private const int ClientPart = 0;
     private const int ReaderPart = 1;
     private const int CallerPart = 2;
@@ -141,7 +143,7 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
         }
     }
 
-    /// <summary>Callers ask for little from now on.</summary>
+    /// <summary>Lowers the request rate from now on.</summary>
     public void Ease() => _isEased = true;
 
     public void Stop()
@@ -150,7 +152,7 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
         Array.ForEach(_clients, static client => client.Leave());
     }
 
-    /// <summary>Lets the callers check what must happen after the faults.</summary>
+    /// <summary>Runs the post-fault checks of the custom clients.</summary>
     public void Finish() => world.Commands.AsCaller(() => _caller?.Finish(world));
 
     public void Next()
@@ -221,7 +223,7 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
         world.Timeline.Schedule(world.Timeline.Now + gap.Nanos, SimEventKind.Workload);
     }
 
-    // The first that is up from a random one on; null when all are down.
+    // Returns the first server that is up, searching from a random one; null if all are down.
     private int? Choose(Draw draw)
     {
         int first = draw.Below(WorkloadKey.Server, world.ServerCount);
@@ -266,7 +268,7 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
         return payload;
     }
 
-    // The keys of one request.
+    // Draw keys for one request.
     private static class WorkloadKey
     {
         public const ushort Gap = 1;

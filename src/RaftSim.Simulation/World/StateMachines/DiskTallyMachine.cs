@@ -6,7 +6,7 @@ namespace RaftSim.Simulation;
 
 /// <summary>A <see cref="TallyMachine"/> that keeps its state in simulated files.</summary>
 /// <param name="syncDelay">How long it takes to sync in the background; zero if <see cref="Persist"/> syncs.</param>
-/// <param name="features">What it does besides counting.</param>
+/// <param name="features">The optional features that it uses.</param>
 internal sealed class DiskTallyMachine(Duration syncDelay, TallyFeatures features = TallyFeatures.None) : IDiskStateMachine
 {
     public TallyMachine Tally { get; } = new() { Services = new(features) };

@@ -1,6 +1,6 @@
 namespace RaftSim.Simulation;
 
-/// <summary>Says which of the two versions of the state machine a server has.</summary>
+/// <summary>Tracks which of the two versions of the state machine a server has.</summary>
 internal sealed class InstalledCode
 {
     /// <summary>Whether the next start uses <see cref="SimOptions.UpgradedStateMachine"/>.</summary>

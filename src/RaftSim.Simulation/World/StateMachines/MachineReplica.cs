@@ -2,7 +2,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation;
 
-/// <summary>A state machine outside of all servers, which runs in the same way as theirs.</summary>
+/// <summary>A standalone state machine replica that belongs to no server, but is run in the same way as theirs.</summary>
 internal sealed class MachineReplica
 {
     private const int ChunkBytes = 256;
@@ -34,12 +34,12 @@ internal sealed class MachineReplica
         return SimApplyStage.Apply(_runner, entry, server: null).Result;
     }
 
-    /// <summary>Answers a query.</summary>
+    /// <summary>Executes a query.</summary>
     public QueryResult Ask(ReadOnlyMemory<byte> query) => _runner.Query(query);
 
     /// <summary>
-    /// Restores another replica from a snapshot of this one. An action runs before the snapshot is read. Returns what
-    /// went wrong, or an empty text. Does nothing if the state machine takes no snapshots.
+    /// Restores another replica from a snapshot of this one. An action runs before the snapshot is read. Returns the error
+    /// message, or an empty string. Does nothing if the state machine takes no snapshots.
     /// </summary>
     public string CopyTo(MachineReplica copy, Action beforeReading)
     {

@@ -3,13 +3,14 @@ using RaftSim.Server;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// The release that some servers of a world run until they are upgraded. Such a server runs today's code behind a filter, which
-/// takes out of its messages what the release does not know. It sees no server as newer than itself, so it uses nothing newer.
+/// The release that some servers of a world run until they are upgraded. Such a server runs the current code behind a filter,
+/// which strips from its messages whatever the release does not support. It sees no server as newer than itself, so it uses no
+/// newer features.
 /// </summary>
 /// <param name="Level">The <see cref="Announcement.CommandLevel"/> of the release, below <see cref="NewestLevel"/>.</param>
 internal sealed record OldRelease(int Level)
 {
-    /// <summary>The level of today's release.</summary>
+    /// <summary>The level of the current release.</summary>
     public const int NewestLevel = 3;
 
     /// <summary>The servers that run the newest release from the start.</summary>
@@ -28,8 +29,9 @@ internal sealed record OldRelease(int Level)
     };
 
     /// <summary>
-    /// Returns whether a world can have an old release. Not with a user's state machine or callers, which may need what it lacks.
-    /// It had no states on disk either, so only a fault that is requested by name replaces those.
+    /// Returns whether a world can have an old release. It cannot with a custom state machine or workload, which may need newer
+    /// features. Old releases had no on-disk state machines either, so such a state machine is replaced only if the fault is
+    /// requested by name.
     /// </summary>
     public static bool Suits(SimOptions drawn, SimOptions adjusted, FaultPlan plan) =>
         adjusted is { UpgradedStateMachine: null, Workload: null, FatalCommand: null, LeaderJob: null }
@@ -47,7 +49,7 @@ internal sealed record OldRelease(int Level)
             UpgradedStateMachine = static () => new TallyMachine { IsUpgraded = true },
             OldRelease = new(draw.Below(OldReleaseKey.Level, 5) / 2)
             {
-                // Newcomers have the last numbers.
+                // Joining servers have the highest numbers.
                 Upgraded = [.. Enumerable.Range(0, last).Where(server => draw.At(server).PerMille(Draw.OnlyValue, share))],
                 Straggler = draw.PerMille(OldReleaseKey.HasStraggler, 500) ? last : null,
             },
@@ -57,7 +59,9 @@ internal sealed record OldRelease(int Level)
     /// <summary>Returns the transport of a server that runs this release.</summary>
     public ITransport Filter(ITransport transport) => new Filtered(this, transport);
 
-    /// <summary>Takes out of a message what this release does not know. Returns false if that is all of it.</summary>
+    /// <summary>
+    /// Strips what this release does not support from a message. Returns false if the whole message is unsupported.
+    /// </summary>
     public bool TryReduce(ref Envelope envelope)
     {
         ServerMessage? known = envelope.Message.Body switch
@@ -85,7 +89,7 @@ internal sealed record OldRelease(int Level)
         public bool Reroute(ServerAddress address) => transport.Reroute(address);
     }
 
-    // The keys of a world's old release.
+    // Draw keys for a world's old release.
     private static class OldReleaseKey
     {
         public const ushort Level = 1;

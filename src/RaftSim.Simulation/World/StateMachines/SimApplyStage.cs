@@ -3,7 +3,7 @@ using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation;
 
-/// <summary>Applies committed commands some time after they were handed over, one batch after the other.</summary>
+/// <summary>The simulated apply stage. Applies committed commands after a delay, one batch at a time.</summary>
 internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMachine machine, Draw draw) : IApplyStage
 {
     private readonly int _incarnation = server.Incarnation;
@@ -26,9 +26,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
 
     private StatesOnDisk.Extras Extras => new(machine.SessionCount, machine.Checksums.Running);
 
-    /// <summary>
-    /// Runs a state machine as a real server does, but that broken promises and invariants end the world.
-    /// </summary>
+    /// <summary>Creates a runner like that of a real server, except that checker and invariant violations fail the run.</summary>
     public static StateMachineRunner RunnerOf(SessionMachine machine, string folder = "") => new(
         machine,
         exception => exception is ViolationException or SimulationFailedException or InvariantException)
@@ -37,8 +35,8 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
     };
 
     /// <summary>
-    /// Applies an entry on a server, or on a replica outside of all servers. A state machine that throws ends the world, with the
-    /// command named.
+    /// Applies an entry on a server, or on a standalone replica. If the state machine throws, the run fails with a violation that
+    /// names the command.
     /// </summary>
     public static ApplyResult Apply(StateMachineRunner runner, in AppliedEntry entry, int? server)
     {
@@ -54,7 +52,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
         }
     }
 
-    /// <summary>What the state machine would answer now.</summary>
+    /// <summary>Queries the current state immediately, bypassing the queue.</summary>
     public QueryResult Ask(ReadOnlyMemory<byte> query) => _runner.Query(query);
 
     /// <summary>Releases the snapshots of the state machine, and disposes it if it keeps its state on disk.</summary>
@@ -66,7 +64,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
     public void Query(ulong number, ReadOnlyMemory<byte> query) =>
         Enqueue(new Job(default, LogIndex.Zero, number, query, null));
 
-    // The poll takes no time here, but its result comes one call late, as on a real server.
+    // The poll takes no time here, but its result is returned by the next call, as on a real server.
     ChecksumReport IApplyStage.PollChecksums(ChecksumPoll poll)
     {
         ChecksumReport latest = _checksums;
@@ -74,7 +72,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
         return latest;
     }
 
-    // Reading, too, waits for its turn here: that later commands never show in it is the state machine's promise to keep.
+    // Snapshot reads are queued, too: the state machine itself must guarantee that a snapshot never reflects later commands.
     public void Submit(in SnapshotOp op)
     {
         world.Checkers.Saves?.Note(server.Number, op, isDone: false);
@@ -82,7 +80,8 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
     }
 
     /// <summary>
-    /// Carries out what was waiting when the stage last had time; returns what to report. Valid until the next call.
+    /// Executes the jobs that were queued when this batch was scheduled. Returns the resulting server inputs, which are valid
+    /// until the next call.
     /// </summary>
     public IReadOnlyList<ServerInput> CarryOut()
     {
@@ -150,7 +149,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
         return _reports;
     }
 
-    /// <summary>Finishes the query that runs beside commands in a slot; returns what to report.</summary>
+    /// <summary>Finishes the concurrent query in a slot; returns the resulting server inputs.</summary>
     public IReadOnlyList<ServerInput> FinishQuery(int slot)
     {
         _late.Remove(slot, out LateQuery? query);
@@ -243,7 +242,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
 
     private void BeginQuery(ulong number, ReadOnlyMemory<byte> query)
     {
-        // A query that runs beside commands is asked twice. The checkers judge the answer that is computed at once.
+        // A concurrent query is evaluated twice. The checkers see the result that is computed immediately.
         QueryResult answer = _runner.BeginQuery(query, out Func<QueryResult>? rest) ?? _runner.Query(query);
         world.Checkers.Answers?.HandleQueried(server.Number, Restored, LastApplied, query, answer);
         if (answer.Result is { } result)
@@ -270,7 +269,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
         }
     }
 
-    // Everything that waits goes together, so that a slow stage falls behind by one batch and no further.
+    // All queued jobs form one batch, so that a slow stage lags by at most one batch.
     private void Begin()
     {
         _batch = _jobs.Count;
@@ -284,7 +283,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
         _incarnation,
         slot);
 
-    // Commands to apply, or, when it has a number, a question or a step towards a snapshot.
+    // Entries to apply, a query (if it has a number), or a snapshot operation.
     private readonly record struct Job(
         ReadOnlyMemory<AppliedEntry> Entries,
         LogIndex Through,
@@ -292,6 +291,6 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
         ReadOnlyMemory<byte> Query,
         Step? Snapshot);
 
-    // Large, and rare among jobs.
+    // Boxes the operation, which is large and rare among jobs.
     private sealed record Step(SnapshotOp Op);
 }

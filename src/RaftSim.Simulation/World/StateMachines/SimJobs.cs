@@ -4,12 +4,12 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// Runs <see cref="SimOptions.LeaderJob"/> on every server. A job acts for as long as its server has not ended the tenure, so
-/// one on a paused server acts although another server leads.
+/// Runs <see cref="SimOptions.LeaderJob"/> on every server. A job keeps running until its server ends the leadership session, so
+/// a job on a paused server still acts while another server is the leader.
 /// </summary>
 internal sealed class SimJobs
 {
-    // A run gives up after this many commands, like a job that throws, so that a term has several tenures.
+    // A run aborts after this many commands, like a job that throws, so that a term has several leadership sessions.
     private const int CommandsPerRun = 40;
 
     private static readonly Duration _gap = Duration.Milliseconds(200);
@@ -29,13 +29,13 @@ internal sealed class SimJobs
         ScheduleNext();
     }
 
-    /// <summary>Lets the jobs go on without commands, so that the servers can reach the same state.</summary>
+    /// <summary>Stops the jobs from sending commands, so that the servers can converge. The jobs keep running.</summary>
     public void Quiet() => _isQuiet = true;
 
-    /// <summary>Returns the fencing number with which a server runs the job; <see langword="null"/> if it does not.</summary>
+    /// <summary>Returns the fencing token with which a server runs the job; <see langword="null"/> if it does not.</summary>
     public ulong? FencingNumberOf(int server) => RunOf(server) is { IsInterested: true } run ? run.FencingNumber : null;
 
-    /// <summary>Lets every job do its next step.</summary>
+    /// <summary>Runs the next step of every job.</summary>
     public void Next()
     {
         ScheduleNext();
@@ -53,7 +53,7 @@ internal sealed class SimJobs
         }
     }
 
-    /// <summary>Shows the checker the job of a server that has done a step.</summary>
+    /// <summary>Reports the state of a server's job to the checker, after a step of that server.</summary>
     public void Stepped(SimServer server)
     {
         if (!_world.IsCopy(server.Number) && FencingNumberOf(server.Number) is { } number)
@@ -69,7 +69,9 @@ internal sealed class SimJobs
         }
     }
 
-    /// <summary>Lets the world run, after the faults, until the leader runs the job. Its tenure must then be extended.</summary>
+    /// <summary>
+    /// After the faults, runs the world until the leader runs the job. Its leadership session must then be extended.
+    /// </summary>
     public void RequireRun()
     {
         if (!_world.RunUntil(() => _world.Leader is int leader && FencingNumberOf(leader) is not null, _patience))
@@ -77,14 +79,14 @@ internal sealed class SimJobs
             _world.Fail(_checker.Name, $"no leader runs its job after {_patience} without faults");
         }
 
-        // On a slow network, a confirmation may come too late without any fault.
+        // On a slow network, a leadership confirmation may arrive too late without any fault.
         SimServer server = _world.At(_world.Leader!.Value);
         (Run run, Term term) = (_runs[server.Number]!, server.Status.Term);
         if (_world.Options.Network.DelayMean <= _near
             && _world.RunUntil(() => !run.IsInterested, server.Options.ElectionTimeout * 2)
             && server.Status.Term == term && server.TimeAt(_world.Timeline.Now) >= run.Until)
         {
-            _world.Fail(_checker.Name, $"the tenure of server {server.Number} has run out, although nothing disturbs it");
+            _world.Fail(_checker.Name, $"the leadership session of server {server.Number} has expired without any fault");
         }
     }
 

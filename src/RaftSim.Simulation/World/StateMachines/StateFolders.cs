@@ -3,7 +3,7 @@ using RaftSim.Simulation.Folders;
 
 namespace RaftSim.Simulation;
 
-/// <summary>State machines that keep their state on disk: their folders, and what a crash leaves of them.</summary>
+/// <summary>Manages the directories of on-disk state machines, and simulates the effect of a crash on them.</summary>
 internal sealed class StateFolders(SimWorld world)
 {
     public ScratchFolders Scratch { get; } = new();
@@ -37,8 +37,7 @@ internal sealed class StateFolders(SimWorld world)
         }
     }
 
-    // A server that is about to crash at an operation of its disk does so within the next write of its state machine, if that
-    // comes first.
+    // A server with a pending crash at a disk operation crashes during its state machine's next write, if that comes first.
     public IReadOnlyList<ServerInput> CarryOutOnDisk(SimServer server, IDiskStateMachine machine)
     {
         IStateFolder folder = server.StateFolder!;
@@ -88,7 +87,7 @@ internal sealed class StateFolders(SimWorld world)
     private Draw FolderDraw(SimServer server) =>
         Draw.Of(world.Seed, Concern.StateFolder).At(server.Number).At(server.Incarnation);
 
-    // The parts of the draws for one incarnation.
+    // Draw keys for one incarnation.
     private static class FolderKey
     {
         public const ushort Interruption = 1;

@@ -9,16 +9,16 @@ internal enum TallyFeatures
     /// <summary>It publishes events.</summary>
     Events = 1 << 0,
 
-    /// <summary>Commands set an alarm, for which it wants to be woken.</summary>
+    /// <summary>Commands set an alarm, for which it requests a wake-up.</summary>
     Wakes = 1 << 1,
 
     /// <summary>It has a checksum of its state.</summary>
     Checksum = 1 << 2,
 
-    /// <summary>It refuses some commands of the workload as malformed.</summary>
+    /// <summary>It rejects some commands of the workload as malformed.</summary>
     Validation = 1 << 3,
 
-    /// <summary>Half of its queries run beside commands.</summary>
+    /// <summary>Half of its queries run concurrently with commands.</summary>
     SlowQueries = 1 << 4,
 
     /// <summary>It throws at <see cref="TallyServices.FatalCommand"/>.</summary>

@@ -5,8 +5,8 @@ using RaftSim.Server;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// A small state machine with answers that reveal its whole history: the number of applied commands, and a hash over
-/// all of them, including their order.
+/// A small state machine whose results reflect its whole history: the number of applied commands, and an order-dependent hash
+/// over all of them.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TallyMachine : IStateMachine
@@ -22,13 +22,13 @@ public sealed class TallyMachine : IStateMachine
     /// <summary>A hash over all applied commands.</summary>
     public ulong Hash { get; private set; }
 
-    /// <summary>The beginning of the commands that require version 1.</summary>
+    /// <summary>The prefix of the commands that require version 1.</summary>
     internal static ReadOnlySpan<byte> UpgradedPrefix => "version 1:"u8;
 
     /// <summary>Whether this is version 1. It applies every command as version 0 does.</summary>
     internal bool IsUpgraded { get; init; }
 
-    /// <summary>What it does besides counting. Default: nothing.</summary>
+    /// <summary>Its optional features. Default: none.</summary>
     internal TallyServices Services { get; init; } = new(TallyFeatures.None);
 
     int IStateMachine.CodeVersion => IsUpgraded ? 1 : 0;
@@ -63,7 +63,7 @@ public sealed class TallyMachine : IStateMachine
     }
 
     /// <inheritdoc/>
-    /// <remarks>Every query gets the same answer: the number of commands and the hash over them.</remarks>
+    /// <remarks>Every query returns the same result: the number of commands and the hash over them.</remarks>
     public void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) => WriteTo(result);
 
     /// <inheritdoc/>
@@ -72,7 +72,7 @@ public sealed class TallyMachine : IStateMachine
         byte[] state = new byte[StateBytes];
         for (int i = 0; i < StateBytes; i += 2 * sizeof(ulong))
         {
-            // Repeats the same words, so that the state fills several chunks, like that of a larger state machine.
+            // Repeats the same two values, so that the state fills several chunks, like that of a larger state machine.
             BinaryPrimitives.WriteUInt64LittleEndian(state.AsSpan(i), Count);
             BinaryPrimitives.WriteUInt64LittleEndian(state.AsSpan(i + sizeof(ulong)), Hash);
         }

@@ -4,10 +4,10 @@ using RaftSim.Simulation.Ending;
 
 namespace RaftSim.Simulation;
 
-/// <summary>What one <see cref="TallyMachine"/> does besides counting. It also checks when its server wakes it.</summary>
+/// <summary>Implements the optional features of a <see cref="TallyMachine"/>, and checks the timing of its wake-ups.</summary>
 internal sealed class TallyServices(TallyFeatures features)
 {
-    /// <summary>The number of events that fill one part of a watch.</summary>
+    /// <summary>The number of events that fill one watch reply.</summary>
     public const int PartEvents = 1_024;
 
     private const int MalformedLength = 13;
@@ -26,27 +26,27 @@ internal sealed class TallyServices(TallyFeatures features)
     /// <summary>The command that publishes one event of 1 MiB.</summary>
     public static ReadOnlyMemory<byte> LargeEventCommand { get; } = "large event"u8.ToArray();
 
-    /// <summary>Longer than a leader may go without writing the time.</summary>
+    /// <summary>Longer than a leader may go without writing the cluster time to the log.</summary>
     public static TimeSpan LongAlarm => TimeSpan.FromSeconds(8);
 
     public TallyFeatures Features => features;
 
-    /// <summary>When the state machine wants to be woken. Part of its state.</summary>
+    /// <summary>The requested wake-up time. Part of its state.</summary>
     public TimeSpan? Alarm { get; private set; }
 
-    /// <summary>Unless it is 0, it changes the checksum of the state, or the answers of a state machine without one.</summary>
+    /// <summary>If nonzero, alters the state checksum, or the results of a state machine without a checksum.</summary>
     public ulong Flaw { get; set; }
 
     /// <summary>The length of <see cref="Save"/>.</summary>
     public int SavedBytes => Has(TallyFeatures.Wakes) ? sizeof(long) : 0;
 
-    /// <summary>Returns those of a built-in state machine; <see langword="null"/> for any other.</summary>
+    /// <summary>Returns the services of a built-in state machine; <see langword="null"/> for any other.</summary>
     public static TallyServices? Of(IStateMachine? machine) =>
         (machine as TallyMachine ?? (machine as DiskTallyMachine)?.Tally)?.Services;
 
     public bool Has(TallyFeatures feature) => (features & feature) != TallyFeatures.None;
 
-    /// <summary>Refuses the commands of one length. Only those of the workload end with a zero.</summary>
+    /// <summary>Rejects commands of one particular length. Only workload commands end with a zero byte.</summary>
     public void Validate(ReadOnlySpan<byte> command)
     {
         if (Has(TallyFeatures.Validation) && command is [.., 0] and { Length: MalformedLength })

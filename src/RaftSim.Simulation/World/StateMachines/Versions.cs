@@ -6,10 +6,10 @@ namespace RaftSim.Simulation;
 /// <summary>The release and the version of the state machine that each server runs, and their upgrades.</summary>
 internal sealed class Versions(SimWorld world)
 {
-    // The state machine of the first server, until that starts.
+    // The state machine of the first server, until that server starts.
     private IStateMachine? _first;
 
-    /// <summary>A state machine of the newest version, which is asked only what it is, and which commands it accepts.</summary>
+    /// <summary>A state machine of the newest version, used only to read its properties and to validate commands.</summary>
     public IStateMachine Validator =>
         field ??= world.Options.UpgradedStateMachine?.Invoke() ?? (_first = world.Options.StateMachine());
 
@@ -25,7 +25,7 @@ internal sealed class Versions(SimWorld world)
     /// <inheritdoc cref="SimWorld.DowngradeStateMachine"/>
     public void DowngradeStateMachine(int server) => RestartWith(server, isUpgraded: false);
 
-    // Returns null for a server that runs today's release.
+    // Returns null for a server that runs the current release.
     public OldRelease? ReleaseOf(SimServer server) => world.Options.OldRelease is { } old && !server.Code.RunsNew ? old : null;
 
     // Upgrades the servers that still run an old release, because the cluster may no longer admit them.
@@ -47,7 +47,7 @@ internal sealed class Versions(SimWorld world)
     }
 
     // An old version that accepts commands which it does not know can only be protected by the upgraded server that forwards
-    // them. So such a command arrives as if it had come that way.
+    // them. So such a command gets its required version, as if an upgraded server had forwarded it.
     public ServerRequest AsFromNewCode(SimServer asked, ServerRequest request) =>
         world.Options.UpgradedStateMachine is not null && request is ProposeRequest propose && !asked.Code.RunsNew
         && asked.Apply is { } stage && KnownCommands.Objection(stage.Machine, propose.Payload) is null
@@ -64,7 +64,7 @@ internal sealed class Versions(SimWorld world)
             return false;
         }
 
-        // A server that was removed may still receive entries or a snapshot, and no leader knows the version of a copy.
+        // A server that was removed may still receive entries or a snapshot, and no leader knows the version of a cloned server.
         bool isMember = !world.IsCopy(server.Number) && Array.TrueForAll(
             world.Servers, other => other.Status.Configuration.Contains(server.Node.Id) || !other.IsObserved);
         if (isMember && !server.Code.HasRunNew)
@@ -84,7 +84,7 @@ internal sealed class Versions(SimWorld world)
     }
 
     // Finishes an upgrade that has begun, because autopilot does not promote newer servers that are too few to take over.
-    // Versions that are mixed on purpose stay mixed.
+    // Versions that are deliberately mixed stay mixed.
     public void FinishUpgrade()
     {
         if (!IsUpgraded)
@@ -109,7 +109,7 @@ internal sealed class Versions(SimWorld world)
         }
     }
 
-    /// <summary>Shuts a server down, and starts it with another version after a time.</summary>
+    /// <summary>Shuts a server down, and restarts it with another version after a downtime.</summary>
     public void UpgradeInPlace(int server, string version, Duration down)
     {
         IsUpgraded = true;

@@ -6,9 +6,9 @@ using RaftSim.Server;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// The role of each server in a swarm's world. First come the founders, which form the cluster, then read replicas that
-/// are there from the start, then newcomers with a newer version, the last of which may be replicas. A plain shape has
-/// only founders, without tags.
+/// The topology of a swarm world. Servers are numbered in this order: the initial servers, which form the cluster; read replicas
+/// that exist from the start; and joining servers with a newer version, the last of which may be replicas. A plain shape has only
+/// initial servers, without tags.
 /// </summary>
 internal sealed record ClusterShape
 {
@@ -22,10 +22,10 @@ internal sealed record ClusterShape
     private static readonly FaultKind[] _losing =
         [FaultKind.Wipe, FaultKind.LyingSync, FaultKind.MisdirectedWrite, FaultKind.BitRot];
 
-    // Each pair is in the wrong order, or equal, by some careless comparison.
+    // A naive version comparison finds each pair misordered or equal.
     private static (string, string)[] TagPairs => [("1.0.9", "1.1"), ("9", "10"), ("1.9.1", "1.10.0"), ("2", "2.0.1")];
 
-    // The build version counts instead of these, although they look newer. An empty one means that the tag is missing.
+    // Invalid tags: the build version is used instead, although they look newer. An empty string means that the tag is missing.
     private static string[] BadTags => ["", "v3", "3.0.0.1", "3.x", "3.0-rc", "3."];
 
     private static (string, string)[] BuildPairs =>
@@ -39,55 +39,55 @@ internal sealed record ClusterShape
     /// <summary>The number of servers that form the cluster and may vote.</summary>
     public int Founders { get; private init; }
 
-    /// <summary>The number of read replicas that are there from the start.</summary>
+    /// <summary>The number of read replicas that exist from the start.</summary>
     public int Replicas { get; private init; }
 
-    /// <summary>The number of servers that come later, including replicas.</summary>
+    /// <summary>The number of servers that join later, including replicas.</summary>
     public int Newcomers { get; private init; }
 
-    /// <summary>Whether newcomers join by request. Otherwise the other servers get a longer list of servers.</summary>
+    /// <summary>Whether joining servers send a join request. Otherwise the others get a longer list of initial peers.</summary>
     public bool NewcomersJoin { get; private init; }
 
-    /// <summary>The number of newcomers that are replicas.</summary>
+    /// <summary>The number of joining servers that are replicas.</summary>
     public int NewReplicas { get; private init; }
 
     /// <summary>The number of zones; 0 for none.</summary>
     public int Zones { get; private init; }
 
-    /// <summary>The number of further zones that only newcomers have.</summary>
+    /// <summary>The number of additional zones that only joining servers have.</summary>
     public int NewZones { get; private init; }
 
-    /// <summary>Whether the newcomers fill the zones from the last to the first, so that new zones come first.</summary>
+    /// <summary>Whether joining servers fill the zones from the last to the first, so that new zones come first.</summary>
     public bool IsReversed { get; private init; }
 
     /// <summary>
-    /// The stabilization time in health checks, if autopilot acts after every second one; 0 for the usual times. With those,
-    /// a run is over before much can happen in an upgrade, and a server is always stable after one round.
+    /// The server stabilization time in health check intervals, with autopilot reconciling after every second check; 0 for the
+    /// default times. With the defaults, a run ends before an upgrade gets far, and a server is always stable after one round.
     /// </summary>
     public int StableChecks { get; private init; }
 
     /// <summary>
-    /// How many entries a healthy server may be behind; 0 for the usual number. With a low limit, servers are often exactly
-    /// at it, and every short outage makes one unhealthy.
+    /// How many entries a healthy server may lag; 0 for the default. With a low limit, servers are often exactly at it, and every
+    /// short outage makes one unhealthy.
     /// </summary>
     public ulong TrailingLogs { get; private init; }
 
-    /// <summary>Whether the first founder and the first newcomer have no zone although others have one.</summary>
+    /// <summary>Whether the first initial server and the first joining server have no zone although others have one.</summary>
     public bool HasLoner { get; private init; }
 
     /// <summary>Whether tags of the servers decide which version is newer, instead of the build versions.</summary>
     public bool IsCustom { get; private init; }
 
-    /// <summary>The version tags of the older servers and of the newcomers.</summary>
+    /// <summary>The version tags of the older servers and of the joining servers.</summary>
     public (string Older, string Newer) Tags { get; private init; }
 
     /// <summary>An older and a newer build version.</summary>
     public (string Older, string Newer) Builds { get; private init; }
 
-    /// <summary>The number of servers in the end.</summary>
+    /// <summary>The final number of servers.</summary>
     public int Servers => Founders + Replicas + Newcomers;
 
-    /// <summary>Whether there are no zones, replicas or newcomers.</summary>
+    /// <summary>Whether there are no zones, replicas or joining servers.</summary>
     public bool IsPlain => Zones == 0 && Replicas == 0 && Newcomers == 0;
 
     /// <summary>Returns the shape of the world of a seed.</summary>
@@ -97,7 +97,7 @@ internal sealed record ClusterShape
     /// The required number of zones; 0 for a plain shape; <see langword="null"/> lets the seed choose.
     /// </param>
     /// <param name="plan">
-    /// The planned faults. Faults that were requested by name get a shape in which they can strike.
+    /// The planned faults. Faults that were requested by name get a shape in which they can be injected.
     /// </param>
     /// <param name="isCalm">Whether the shape must be plain.</param>
     public static ClusterShape Of(ulong seed, int? servers, int? zones, FaultPlan plan, bool isCalm)
@@ -160,7 +160,7 @@ internal sealed record ClusterShape
             tags[ServerTraits.VersionTag] = version;
         }
 
-        // If the tags decide, the build versions say the opposite.
+        // If the tags determine the version order, the build versions are in the opposite order.
         string build = isNew == IsCustom ? Builds.Older : Builds.Newer;
         Duration check = options.AutopilotStateInterval;
         return options with
@@ -179,7 +179,7 @@ internal sealed record ClusterShape
         };
     }
 
-    /// <summary>Returns whether the plan names faults that cannot strike in a plain world.</summary>
+    /// <summary>Returns whether the plan names faults that cannot be injected in a plain world.</summary>
     private static bool IsNamed(FaultPlan plan) => !plan.IsSwarm && _named.Any(plan.Includes);
 
     private static int ZonesOf(Draw draw, bool isAsked) => draw.Below(ShapeKey.Zones, 8) switch
@@ -199,8 +199,8 @@ internal sealed record ClusterShape
         bool hasLoner = zones > 0 && draw.PerMille(ShapeKey.HasLoner, 125);
         bool hasNewcomers = isNamed || draw.PerMille(ShapeKey.HasNewcomers, 750) || (zones == 0 && replicas == 0);
 
-        // The newcomers are just enough to take over, or one too few, or they also have standbys, or the cluster grows,
-        // to the next odd size.
+        // The joining servers are just enough to take over, or one too few, or include standbys, or grow the cluster to the next
+        // odd size.
         int enough = zones == 0 ? founders : zones + (hasLoner ? 1 : 0);
         (int standbys, int growth) = draw.Below(ShapeKey.MoreNewcomers, 8) switch
         {
@@ -244,7 +244,7 @@ internal sealed record ClusterShape
         return string.Create(CultureInfo.InvariantCulture, $"z{zone}");
     }
 
-    // The keys of the shape of a world.
+    // Draw keys for the shape of a world.
     private static class ShapeKey
     {
         public const ushort IsShaped = 1;

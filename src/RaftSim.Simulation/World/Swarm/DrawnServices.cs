@@ -8,7 +8,7 @@ namespace RaftSim.Simulation;
 /// </summary>
 internal static class DrawnServices
 {
-    /// <summary>Returns whether a world has all faults, and neither a state machine nor callers of the user.</summary>
+    /// <summary>Returns whether a world has all faults, and neither a custom state machine nor a custom workload.</summary>
     public static bool Suit(SimOptions drawn, SimOptions adjusted, FaultPlan plan) =>
         plan.IsSwarm && adjusted is { UpgradedStateMachine: null, Workload: null, FatalCommand: null, LeaderJob: null }
         && adjusted.StateMachine == drawn.StateMachine;

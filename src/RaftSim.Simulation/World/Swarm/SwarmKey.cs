@@ -1,6 +1,6 @@
 namespace RaftSim.Simulation;
 
-/// <summary>The keys of the make-up of a swarm's world.</summary>
+/// <summary>Draw keys for the configuration of a swarm world.</summary>
 internal static class SwarmKey
 {
     public const ushort HasShortTimeouts = 2;

@@ -3,7 +3,9 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation;
 
-/// <summary>Worlds with a make-up that is drawn from the seed, too. The command line and campaigns run such worlds.</summary>
+/// <summary>
+/// Creates worlds whose configuration is also drawn from the seed. The command line and campaigns run such worlds.
+/// </summary>
 internal static class SwarmWorlds
 {
     private const int SwarmPart = 1_000;
@@ -16,7 +18,7 @@ internal static class SwarmWorlds
     /// <summary>Returns the number of servers in the world of a seed if it has only voters.</summary>
     public static int UsualSizeOf(ulong seed, FaultPlan plan)
     {
-        // Many kinds of faults cannot strike one or two servers, so kinds that are named get three at least.
+        // Many kinds of faults need at least three servers, so faults that are requested by name always get that many.
         Draw draw = DrawOf(seed);
         return plan.IsSwarm && draw.PerMille(SwarmKey.IsTiny, 150)
             ? 1 + draw.Below(SwarmKey.Servers, 2)
@@ -79,7 +81,7 @@ internal static class SwarmWorlds
             options = Has(SwarmTraits.Limits) ? WithLimits(options, draw) : options;
             return options with
             {
-                // A server that was given its id has the same id again after its disk was emptied.
+                // A server with a fixed ID keeps it after its disk is wiped.
                 Id = draw.PerMille(SwarmKey.HasGivenIds, 500) && Has(SwarmTraits.Ids) ? new ServerId(options.Name) : options.Id,
                 ReadLease = hasLeases && Has(SwarmTraits.Leases),
                 ClockDriftPpmMax = driftPpmMax,
@@ -99,7 +101,7 @@ internal static class SwarmWorlds
         HasWaves = plan.IsSwarm && draw.PerMille(SwarmKey.HasWaves, 920),
     };
 
-    // Removes all variation: everything takes its average time, to the nanosecond, because upper ends are exclusive.
+    // Removes all jitter: everything takes its mean time, to the nanosecond, because upper bounds are exclusive.
     private static SimOptions Even(SimOptions options)
     {
         Duration operation = (options.Disk.OperationMin + options.Disk.OperationMax) / 2;
@@ -183,7 +185,7 @@ internal static class SwarmWorlds
             };
     }
 
-    // Heartbeats are half of all messages, so most worlds have fewer than usual.
+    // Heartbeats are half of all messages, so most worlds have fewer than the default.
     private static ServerOptions WithTimeouts(ServerOptions options, Draw draw)
     {
         bool hasFew = draw.PerMille(SwarmKey.HasFewHeartbeats, 850);
@@ -203,8 +205,8 @@ internal static class SwarmWorlds
         InitialAutopilot = options.InitialAutopilot with { ServerStabilizationTime = Duration.Seconds(2) },
     };
 
-    // Lowers the limits until a few tokens and the state of a TallyMachine reach them. A state of the user's may be so large
-    // that small parts would take longer than the run.
+    // Lowers the limits until a few tokens and the state of a TallyMachine reach them. A custom state machine's state may be so
+    // large that saving it in small parts would take longer than the run.
     private static SimOptions WithStateLimits(SimOptions options, Draw swarm, bool hasOwnMachine)
     {
         Draw draw = swarm.At(StateLimitsPart);
@@ -227,7 +229,7 @@ internal static class SwarmWorlds
             : options;
     }
 
-    // The keys of a world's limits.
+    // Draw keys for a world's limits.
     private static class LimitKey
     {
         public const ushort PartScale = 1;

@@ -7,24 +7,24 @@ namespace RaftSim.Simulation;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum DecisionKind : byte
 {
-    /// <summary>A fault strikes.</summary>
+    /// <summary>A fault injection.</summary>
     Strike,
 
     /// <summary>
-    /// An ambush strikes a server once, either alone or as a part of the strike that is the whole ambush.
+    /// One injection of an event-triggered fault (<c>ambush</c>) into a server, either alone or as part of the whole fault.
     /// </summary>
     Blow,
 
     /// <summary>A fault affects a single message.</summary>
     Message,
 
-    /// <summary>A caller of the workload makes a request.</summary>
+    /// <summary>A workload client sends a request.</summary>
     Request,
 }
 
 /// <summary>
-/// One thing that a seed decides while a world runs. Its effect depends only on the seed and on the properties here. So
-/// it can be left out without changing the others: <see cref="SimWorld.WithOnly"/>.
+/// One random decision of a run: a fault injection, a message fault or a client request. Its effect depends only on the seed and
+/// on the properties here. So it can be left out without changing the others: <see cref="SimWorld.WithOnly"/>.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct Decision : IComparable<Decision>
@@ -38,48 +38,47 @@ public readonly record struct Decision : IComparable<Decision>
     /// <summary>The kind of the decision.</summary>
     public DecisionKind Kind { get; private init; }
 
-    /// <summary>The fault of a strike or of a message.</summary>
+    /// <summary>The kind of the injected fault or message fault.</summary>
     public FaultKind Fault { get; private init; }
 
     /// <summary>
-    /// The number of the decision, from 1 on: among the strikes of its kind, the messages of its link, or the requests.
+    /// The number of the decision, starting at 1: among the injections of its kind, the messages of its link, or the requests.
     /// </summary>
     public ulong Number { get; private init; }
 
-    /// <summary>The part number of the blow in its ambush.</summary>
+    /// <summary>The part number of a single injection within its event-triggered fault.</summary>
     public int Part { get; private init; }
 
     /// <summary>The server that sends the message.</summary>
     public int From { get; private init; }
 
-    /// <summary>The server that receives the message, or that the blow hits.</summary>
+    /// <summary>The server that receives the message, or that the single injection targets.</summary>
     public int To { get; private init; }
 
-    /// <summary>When the fault or the blow strikes, since the start of the world.</summary>
+    /// <summary>When the fault is injected, since the start of the world.</summary>
     public Duration At { get; private init; }
 
     /// <summary>All requests of the workload, however many there are.</summary>
     public static Decision EveryRequest => new() { Kind = DecisionKind.Request };
 
     /// <summary>
-    /// Creates the strike of a fault. Throws <see cref="ArgumentException"/> for a fault that affects messages or
-    /// clocks.
+    /// Creates a fault injection. Throws <see cref="ArgumentException"/> for a fault that affects messages or clocks.
     /// </summary>
     /// <param name="fault">The fault.</param>
     /// <param name="number">
-    /// The number of the strike among those of its kind, from 1 on. It decides which server is hit, and how hard.
+    /// The number of the injection among those of its kind, starting at 1. It determines the target server and the severity.
     /// </param>
-    /// <param name="at">When the fault strikes, since the start of the world.</param>
+    /// <param name="at">When the fault is injected, since the start of the world.</param>
     public static Decision Strike(FaultKind fault, ulong number, Duration at) => FaultCatalogue.Strikes(fault)
         ? new() { Kind = DecisionKind.Strike, Fault = fault, Number = number, At = at }
         : throw new ArgumentException(
             $"{FaultCounts.NameOf(fault)} is not a fault that occurs at a point in time", nameof(fault));
 
-    /// <summary>Creates a single blow of an ambush, without the others.</summary>
-    /// <param name="ambush">The number of the ambush among strikes of its kind.</param>
-    /// <param name="part">The part number of the blow, as it was recorded.</param>
-    /// <param name="server">The number of the server that it hits.</param>
-    /// <param name="at">When the blow strikes, since the start of the world.</param>
+    /// <summary>Creates a single injection of an event-triggered fault, without the others.</summary>
+    /// <param name="ambush">The number of the event-triggered fault among those of its kind.</param>
+    /// <param name="part">The part number of the injection, as it was recorded.</param>
+    /// <param name="server">The number of the target server.</param>
+    /// <param name="at">When it is injected, since the start of the world.</param>
     public static Decision Blow(ulong ambush, int part, int server, Duration at) => new()
     {
         Kind = DecisionKind.Blow,
@@ -94,12 +93,12 @@ public readonly record struct Decision : IComparable<Decision>
     /// <param name="fault">The fault: one that affects messages, such as <see cref="FaultKind.Drop"/>.</param>
     /// <param name="from">The number of the sending server.</param>
     /// <param name="to">The number of the receiving server.</param>
-    /// <param name="number">The number of the message between these two servers, from 1 on.</param>
+    /// <param name="number">The number of the message between these two servers, starting at 1.</param>
     public static Decision Message(FaultKind fault, int from, int to, ulong number) =>
         new() { Kind = DecisionKind.Message, Fault = fault, From = from, To = to, Number = number };
 
-    /// <summary>Creates a request of a caller.</summary>
-    /// <param name="number">The number of the request in the workload, from 1 on.</param>
+    /// <summary>Creates a client request.</summary>
+    /// <param name="number">The number of the request in the workload, starting at 1.</param>
     public static Decision Request(ulong number) => new() { Kind = DecisionKind.Request, Number = number };
 
     /// <summary>
@@ -159,7 +158,7 @@ public readonly record struct Decision : IComparable<Decision>
         return order != 0 ? order : Part.CompareTo(other.Part);
     }
 
-    /// <summary>Returns the text that <see cref="TryParse(string, out Decision)"/> reads.</summary>
+    /// <summary>Returns the string that <see cref="TryParse(string, out Decision)"/> reads.</summary>
     public override string ToString()
     {
         CultureInfo culture = CultureInfo.InvariantCulture;

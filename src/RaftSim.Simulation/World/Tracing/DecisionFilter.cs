@@ -2,7 +2,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation;
 
-/// <summary>The decisions of the seed that take effect.</summary>
+/// <summary>Selects which of a seed's decisions take effect, and attributes events to them.</summary>
 internal sealed class DecisionFilter(SimWorld world)
 {
     private SortedSet<Decision>? _only;
@@ -11,7 +11,9 @@ internal sealed class DecisionFilter(SimWorld world)
     /// <inheritdoc cref="SimWorld.Decisions"/>
     public DecisionLog? Decisions { get; set; }
 
-    /// <summary>The strikes and single blows that take place if others are left out; null if all take place.</summary>
+    /// <summary>
+    /// The selected fault injections, including single ones of event-triggered faults; null if there is no filter.
+    /// </summary>
     public IReadOnlyList<Decision>? OnlyStrikes => _only is null
         ? null
         : [.. _only.Where(decision => decision.Kind is DecisionKind.Strike or DecisionKind.Blow)];

@@ -10,7 +10,7 @@ public sealed record DecisionEntry(Decision Decision, Duration At, string Words)
 /// <summary>The decisions that took effect in a run, in order: <see cref="SimWorld.Decisions"/>.</summary>
 public sealed class DecisionLog
 {
-    // Long enough to recognise the decision. Its first effect is always listed, but not those of a thousand blows.
+    // Long enough to recognise the decision. Its first effect is always listed, but not those of a thousand injections.
     private const int WordsMax = 90;
     private const string AndMore = ", and so on";
 
@@ -19,7 +19,7 @@ public sealed class DecisionLog
     /// <summary>All decisions that took effect.</summary>
     public IReadOnlyList<DecisionEntry> Entries => _entries;
 
-    /// <summary>The blows of the ambushes that took place as a whole.</summary>
+    /// <summary>The single injections of the event-triggered faults that ran in full.</summary>
     internal List<Decision> Parts { get; } = [];
 
     /// <summary>Adds a decision; returns its position, by which later effects are attributed to it.</summary>

@@ -8,15 +8,15 @@ using RaftSim.Wire;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// Reduces what a server sends and reports to numbers for the trace hash. Every field counts, except human-readable texts. The
-/// digest is mostly taken of the wire format, so a new field counts without a change here. A test finds any that does not.
+/// Digests a server's messages, replies and events for the trace hash. Every field is included, except human-readable strings.
+/// Most digests are computed over the wire format, so new fields are included automatically. A test detects any that is not.
 /// </summary>
 internal sealed class OutputDigest
 {
     private readonly ArrayBufferWriter<byte> _encoded = new();
     private readonly Lookup<DiskId, (Announcement, uint)> _announced = new();
 
-    /// <summary>Returns the digest of an id or an address, which continues another digest.</summary>
+    /// <summary>Returns the digest of an id or an address, chained to a previous digest.</summary>
     public static ulong Of(string name, ulong from) => TraceHash.Of(MemoryMarshal.AsBytes(name.AsSpan()), from);
 
     /// <summary>Returns the digest of an event.</summary>
@@ -26,7 +26,7 @@ internal sealed class OutputDigest
             (ulong)happened.Kind, (ulong)happened.Code.Action, (ulong)happened.Code.Phase, (ulong)happened.Code.Reason,
             happened.Term.Value));
 
-    /// <summary>Returns the digest of an answer to a caller.</summary>
+    /// <summary>Returns the digest of a reply to a client.</summary>
     public static ulong Of(ServerReply reply) => Wordless.Of(reply) switch
     {
         // These are never forwarded, so they have no wire format.
@@ -61,7 +61,7 @@ internal sealed class OutputDigest
         return crc;
     }
 
-    // A server mostly announces the same as the last time.
+    // Caches the digest of each server's announcement, which rarely changes.
     private uint OfBody(in Envelope envelope)
     {
         if (envelope.Message.Body is not Announcement announcement)

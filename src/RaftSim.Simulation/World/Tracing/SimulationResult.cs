@@ -4,7 +4,7 @@ using RaftSim.Simulation.Timing;
 
 namespace RaftSim.Simulation;
 
-/// <summary>A violation of a rule in a world.</summary>
+/// <summary>An invariant violation in a world.</summary>
 /// <param name="Checker">The name of the checker that found it.</param>
 /// <param name="Time">When it was found, since the start of the world.</param>
 /// <param name="Explanation">What happened.</param>
@@ -32,10 +32,10 @@ public sealed record SimulationResult
     /// <summary>The number of messages that were sent.</summary>
     public required long MessagesSent { get; init; }
 
-    /// <summary>The number of messages that arrived, without the copies that faults made.</summary>
+    /// <summary>The number of messages that arrived, excluding injected duplicates.</summary>
     public required long MessagesDelivered { get; init; }
 
-    /// <summary>The number of copies of messages that arrived.</summary>
+    /// <summary>The number of duplicate messages that arrived.</summary>
     public long CopiesDelivered { get; init; }
 
     /// <summary>The number of terms that had a leader.</summary>
@@ -50,45 +50,45 @@ public sealed record SimulationResult
     /// <summary>The number of requests that got a reply. The others went to a server that stopped.</summary>
     public required int Answered { get; init; }
 
-    /// <summary>The number of callers' commands that were acknowledged.</summary>
+    /// <summary>The number of client commands that were acknowledged.</summary>
     public required int Acknowledged { get; init; }
 
     /// <summary>How often each kind of fault occurred.</summary>
     public required FaultCounts Faults { get; init; }
 
-    /// <summary>The kinds of faults that could strike, without those that the seed left out.</summary>
+    /// <summary>The kinds of faults that could be injected, without those that the seed left out.</summary>
     public required IReadOnlyList<FaultKind> Asked { get; init; }
 
-    /// <summary>The make-up of the world, as drawn from the seed, in one human-readable line.</summary>
+    /// <summary>The configuration of the world, as drawn from the seed, in one human-readable line.</summary>
     public required string Traits { get; init; }
 
     /// <summary>
-    /// Whether a majority of the disks was left at the end. If not, the world did not have to recover. This happens
-    /// only in worlds of a swarm that take this risk.
+    /// Whether a majority of the disks survived the run. If not, the world did not have to recover. This happens only in worlds
+    /// of a swarm that take this risk.
     /// </summary>
     public bool IsRecoverable { get; init; } = true;
 
-    /// <summary>How long callers waited and how long failovers took, up to the end of the faults.</summary>
+    /// <summary>Client latencies and failover times, up to the end of the faults.</summary>
     public RunTimes Times { get; init; } = new();
 
-    /// <summary>The states of the catalogue that were reached.</summary>
+    /// <summary>The coverage states that were reached.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public StatesReached Reached { get; init; }
 
     /// <summary>The names given to <see cref="SimWorld.Sometimes"/>, in ordinal order.</summary>
     public IReadOnlyList<string> Sometimes { get; init; } = [];
 
-    /// <summary>Whether each checker has compared something that could have been wrong, by its name.</summary>
+    /// <summary>Per-checker coverage, by name: whether the checker evaluated anything that could have failed.</summary>
     public IReadOnlyDictionary<string, bool> Judged { get; init; } = new SortedDictionary<string, bool>(StringComparer.Ordinal);
 
     /// <summary>The first violation; <see langword="null"/> for none.</summary>
     public Violation? Violation { get; init; }
 
-    /// <summary>How to repeat the run: a command, or a description if it was a script or had options of its own.</summary>
+    /// <summary>How to replay the run: a command, or a description if it was a script or had custom options.</summary>
     public required string ReplayCommand { get; init; }
 
     /// <summary>
-    /// Throws <see cref="SimulationFailedException"/> if a rule was violated; otherwise returns this result.
+    /// Throws <see cref="SimulationFailedException"/> if an invariant was violated; otherwise returns this result.
     /// </summary>
     public SimulationResult RequireSuccess() => Violation is null ? this : throw new SimulationFailedException(this);
 
@@ -100,16 +100,16 @@ public sealed record SimulationResult
             $"FAILED after {violation.Time.Rounded()}: {violation.Checker}: {Explained[0]}")
         : "passed: no violations";
 
-    /// <summary>A few human-readable lines: verdict, replay command and figures, without the make-up of the world.</summary>
+    /// <summary>A few human-readable lines: verdict, replay command and statistics, without the world's configuration.</summary>
     public string Outcome => $"{Verdict}\nreplay: {ReplayCommand}\n{Describe("")}";
 
-    /// <summary>What the run did and the make-up of the world, in a few human-readable lines.</summary>
+    /// <summary>The run's statistics and the world's configuration, in a few human-readable lines.</summary>
     public string Figures => Describe($"\nsetup: {Traits}");
 
-    // An exception has a line for each call.
+    // Splits off the first line, because an explanation may contain a stack trace.
     private string[] Explained => Violation?.Explanation.ReplaceLineEndings("\n").Split('\n', 2) ?? [];
 
-    /// <summary>A few human-readable lines: the verdict first, then the replay command, then the figures.</summary>
+    /// <summary>A few human-readable lines: the verdict first, then the replay command, then the statistics.</summary>
     public override string ToString() => $"{Verdict}\nreplay: {ReplayCommand}\n{Figures}";
 
     private string Describe(string traits)

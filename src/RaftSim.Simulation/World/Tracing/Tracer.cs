@@ -4,7 +4,7 @@ using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation;
 
-/// <summary>The trace, the record, and the hash of a run.</summary>
+/// <summary>Maintains the text trace, the recording and the trace hash of a run.</summary>
 internal sealed class Tracer(SimWorld world)
 {
     private readonly OutputDigest _digest = new();
@@ -40,7 +40,7 @@ internal sealed class Tracer(SimWorld world)
         }
     }
 
-    /// <summary>Reports something that happens to the world, as opposed to an action of its servers.</summary>
+    /// <summary>Reports an external event, such as a fault, as opposed to an action of its servers.</summary>
     public void Say(string what)
     {
         Trace?.Write($"{world.Now} {what}\n");
@@ -100,14 +100,14 @@ internal sealed class Tracer(SimWorld world)
         _ => request.GetType().Name,
     };
 
-    // A message counts when it is sent, even if the network refuses or loses it.
+    // A message is hashed when it is sent, even if the network refuses or loses it.
     public void NoteSent(int from, in Envelope envelope)
     {
         Mix(from);
         Mix(_digest.Of(envelope));
     }
 
-    /// <summary>Adds the run of another world, which a fault has made, to the hash.</summary>
+    /// <summary>Adds the run of another world, which a fault has created, to the hash.</summary>
     public void Include(SimWorld other) => Mix(unchecked((ulong)other.Tracer.Hash));
 
     /// <summary>Adds a value to the hash.</summary>
@@ -116,7 +116,7 @@ internal sealed class Tracer(SimWorld world)
     /// <inheritdoc cref="Mix(ulong)"/>
     public void Mix(long value) => _trace.Add(value);
 
-    // The network reports single messages only if there is a trace or a record.
+    // The network reports the outcome of each message only while tracing or recording.
     private void HearFates() => world.Network.Told = Trace is null && Record is null ? null : TellFate;
 
     private void TellFate(int from, int to, in Envelope envelope, string what)

@@ -4,12 +4,12 @@ using RaftSim.Server;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// Removes the human-readable texts from messages and replies, so that a run does not depend on their wording. What remains
-/// of a text is whether it is empty, because servers act on that.
+/// Redacts human-readable strings in messages and replies, so that a run does not depend on their wording. It preserves only
+/// whether a string is empty, because servers act on that.
 /// </summary>
 internal static class Wordless
 {
-    /// <summary>Returns the message without its texts; the same instance if its kind has no texts.</summary>
+    /// <summary>Returns the message with its strings redacted; the same instance if its kind has none.</summary>
     public static ServerMessage Of(ServerMessage message) => message.Body switch
     {
         Announcement { Rejection.Length: > 0 } announcement =>
@@ -19,7 +19,7 @@ internal static class Wordless
         _ => message,
     };
 
-    /// <summary>Returns the reply without its texts; the same instance if its kind has no texts.</summary>
+    /// <summary>Returns the reply with its strings redacted; the same instance if its kind has none.</summary>
     public static ServerReply Of(ServerReply reply) => reply switch
     {
         ErrorReply error => error with { Text = Of(error.Text) },

@@ -6,11 +6,10 @@ using RaftSim.Simulation.Faults;
 
 namespace RaftSim.Simulation;
 
-/// <summary>Describes the make-up of a world, and how to run it again.</summary>
+/// <summary>Describes the configuration of a world, and how to replay it.</summary>
 internal sealed class WorldDescription(SimWorld world)
 {
-    // The command line creates worlds from the seed alone and does not interfere with them, so it cannot repeat any
-    // other world.
+    // The command line creates worlds from the seed alone and does not interfere with them, so it cannot replay any other world.
     public string ReplayCommand => world.Course.Injector is not null && IsWhole
         ? string.Create(
             CultureInfo.InvariantCulture,
@@ -23,7 +22,7 @@ internal sealed class WorldDescription(SimWorld world)
             $"the same program again, with {(IsAdjusted ? "SimWorld.Swarm(" : "new SimWorld(")}{world.Seed}, "
                 + $"{(IsAdjusted ? "" : $"{world.ServerCount}, ")}...)");
 
-    // Whether everything takes place as the seed decides it, and nothing else.
+    // Whether the seed alone determines the run, with nothing filtered, added or adjusted.
     private bool IsWhole => world.Origin is { Calm: SwarmTraits.None, IsAdjusted: false } drawn && !world.Filter.IsSelective
         && world.Course.Stage?.Scenario.Steps.Count is null or 0
         && (world.Course.Planned ?? world.Course.Length) == world.Course.Length
@@ -31,7 +30,7 @@ internal sealed class WorldDescription(SimWorld world)
 
     private bool IsAdjusted => world.Origin is { IsAdjusted: true };
 
-    // Describes everything that the make-up of a world decides and the faults do not show.
+    // Describes the parts of the world's configuration that the fault counts do not show.
     public string DescribeTraits()
     {
         ServerOptions options = world.Servers[0].Options;

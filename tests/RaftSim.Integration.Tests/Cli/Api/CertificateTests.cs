@@ -39,7 +39,7 @@ public sealed class CertificateTests : IDisposable
         Assert.Equal("CN=client\n", output);
 
         Assert.Contains(
-            " cannot be reached: TLS failed: its certificate is not signed by an authority in client.pem",
+            " cannot be reached: TLS failed: its certificate is not signed by a CA in client.pem",
             await InProcess.FailAsync(_folder.Path, null, [.. command, "-ca-cert=client.pem"]), StringComparison.Ordinal);
     }
 

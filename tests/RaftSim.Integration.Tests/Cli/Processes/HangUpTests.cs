@@ -94,7 +94,7 @@ public sealed partial class HangUpTests : IDisposable
                 ? ["script", "-qc", "exec sh session", "/dev/null"]
                 : ["script", "-q", "/dev/null", "sh", "session"]);
         string id = (await terminal.Out.WaitForAsync("process ")).Split(' ')[^1];
-        await terminal.Out.WaitForAsync("Live page");
+        await terminal.Out.WaitForAsync("Web UI");
         await ChildServer.SignalAsync(id, "HUP");
         await terminal.Out.WaitForAsync("received SIGHUP");
 

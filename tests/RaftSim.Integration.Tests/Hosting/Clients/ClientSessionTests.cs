@@ -152,7 +152,7 @@ public sealed class ClientSessionTests
         Task<ServerReply> waits = session.ProposeAsync(default);
         time.Advance(TimeSpan.FromSeconds(1));
         Assert.Equal(
-            new ErrorReply(ServerErrorKind.Busy, "256 commands of the session have had no answer for 1s"),
+            new ErrorReply(ServerErrorKind.Busy, "256 commands of the session have had no reply for 1s"),
             await waits.WaitAsync(Quick.SafetyNet));
 
         server.Answer(new CommandReply(new(1), default));

@@ -52,7 +52,7 @@ public sealed class RaftClientTests
             Assert.Equal(5, SumOf(await raft.ApplyAsync(SumMachine.Add(5).Payload).WaitAsync(Quick.SafetyNet)));
             RaftRequestException refused = await FailureOfAsync(raft.QueryAsync(default));
             Assert.Equal(RaftRequestError.Refused, refused.Error);
-            Assert.Equal("the state machine did not answer: what is the question?", refused.Message);
+            Assert.Equal("the state machine failed the query: the query is empty", refused.Message);
         }
 
         await using RaftSim.Grpc.RemoteServer gone = new(port.Url);
@@ -93,7 +93,7 @@ public sealed class RaftClientTests
         LocalServer follower = cluster.Servers.First(server => server != leader);
         RaftRequestException failure = await FailureOfAsync(new RaftClient(follower).QueryAsync(_question));
         Assert.Equal(
-            "an answer of 16777216 bytes: a follower can forward at most 16711680", failure.Message);
+            "a response of 16777216 bytes: a follower can forward at most 16711680", failure.Message);
     }
 
     [Fact]

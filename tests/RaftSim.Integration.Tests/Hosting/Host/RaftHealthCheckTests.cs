@@ -35,7 +35,7 @@ public sealed class RaftHealthCheckTests
 
         HealthReportEntry alone = await CheckAsync(host);
 
-        Assert.Equal((HealthStatus.Unhealthy, "s1 received no answer from a leader"), (alone.Status, alone.Description));
+        Assert.Equal((HealthStatus.Unhealthy, "s1 received no response from a leader"), (alone.Status, alone.Description));
         await host.StopAsync().WaitAsync(Quick.SafetyNet);
     }
 
@@ -51,7 +51,7 @@ public sealed class RaftHealthCheckTests
         // The short limit may also expire before the check has reached the step that cannot finish.
         HealthCheckResult behind = await Quick.RetryAsync(
             () => CheckAsync(server, TimeSpan.FromMilliseconds(100)),
-            static result => result.Description is "s1 received no answer from a leader");
+            static result => result.Description is "s1 received no response from a leader");
         Task<HealthCheckResult> waiting = CheckAsync(server, Quick.SafetyNet);
         apply.Open();
 

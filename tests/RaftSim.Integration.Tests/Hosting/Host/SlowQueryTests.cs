@@ -68,7 +68,7 @@ public sealed class SlowQueryTests
         gate.Open();
 
         Assert.All(late, static reply => Assert.Equal(
-            "the query timed out: the state machine has not answered within 1s", ErrorText.Of((ErrorReply)reply)));
+            "the query timed out: the state machine has not responded within 1s", ErrorText.Of((ErrorReply)reply)));
         Assert.Equal(2, await AskAsync(host, _inline));
     }
 
@@ -109,7 +109,7 @@ public sealed class SlowQueryTests
         RaftRequestException failure = await Assert.ThrowsAsync<RaftRequestException>(() => AskAsync(host, _slow));
         Assert.Contains("must not call its own server", failure.Message, StringComparison.Ordinal);
         failure = await Assert.ThrowsAsync<RaftRequestException>(() => AskAsync(host, []));
-        Assert.Equal("the state machine did not answer: empty query", failure.Message);
+        Assert.Equal("the state machine failed the query: empty query", failure.Message);
         Assert.Equal(0, await AskAsync(host, _beside));
     }
 

@@ -62,7 +62,7 @@ public sealed class LocalClusterTests
         ErrorReply failure = Assert.IsType<ErrorReply>(
             await cluster.Servers[2].RequestAsync(new QueryRequest(default)).WaitAsync(Quick.SafetyNet));
         Assert.Equal(
-            (ServerErrorKind.Refused, "the state machine did not answer: what is the question?"), (failure.Kind, failure.Text));
+            (ServerErrorKind.Refused, "the state machine failed the query: the query is empty"), (failure.Kind, failure.Text));
 
         await Task.WhenAll(cluster.Servers.Where(server => server != leader).Select(server => server.KillAsync()))
             .WaitAsync(Quick.SafetyNet);

@@ -73,7 +73,7 @@ public sealed class TraceTests : IDisposable
         Activity asked = (await EndedAsync("raft Query"))["raft Query"];
         Assert.Equal(_caller.SpanId, asked.ParentSpanId);
         Assert.Equal((ActivityStatusCode.Error, "Refused"), (asked.Status, asked.GetTagItem("error.type")));
-        Assert.Equal("the state machine did not answer: what is the question?", asked.StatusDescription);
+        Assert.Equal("the state machine failed the query: the query is empty", asked.StatusDescription);
     }
 
     // The live page, which reads the status all the time, leaves no traces, but a caller's own read does.

@@ -222,7 +222,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         await File.WriteAllBytesAsync(StateFile, old);
         await RequireRefusalAsync(server, @"the state on disk must reach index \d+, but it ends at index \d+: ");
         await File.WriteAllBytesAsync(StateFile, good[..^1]);
-        await RequireRefusalAsync(server, "cannot be opened: its checkpoint is damaged: the checksum");
+        await RequireRefusalAsync(server, "cannot be opened: its checkpoint is corrupt: the checksum");
         await File.WriteAllBytesAsync(StateFile, good);
         await StartAgainAsync(server);
         Assert.Equal(41, await SumAsync(server));

@@ -25,11 +25,11 @@ public sealed class AccessLogTests : ILoggerProvider
         await api.GetAsync("tokens");
         Assert.Equal(
             [
-                "Warning: Denied DELETE /v1/acl/token/* from a caller: its token \"a\\n\\x1b[2J\" "
+                "Warning: Denied DELETE /v1/acl/token/* from a client: its token \"a\\n\\x1b[2J\" "
                 + $"({accessor}) lacks the permission",
-                $"Warning: Denied GET /v1/agent/self from a caller: its token \"\" ({old}) has expired",
-                "Warning: Denied GET /ui/state from a caller: its token is unknown",
-                "Warning: Denied GET /v1/acl/tokens from a caller: it has no token",
+                $"Warning: Denied GET /v1/agent/self from a client: its token \"\" ({old}) has expired",
+                "Warning: Denied GET /ui/state from a client: its token is unknown",
+                "Warning: Denied GET /v1/acl/tokens from a client: it has no token",
             ],
             _logger.Lines);
     }

@@ -28,7 +28,7 @@ public sealed class JoinScriptTests : FormedClusterTests
         World.Network.Block(Visitor, Leader);
         SimRequest request = World.Request(Visitor, new JoinRequest([member, dead, own, member, World.AddressOf(Stranger)]));
         Cluster.Forbid(() => request.Reply is not null, Hold - Soon, "a join gives up too soon");
-        RequireReply(request, 1, $"{dead} did not answer", $"{member} has answered, and admission is in progress",
+        RequireReply(request, 1, $"{dead} did not respond", $"{member} has responded, and admission is in progress",
             $"{own} is s{Visitor} itself", $"s{Stranger} at {World.AddressOf(Stranger)} does not belong to a cluster yet");
         World.Network.Heal();
         AwaitAdmission(Leader, Cluster.Interval);
@@ -116,7 +116,7 @@ public sealed class JoinScriptTests : FormedClusterTests
     {
         Form(seed);
         Array.ForEach([ReasonCode.OlderRelease, ReasonCode.Rejected], Cluster.Expect);
-        const string Why = "runs an older release, which admits only listed servers";
+        const string Why = "runs an older release, which admits only initial peers";
         Cluster.AlterAnnouncements((from, _, said) =>
             from == Follower ? said with { Intent = JoinIntent.Unknown, AskedAt = default, LeaderAt = default } : said);
         World.RunFor(Cluster.Interval + Soon);

@@ -46,7 +46,7 @@ public sealed class TimeLimitScriptTests
             (Note("note"), 4, 1, "outcome unknown"),
             (SessionScriptTests.Numbered(SessionScriptTests.Open(cluster), 1, 1), 4, 4, "outcome unknown"),
             (new GetRaftConfigurationRequest(Stale: false), 3, 3, "No cluster leader"),
-            (new SaveSnapshotRequest(Stale: false), 4, 4, "the leader has not answered"),
+            (new SaveSnapshotRequest(Stale: false), 4, 4, "the leader has not responded"),
             (new RestoreSnapshotRequest(cluster.Upload(cluster.Save()) with { Verb = RestoreVerb.Write }), 4, 1, "unknown"),
         ];
         cluster.Rest();
@@ -90,10 +90,10 @@ public sealed class TimeLimitScriptTests
         Duration limit = cluster.Options.RequestTimeout;
         SimRequest[] asked = SendAll(cluster, [server], [Note("note"), Count, new SaveSnapshotRequest(Stale: false)]);
         cluster.RequireError(asked[0], limit, OutcomeUnknown);
-        cluster.RequireError(asked[1], limit, NoLeader, "the state machine has not answered");
+        cluster.RequireError(asked[1], limit, NoLeader, "the state machine has not responded");
         if (!isOnDisk)
         {
-            cluster.RequireError(asked[2], limit, NoLeader, "has not answered");
+            cluster.RequireError(asked[2], limit, NoLeader, "has not responded");
             return;
         }
 

@@ -67,7 +67,7 @@ internal sealed class UnfitStart
         {
             byte[] damaged = [.. state.Checkpoint];
             damaged[offset] ^= 1;
-            RequireStopWith("its checkpoint is damaged", state with { Checkpoint = damaged });
+            RequireStopWith("its checkpoint is corrupt", state with { Checkpoint = damaged });
         }
 
         StateCheckpoint foreign = StateCheckpoint.TryDecode(state.Checkpoint, out _, out _)! with { Disk = new(1, 1) };

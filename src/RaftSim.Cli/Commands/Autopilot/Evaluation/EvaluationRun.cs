@@ -6,16 +6,16 @@ using RaftSim.Server;
 namespace RaftSim.Cli.Commands.Evaluation;
 
 /// <summary>
-/// <c>raftsim autopilot evaluate</c>: answers each input line with one output line, so that it works in a pipe.
+/// <c>raftsim autopilot evaluate</c>: writes one output line for each input line, so that it works in a pipeline.
 /// </summary>
 internal static class EvaluationRun
 {
-    // With two members of the same name, it would be unclear which one counts.
+    // Rejects duplicate properties, because it would be ambiguous which value applies.
     private static readonly JsonDocumentOptions _strict = new() { AllowDuplicateProperties = false };
 
     private static readonly JsonWriterOptions _plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>Answers every line. A refused line is answered with its error, and the command then ends with 1.</summary>
+    /// <summary>Evaluates every line. An invalid line yields an error object, and the exit code is then 1.</summary>
     public static async Task<int> RunAsync(string? name, string? file, Terminal terminal)
     {
         EvaluationTable table = EvaluationTable.Find(name);
@@ -79,7 +79,7 @@ internal static class EvaluationRun
         json.WriteEndObject();
     }
 
-    // An escape in a name may encode half of a surrogate pair, which the framework reports as a mistake in the calling code.
+    // An escape in a property name may encode a lone surrogate, for which the parser throws InvalidOperationException.
     private static JsonDocument Parse(string line)
     {
         try
@@ -111,6 +111,6 @@ internal static class EvaluationRun
             throw new UsageException($"--input \"{file}\": cannot be read: {e.Message}", e);
         }
     }
-    // The JSON for the output and a text for the error output, which is empty if there is nothing to report.
+    // Json goes to stdout. Diagnostic goes to stderr, and is empty if there is nothing to report.
     private readonly record struct Answered(string Json, string Told, bool IsRefused);
 }

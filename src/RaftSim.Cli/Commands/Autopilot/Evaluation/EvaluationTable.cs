@@ -2,11 +2,11 @@ using System.Text.Json;
 
 namespace RaftSim.Cli.Commands.Evaluation;
 
-/// <summary>A kind of question that autopilot's engine can answer.</summary>
+/// <summary>An autopilot function that <c>--table</c> can select for evaluation.</summary>
 /// <param name="Name">The name of the table.</param>
 /// <param name="What">A short description for help and error messages.</param>
 /// <param name="Answer">
-/// Writes the answer to an input as one JSON object. Returns an additional text for the user, or an empty one.
+/// Writes the result for an input as one JSON object. Returns a note for the user, or an empty string.
 /// </param>
 internal sealed record EvaluationTable(string Name, string What, Func<Given, Utf8JsonWriter, string> Answer)
 {

@@ -6,9 +6,8 @@ using RaftSim.Http.Go;
 namespace RaftSim.Cli.Commands.Evaluation;
 
 /// <summary>
-/// A value of an input line and its place in the line. If a value is missing or null, each reading method returns its
-/// default. If a value has the wrong type or is out of range, the method throws a <see cref="UsageException"/> that
-/// names the place, the value and the rule.
+/// A JSON value from an input line, with its path. For a missing or null value, each accessor returns its default. For a value of
+/// the wrong type or out of range, it throws a <see cref="UsageException"/> that names the path, the value and the violated rule.
 /// </summary>
 internal readonly struct Given
 {
@@ -19,7 +18,7 @@ internal readonly struct Given
     private readonly JsonElement _value;
     private readonly string _place;
 
-    /// <summary>Creates the value of a whole line, which must be an object.</summary>
+    /// <summary>Wraps the root element of a line, which must be an object.</summary>
     public Given(JsonElement line) : this(line, "")
     {
         if (line.ValueKind != JsonValueKind.Object)
@@ -37,13 +36,13 @@ internal readonly struct Given
     /// <summary>Whether the value is missing or null.</summary>
     public bool IsMissing => _value.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null;
 
-    /// <summary>Whether the value is text.</summary>
+    /// <summary>Whether the value is a string.</summary>
     public bool IsText => _value.ValueKind == JsonValueKind.String;
 
     /// <summary>Whether the value is a number.</summary>
     public bool IsNumber => _value.ValueKind == JsonValueKind.Number;
 
-    /// <summary>Returns a member of an object.</summary>
+    /// <summary>Returns a property of an object.</summary>
     public Given this[string name]
     {
         get
@@ -61,7 +60,7 @@ internal readonly struct Given
     /// <summary>Returns the same value, or throws if it is missing.</summary>
     public Given Needed() => IsMissing ? throw new UsageException($"{_place}: must be given") : this;
 
-    /// <summary>Returns every member of an object.</summary>
+    /// <summary>Returns all properties of an object.</summary>
     public IReadOnlyList<(string Name, Given Value)> Members()
     {
         var members = new List<(string, Given)>();
@@ -91,7 +90,7 @@ internal readonly struct Given
         return items;
     }
 
-    /// <summary>Reads text; returns an empty text if the value is missing.</summary>
+    /// <summary>Reads a string; returns an empty string if the value is missing.</summary>
     public string Text()
     {
         if (!Is(JsonValueKind.String, "must be a string"))
@@ -105,7 +104,7 @@ internal readonly struct Given
         }
         catch (InvalidOperationException e)
         {
-            // An escape may encode half of a surrogate pair.
+            // An escape may encode a lone surrogate.
             throw new UsageException(Wrong("must be a valid Unicode string").Message, e);
         }
     }
@@ -113,7 +112,7 @@ internal readonly struct Given
     /// <summary>Reads the id of a server, which must not be empty.</summary>
     public ServerId Id() => Text() is { Length: > 0 } id ? new(id) : throw Wrong("must be a non-empty server id");
 
-    /// <summary>Reads true or false.</summary>
+    /// <summary>Reads a boolean.</summary>
     public bool Flag(bool byDefault = false) => _value.ValueKind switch
     {
         JsonValueKind.True => true,
@@ -121,7 +120,7 @@ internal readonly struct Given
         _ => IsMissing ? byDefault : throw Wrong("must be true or false"),
     };
 
-    /// <summary>Reads a whole number of 64 bits that is not negative.</summary>
+    /// <summary>Reads an unsigned 64-bit integer.</summary>
     public ulong Count(ulong byDefault = 0)
     {
         if (IsMissing)
@@ -134,7 +133,7 @@ internal readonly struct Given
             : throw Wrong($"must be a whole number from 0 to {ulong.MaxValue}");
     }
 
-    /// <summary>Reads a whole number that is not negative and fits into an <c>int</c>.</summary>
+    /// <summary>Reads a non-negative <c>int</c>.</summary>
     public int SmallCount()
     {
         if (IsMissing)
@@ -147,7 +146,7 @@ internal readonly struct Given
             : throw Wrong($"must be a whole number from 0 to {int.MaxValue}");
     }
 
-    /// <summary>Reads a duration: whole nanoseconds, or text in Go's format.</summary>
+    /// <summary>Reads a duration: integer nanoseconds, or a Go duration string.</summary>
     public Duration Length(Duration byDefault = default)
     {
         if (IsMissing)
@@ -165,7 +164,7 @@ internal readonly struct Given
             : throw Wrong("must be whole nanoseconds, or a duration such as 200ms, 10s or 1m30s");
     }
 
-    /// <summary>Reads a time; returns Go's zero time if the value is missing.</summary>
+    /// <summary>Reads an RFC 3339 timestamp; returns Go's zero time if the value is missing.</summary>
     public WallTime Moment()
     {
         if (IsMissing)
@@ -178,21 +177,21 @@ internal readonly struct Given
             : throw Wrong($"must be an RFC 3339 time from 1678 to 2261, or {GoTime.Zero}");
     }
 
-    /// <summary>Creates the error for a value that breaks a rule.</summary>
+    /// <summary>Creates the exception for a value that fails validation.</summary>
     public UsageException Wrong(string rule)
     {
         string shown = IsMissing ? "" : Shorten(_value.GetRawText());
         return new($"{string.Join(' ', new[] { _place, shown }.Where(part => part.Length > 0))}: {rule}");
     }
 
-    /// <summary>Returns the beginning of a text that may be long.</summary>
+    /// <summary>Truncates a long string for display, without splitting a surrogate pair.</summary>
     public static string Shorten(string text)
     {
         int end = text.Length > ShownMax && char.IsHighSurrogate(text[ShownMax - 1]) ? ShownMax - 1 : ShownMax;
         return text.Length > ShownMax ? $"{text[..end]}…" : text;
     }
 
-    // Some programs write large whole numbers as 1e8 or 100.0.
+    // Some programs write large integers as 1e8 or 100.0.
     private bool TryWhole<T>(out T number)
         where T : struct, INumberBase<T>
     {

@@ -8,7 +8,7 @@ internal static class GivenConfig
     /// <summary>Reads the settings under <c>config</c>. Missing settings have Nomad's defaults.</summary>
     public static AutopilotConfig Of(Given input) => Over(AutopilotConfig.Default, input["config"]);
 
-    /// <summary>Returns the settings with changes applied. Settings that the changes do not name stay as they are.</summary>
+    /// <summary>Applies overrides to the settings. Settings without an override keep their values.</summary>
     public static AutopilotConfig Over(AutopilotConfig config, Given changes) => config with
     {
         CleanupDeadServers = changes["CleanupDeadServers"].Flag(config.CleanupDeadServers),

@@ -21,7 +21,7 @@ internal static class GivenServers
         ("non-voter", RaftState.NonVoter),
         ("staging", RaftState.Staging));
 
-    /// <summary>The kinds of servers. A server of unknown kind has no word.</summary>
+    /// <summary>The node types. An unknown type has no name.</summary>
     public static Words<NodeType> Types { get; } = new(
         ("voter", NodeType.Voter),
         ("read-replica", NodeType.ReadReplica),
@@ -29,7 +29,7 @@ internal static class GivenServers
         ("zone-standby", NodeType.ZoneStandby),
         ("zone-extra-voter", NodeType.ZoneExtraVoter));
 
-    // Raft's own text is "Nonvoter", but commands that list servers print "non-voter".
+    // Raft's own name is "Nonvoter", but commands that list servers print "non-voter".
     private static readonly Words<RaftSuffrage> _suffrages = new(
         ("voter", RaftSuffrage.Voter),
         ("nonvoter", RaftSuffrage.NonVoter),
@@ -52,7 +52,7 @@ internal static class GivenServers
         return read;
     }
 
-    /// <summary>Reads an id that must not be among the ids before it.</summary>
+    /// <summary>Reads an id and rejects duplicates.</summary>
     public static ServerId NewId(Given given, IEnumerable<ServerId> before)
     {
         ServerId id = given.Needed().Id();
@@ -62,11 +62,11 @@ internal static class GivenServers
     /// <summary>Reads the known members, ordered by id.</summary>
     public static IReadOnlyList<AutopilotServer> Known(Given servers) => ById(servers, Server);
 
-    /// <summary>Reads the servers' reports, ordered by id.</summary>
+    /// <summary>Reads the stats of all servers, ordered by id.</summary>
     public static IReadOnlyList<KeyValuePair<ServerId, ServerStats>> Reports(Given reports) =>
         ById(reports, (id, report) => KeyValuePair.Create(id, Stats(report)));
 
-    /// <summary>Reads the report of one server.</summary>
+    /// <summary>Reads the stats of one server.</summary>
     public static ServerStats Stats(Given stats)
     {
         // A server that has never heard from a leader reports "never".
@@ -89,9 +89,7 @@ internal static class GivenServers
     /// <summary>Reads ids in their order.</summary>
     public static IReadOnlyList<ServerId> Ids(Given ids) => [.. ids.Items().Select(id => id.Id())];
 
-    /// <summary>
-    /// Returns the id under which a server is listed. If the server's own data contains an id, it must be the same.
-    /// </summary>
+    /// <summary>Returns the map key of a server. If the entry has an id field, it must match the key.</summary>
     public static ServerId SameId(ServerId key, Given id) =>
         id.IsMissing || id.Id() == key ? key : throw id.Wrong("must be the id that it is listed under");
 

@@ -4,14 +4,14 @@ using RaftSim.Http.Go;
 namespace RaftSim.Cli.Commands.Evaluation;
 
 /// <summary>
-/// Reads times as Go does: RFC 3339 with any number of digits. .NET's own types have a resolution of only 100 ns.
+/// Parses timestamps like Go: RFC 3339 with any number of fractional digits. .NET's types have only 100 ns resolution.
 /// </summary>
 internal static class GivenTime
 {
     private const string ToSeconds = "yyyy-MM-dd'T'HH:mm:ss";
     private const long NanosPerSecond = 1_000_000_000;
 
-    /// <summary>Reads a time in any time zone. Digits beyond the nanoseconds are ignored.</summary>
+    /// <summary>Parses a timestamp with any UTC offset. Digits beyond nanosecond precision are ignored.</summary>
     public static bool TryParse(string text, out WallTime time)
     {
         time = WallTime.None;
@@ -38,13 +38,13 @@ internal static class GivenTime
             return true;
         }
 
-        // The smallest number is reserved for the zero time.
+        // long.MinValue is reserved for Go's zero time.
         bool isInRange = nanos > long.MinValue && nanos <= long.MaxValue;
         time = isInRange ? new((long)nanos) : WallTime.None;
         return isInRange;
     }
 
-    // Returns the decimal point and the digits after it, or an empty text if there is no point.
+    // Returns the decimal point and the digits after it, or an empty string if there is no fraction.
     private static string Fraction(string rest)
     {
         if (!rest.StartsWith('.'))

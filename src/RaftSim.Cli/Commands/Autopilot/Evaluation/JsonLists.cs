@@ -5,7 +5,7 @@ namespace RaftSim.Cli.Commands.Evaluation;
 /// <summary>Writes lists of ids as JSON.</summary>
 internal static class JsonLists
 {
-    /// <summary>Writes a member that is an array of ids.</summary>
+    /// <summary>Writes a property whose value is an array of ids.</summary>
     public static void WriteIds(this Utf8JsonWriter json, string name, IEnumerable<ServerId> ids)
     {
         json.WriteStartArray(name);

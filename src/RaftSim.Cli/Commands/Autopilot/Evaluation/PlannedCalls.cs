@@ -13,7 +13,7 @@ internal static class PlannedCalls
     private const string AskMembership = "RemoveFailedServer";
 
     /// <summary>
-    /// Writes the calls up to the first one that ends the round. Returns the error of that call, or an empty text.
+    /// Writes the calls up to and including the first one that aborts the round. Returns its error, or an empty string.
     /// </summary>
     public static string Write(
         Utf8JsonWriter json, ReconcilePlan plan, AutopilotState? state, Given failures, string name = "calls")

@@ -4,9 +4,9 @@ using RaftSim.Autopilot;
 namespace RaftSim.Cli.Commands.Evaluation;
 
 /// <summary>
-/// Answers what the whole policy decides for a cluster: zones, read replicas, versions. An input line is a response of
-/// <c>GET …/autopilot/state</c>, from this program or from Consul, with the settings added under <c>config</c>. Health
-/// is used as reported.
+/// Evaluates the full policy for a cluster: zones, read replicas and versions. An input line is a response of <c>GET
+/// …/autopilot/state</c>, from this program or from Consul, with the settings added under <c>config</c>. Health is used as
+/// reported.
 /// </summary>
 internal static class PolicyAnswers
 {
@@ -23,8 +23,8 @@ internal static class PolicyAnswers
         ("disabled", UpgradeStatus.Disabled));
 
     /// <summary>
-    /// Writes the policy's state, its decisions, what it refuses and why, and the calls of one round of changes and of
-    /// one round of removals.
+    /// Writes the policy's state, its decisions, its refusals with their reasons, and the calls of one reconcile round and one
+    /// dead server cleanup round.
     /// </summary>
     public static string Policy(Given input, Utf8JsonWriter json)
     {
@@ -67,7 +67,7 @@ internal static class PolicyAnswers
         };
     }
 
-    // Consul has its own names for the tags, and reports their values in separate members.
+    // Consul uses different tag names, and reports their values in separate properties.
     private static SortedDictionary<string, string> Tags(Given server)
     {
         SortedDictionary<string, string> tags = new(StringComparer.Ordinal);
@@ -90,7 +90,7 @@ internal static class PolicyAnswers
         }
     }
 
-    // Without a time, every healthy server counts as stable, as in the first moments of a leader.
+    // Without "Now", every healthy server counts as stable, as it does right after a leader is elected.
     private static AutopilotInputs Inputs(Given input, IReadOnlyList<AutopilotServerState> servers)
     {
         Given now = input["Now"];
@@ -155,7 +155,7 @@ internal static class PolicyAnswers
         json.WriteString("target_version", state.Upgrade.TargetVersion);
     }
 
-    /// <summary>Writes the kind of each server.</summary>
+    /// <summary>Writes the node type of each server.</summary>
     public static void WriteTypes(Utf8JsonWriter json, IEnumerable<AutopilotServer> servers)
     {
         json.WriteStartObject("node_types");

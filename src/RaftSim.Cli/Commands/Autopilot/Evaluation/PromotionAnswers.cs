@@ -3,12 +3,12 @@ using RaftSim.Autopilot;
 
 namespace RaftSim.Cli.Commands.Evaluation;
 
-/// <summary>Answers what the policy of the community editions decides.</summary>
+/// <summary>Evaluates the promotion policy of the community editions (the stable promoter).</summary>
 internal static class PromotionAnswers
 {
     private static readonly StablePromoter _policy = new();
 
-    /// <summary>Writes which servers are promoted, and the kind of each server for which the input names none.</summary>
+    /// <summary>Writes which servers are promoted or, if the input has no details for any server, their node types.</summary>
     public static string StablePromoter(Given input, Utf8JsonWriter json)
     {
         IReadOnlyList<(string Name, Given Value)> given = input["servers"].Members();

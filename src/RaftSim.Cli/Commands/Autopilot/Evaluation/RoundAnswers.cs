@@ -3,12 +3,12 @@ using RaftSim.Autopilot;
 
 namespace RaftSim.Cli.Commands.Evaluation;
 
-/// <summary>Answers what a round does: the calls of a plan, carried out in order until one fails.</summary>
+/// <summary>Evaluates an autopilot round: the calls of its plan, executed in order until one fails.</summary>
 internal static class RoundAnswers
 {
     /// <summary>
-    /// Writes the promotions, demotions and leadership transfer of a round, for a policy that always decides what the
-    /// input says.
+    /// Writes the promotions, demotions and leadership transfer of a round, using a stub promoter that returns the changes from
+    /// the input.
     /// </summary>
     public static string Reconcile(Given input, Utf8JsonWriter json)
     {
@@ -25,7 +25,7 @@ internal static class RoundAnswers
         string failure = PlannedCalls.Write(json, plan, state, input["fails_with"]);
         if (failure.Length == 0 && plan.Error.Length > 0)
         {
-            // The table only records that there is an error, because the text of the error is not part of any contract.
+            // Records only that there is an error, because the error message is not part of any contract.
             json.WriteString("error", "non-nil");
             json.WriteEndObject();
             return plan.Error;

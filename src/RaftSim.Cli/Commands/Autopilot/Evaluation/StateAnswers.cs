@@ -3,7 +3,7 @@ using RaftSim.Autopilot;
 
 namespace RaftSim.Cli.Commands.Evaluation;
 
-/// <summary>Answers which state autopilot derives for a cluster, and the rules for deriving it.</summary>
+/// <summary>Evaluates how autopilot computes a cluster's state, and the individual rules behind it.</summary>
 internal static class StateAnswers
 {
     private static readonly StablePromoter _policy = new();
@@ -43,7 +43,7 @@ internal static class StateAnswers
         return "";
     }
 
-    /// <summary>Writes the servers, best first.</summary>
+    /// <summary>Writes the server ids in autopilot's voter order, most preferred first.</summary>
     public static string VoterOrder(Given input, Utf8JsonWriter json)
     {
         var servers = new List<AutopilotServerState>();

@@ -1,14 +1,14 @@
 namespace RaftSim.Cli.Commands.Evaluation;
 
-/// <summary>Maps words to the values of an enumeration.</summary>
+/// <summary>Maps between the string names and the values of an enum.</summary>
 /// <typeparam name="T">The enumeration.</typeparam>
 internal sealed class Words<T>(params (string Word, T Value)[] words)
     where T : struct, Enum
 {
-    /// <summary>How words are compared; by default, upper and lower case differ.</summary>
+    /// <summary>How names are compared; case-sensitive by default.</summary>
     public StringComparison Comparison { get; init; } = StringComparison.Ordinal;
 
-    /// <summary>Reads the value of a word; returns the zero value if the word is missing.</summary>
+    /// <summary>Parses a name; returns the zero value if it is missing or empty.</summary>
     public T Read(Given given)
     {
         string text = given.Text();
@@ -29,6 +29,6 @@ internal sealed class Words<T>(params (string Word, T Value)[] words)
         throw given.Wrong($"must be {others} or {words[^1].Word}");
     }
 
-    /// <summary>Returns the word of a value, or an empty text if it has none.</summary>
+    /// <summary>Returns the name of a value, or an empty string if it has none.</summary>
     public string Of(T value) => words.FirstOrDefault(pair => pair.Value.Equals(value)).Word ?? "";
 }

@@ -7,8 +7,8 @@ using RaftSim.Cli.Syntax;
 namespace RaftSim.Cli.Completion;
 
 /// <summary>
-/// Answers the scripts of <see cref="CompletionCommand"/>, which call <c>raftsim [suggest:LENGTH] "LINE"</c>. Prints
-/// the possible completions of the line's last word, one in each line.
+/// Handles calls from the scripts of <see cref="CompletionCommand"/>, which run <c>raftsim [suggest:LENGTH] "LINE"</c>. Prints
+/// the completions of the line's last word, one per line.
 /// </summary>
 internal sealed class Suggestions(RootCommand root, SuggestDirective directive) : SynchronousCommandLineAction
 {
@@ -58,7 +58,7 @@ internal sealed class Suggestions(RootCommand root, SuggestDirective directive) 
             words = [.. words.Select(static name => name.StartsWith("--", StringComparison.Ordinal) ? name[1..] : name)];
         }
 
-        // Options come last: where a command or a value fits, it must be typed first.
+        // Suggests options only if no subcommand or value matches, because those must be typed first.
         string[] fitting = [.. words.Where(name => name.StartsWith(word, StringComparison.Ordinal))];
         string[] others = [.. fitting.Where(static name => name[0] != '-')];
         return others.Length > 0 ? others : fitting;

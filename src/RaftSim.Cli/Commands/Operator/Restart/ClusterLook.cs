@@ -2,7 +2,7 @@ using RaftSim.Client;
 
 namespace RaftSim.Cli.Commands.Restart;
 
-/// <summary>The cluster at one moment, as its leader sees it.</summary>
+/// <summary>The result of one poll of the cluster, from the leader's point of view.</summary>
 /// <param name="Peers">The servers of the Raft configuration, ordered by name.</param>
 /// <param name="Health">Their health.</param>
 internal sealed record ClusterLook(IReadOnlyList<RaftPeer> Peers, ClusterHealth Health)
@@ -17,15 +17,15 @@ internal sealed record ClusterLook(IReadOnlyList<RaftPeer> Peers, ClusterHealth 
     /// <summary>The index of the leader's last entry at the latest health check.</summary>
     public ulong LastIndex => Health.Of(Leader.Id)?.LastIndex ?? 0;
 
-    /// <summary>A server that this check has not found healthy, if there is one.</summary>
+    /// <summary>The first server that the health report does not list as healthy, if any.</summary>
     public RaftPeer? Unhealthy => Peers.FirstOrDefault(peer => Health.Of(peer.Id) is not { IsHealthy: true });
 
-    /// <summary>Returns the server that has described itself.</summary>
+    /// <summary>Returns the Raft peer with the id that a server reported for itself.</summary>
     public RaftPeer PeerOf(ServerSelf self) =>
         Peers.FirstOrDefault(peer => string.Equals(peer.Id, self.Id, StringComparison.Ordinal))
             ?? throw new UsageException($"{self.Name} is not in the Raft configuration");
 
-    /// <summary>Returns a server by its member name, which stays the same if it returns with an empty folder.</summary>
+    /// <summary>Finds a peer by its member name, which is stable even if it rejoins with an empty data directory.</summary>
     public RaftPeer Named(string node) =>
         Peers.FirstOrDefault(peer => string.Equals(peer.Name, node, StringComparison.Ordinal))
             ?? throw new UsageException($"{node} is not in the Raft configuration");

@@ -4,7 +4,7 @@ using RaftSim.Cli.Processes;
 
 namespace RaftSim.Cli.Commands.Restart;
 
-/// <summary>The user's command that restarts one server. It shares the input and the outputs of this process.</summary>
+/// <summary>The user's command that restarts one server. It inherits the standard streams of this process.</summary>
 internal sealed class RestartProgram
 {
     private const string Shell = "/bin/sh";
@@ -13,10 +13,10 @@ internal sealed class RestartProgram
     private readonly string _command;
     private readonly Terminal _terminal;
 
-    // On Unix, the arguments of the shell before the name of the server.
+    // On Unix, the shell arguments that precede the server name.
     private readonly string[] _words;
 
-    /// <summary>Finds the program, so that a wrong name is refused before anything has happened.</summary>
+    /// <summary>Resolves the program up front, so that a wrong name fails before any server is restarted.</summary>
     public RestartProgram(string command, Terminal terminal)
     {
         (_command, _terminal) = (command, terminal);
@@ -60,7 +60,7 @@ internal sealed class RestartProgram
         }
     }
 
-    // The shell of Windows has no parameters, so the name becomes a part of the line, where it must not act as a command.
+    // The Windows shell has no positional parameters, so the name is interpolated. Validating it prevents command injection.
     private ProcessStartInfo StartOf(string server)
     {
         if (!OperatingSystem.IsWindows())

@@ -5,14 +5,14 @@ using RaftSim.Client;
 namespace RaftSim.Cli.Commands.Restart;
 
 /// <summary>
-/// Restarts servers one at a time. A check that fails throws a <see cref="UsageException"/> with the reason, and is repeated
-/// until the timeout.
+/// Restarts servers one at a time. A failed check throws a <see cref="UsageException"/> with the reason, and is retried until the
+/// timeout.
 /// </summary>
 /// <param name="servers">All servers with a known HTTP address, in the order in which followers are restarted.</param>
-/// <param name="skipped">The names of those that are not restarted.</param>
+/// <param name="skipped">The names of the servers to skip.</param>
 /// <param name="program">Restarts one server.</param>
-/// <param name="terminal">The output and the clock.</param>
-/// <param name="cancellation">Ends the run.</param>
+/// <param name="terminal">Provides the output and the clock.</param>
+/// <param name="cancellation">Cancels the run.</param>
 internal sealed class RollingRestart(
     IReadOnlyList<RestartServer> servers,
     IEnumerable<string> skipped,
@@ -29,16 +29,16 @@ internal sealed class RollingRestart(
     private readonly List<string> _finished = [.. skipped.Distinct(StringComparer.Ordinal)];
     private TimeSpan _healthInterval;
 
-    /// <summary>The longest time of each wait.</summary>
+    /// <summary>The timeout for each wait.</summary>
     public required TimeSpan Timeout { get; init; }
 
-    /// <summary>Whether a voter is restarted even if the others are no majority.</summary>
+    /// <summary>Whether to restart a voter even if the remaining voters are not a majority.</summary>
     public required bool AllowsOutage { get; init; }
 
     /// <summary>The servers that have been restarted or are skipped.</summary>
     public IReadOnlyList<string> Finished => _finished;
 
-    /// <summary>The server whose turn it is; <see langword="null"/> before the first restart.</summary>
+    /// <summary>The server being restarted, or next in line; <see langword="null"/> before the first restart.</summary>
     public string? Current { get; private set; }
 
     private RestartServer[] Waiting => [.. servers.Where(server => !_finished.Contains(server.Name, StringComparer.Ordinal))];
@@ -98,7 +98,7 @@ internal sealed class RollingRestart(
         servers.FirstOrDefault(server => string.Equals(server.Label.Node, peer.Name, StringComparison.Ordinal))?.Name
         ?? peer.Name;
 
-    // Returns when the cluster can lose the next server, and that server does not lead.
+    // Waits until the cluster can tolerate losing the next server, and transfers leadership away from that server if needed.
     private async Task<ClusterLook> AwaitTurnAsync()
     {
         string? failure = null;
@@ -130,7 +130,7 @@ internal sealed class RollingRestart(
         Say(server.Name, $"running {program.For(server.Name)}");
         Task running = program.RunAsync(server.Name, Timeout, cancellation);
 
-        // A server that does not report its start has restarted only if its port was seen closed.
+        // If a server reports no start time, the only evidence of a restart is that its port was seen closed.
         bool hasRestarted = false;
         while (start is null && !hasRestarted && !running.IsCompleted)
         {
@@ -157,7 +157,7 @@ internal sealed class RollingRestart(
             ClusterLook look = await CheckWellAsync();
             RaftPeer[] demoted = [.. before.Peers.Where(peer => !look.Named(peer.Name).IsVoter && peer.IsVoter)];
 
-            // With zones or during an upgrade, autopilot may give the vote to another server for good.
+            // With zones or during an upgrade, autopilot may permanently move the vote to another server.
             return look.Voters < before.Voters && demoted is [var first, ..]
                 ? throw new UsageException($"{NameOf(first)} does not vote again yet")
                 : look;
@@ -180,10 +180,10 @@ internal sealed class RollingRestart(
         }
     }
 
-    // The leader's health report may be old, so each server is asked, too.
+    // The leader's health report may be stale, so each server is also queried directly.
     private async Task<ClusterLook> CheckWellAsync()
     {
-        // The server that has just restarted may not know the cluster yet, and could not say what is wrong.
+        // Prefers another server: the one just restarted may not know the cluster yet, and could not report what is wrong.
         RestartServer asked = servers.MinBy(server => string.Equals(server.Name, Current, StringComparison.Ordinal))!;
         ClusterLook look = await asked.Api.LookAsync(cancellation);
         foreach (RestartServer server in servers)
@@ -198,12 +198,12 @@ internal sealed class RollingRestart(
         }
 
         return look.Unhealthy is { } unhealthy
-            ? throw new UsageException($"{NameOf(unhealthy)} is not healthy; raftsim operator autopilot explain says why")
+            ? throw new UsageException($"{NameOf(unhealthy)} is not healthy; raftsim operator autopilot explain shows why")
             : look;
     }
 
-    // A check counts once it has passed for longer than the leader takes to check the health again, unless it has never
-    // failed since the last time that it counted.
+    // Polls until the check has passed continuously for longer than the leader's health check interval. If it has not failed
+    // since the previous wait succeeded (wasHealthy), a single pass is enough.
     private async Task<ClusterLook> AwaitAsync(string subject, Func<Task<ClusterLook>> check, bool wasWell)
     {
         long began = terminal.Time.GetTimestamp();

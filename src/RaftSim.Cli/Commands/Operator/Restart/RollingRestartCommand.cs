@@ -7,13 +7,13 @@ namespace RaftSim.Cli.Commands.Restart;
 /// <summary><c>raftsim operator rolling-restart</c>: reads the command line, and runs a <see cref="RollingRestart"/>.</summary>
 internal static class RollingRestartCommand
 {
-    /// <summary>The option that accepts a cluster which cannot lose a voter.</summary>
+    /// <summary>The option that allows restarting a cluster that cannot tolerate losing a voter.</summary>
     public const string AllowOutage = "--allow-outage";
 
-    /// <summary>The option that accepts servers with and without TLS.</summary>
+    /// <summary>The option that allows a mix of servers with and without TLS.</summary>
     public const string TlsUpgrade = "--tls-upgrade";
 
-    /// <summary>The option that names servers which are not restarted.</summary>
+    /// <summary>The option that lists the servers to skip.</summary>
     public const string Skip = "--skip";
 
     private const string Description = "Restarts or upgrades the servers one at a time, the leader last.\n\n"
@@ -40,7 +40,7 @@ internal static class RollingRestartCommand
                     + "By default, all servers of the cluster at --address.",
             },
             ApiOptions.Flag("dry-run", "Checks the cluster and prints the steps, but changes nothing."),
-            ApiOptions.Value("timeout", "TIME", "The longest wait for the cluster, for COMMAND and for a server, 2m by default."),
+            ApiOptions.Value("timeout", "TIME", "The timeout of each wait for the cluster, COMMAND or a server. Default: 2m."),
             new Option<string[]>(Skip)
             {
                 Description = "Servers that are not restarted, such as those that an interrupted run has finished.",

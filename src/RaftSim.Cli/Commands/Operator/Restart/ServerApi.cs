@@ -4,23 +4,23 @@ using RaftSim.Client;
 namespace RaftSim.Cli.Commands.Restart;
 
 /// <summary>
-/// The requests of a rolling restart to one HTTP address. They work with every release, and each failure is a
+/// The requests that a rolling restart sends to one HTTP address. They work with every release, and report each failure as a
 /// <see cref="UsageException"/>.
 /// </summary>
 /// <param name="client">The client for the address.</param>
-/// <param name="plain">The same without TLS, if the server may have none yet.</param>
+/// <param name="plain">A fallback client without TLS, if the server may not have TLS yet.</param>
 internal sealed class ServerApi(ApiLink client, ApiLink? plain)
 {
     private const string StartMetric = "process_start_time_seconds ";
 
-    // A server answers that it has no leader after 4.5 s, and gives up on a change after 10 s.
+    // Longer than the server's own timeouts: it reports "no leader" after 4.5 s, and times out a change after 10 s.
     private static readonly TimeSpan _readLimit = TimeSpan.FromSeconds(6);
     private static readonly TimeSpan _changeLimit = TimeSpan.FromSeconds(12);
 
-    /// <summary>The address.</summary>
+    /// <summary>The server's HTTP URL.</summary>
     public string Address => client.Address.Url;
 
-    /// <summary>Asks the server about itself.</summary>
+    /// <summary>Queries <c>/v1/agent/self</c>.</summary>
     public Task<ServerSelf> SelfAsync(CancellationToken cancellation) => ReadAsync("/v1/agent/self", ServerSelf.Of, cancellation);
 
     /// <summary>Returns the Raft configuration and the health, as the leader knows them.</summary>
@@ -39,7 +39,9 @@ internal sealed class ServerApi(ApiLink client, ApiLink? plain)
     public async Task<bool> IsDownAsync(CancellationToken cancellation) =>
         (await SendAsync(HttpMethod.Get, "/v1/agent/self", cancellation)).Status is ApiReply.NotSent;
 
-    /// <summary>Returns a text that changes with each start of the server; <see langword="null"/> if it reports none.</summary>
+    /// <summary>
+    /// Returns an opaque value that changes with each start of the server; <see langword="null"/> if it reports none.
+    /// </summary>
     public async Task<string?> StartAsync(CancellationToken cancellation)
     {
         if ((await SelfAsync(cancellation)).StartTime is { } time)
@@ -47,14 +49,14 @@ internal sealed class ServerApi(ApiLink client, ApiLink? plain)
             return time;
         }
 
-        // Earlier releases report only the start of their process, and only to Prometheus.
+        // Earlier releases report only the process start time, and only as a Prometheus metric.
         ApiReply reply = await SendAsync(HttpMethod.Get, "/v1/metrics?format=prometheus", cancellation);
         return reply.Status is 200 or 415
             ? reply.Body.Split('\n').FirstOrDefault(static line => line.StartsWith(StartMetric, StringComparison.Ordinal))
             : throw Failure(reply);
     }
 
-    /// <summary>Moves leadership to a server. Returns why that has failed, or <see langword="null"/>.</summary>
+    /// <summary>Transfers leadership to a server. Returns the failure reason, or <see langword="null"/> on success.</summary>
     public async Task<string?> TransferAsync(string id, CancellationToken cancellation)
     {
         string path = "/v1/operator/raft/transfer-leadership?id=" + Uri.EscapeDataString(id);
@@ -75,14 +77,14 @@ internal sealed class ServerApi(ApiLink client, ApiLink? plain)
         TimeSpan limit = method == HttpMethod.Get ? _readLimit : _changeLimit;
         ApiReply reply = await client.ExchangeAsync(method, path, null, limit, cancellation);
 
-        // A server with TLS answers a plain request with 400, which would hide why TLS has failed.
+        // A TLS server responds to a plaintext request with 400, which would mask the TLS error.
         return reply.Status is ApiReply.NotSent && plain is not null
             && await plain.ExchangeAsync(method, path, null, limit, cancellation) is { Status: > 0 and not 400 } other
             ? other
             : reply;
     }
 
-    // The advice to ask another server does not apply here: each one has to answer.
+    // Strips the hint to try another server: a rolling restart needs a response from each one.
     private UsageException Failure(ApiReply reply)
     {
         string problem = reply.Problem.Split("; to ask another server")[0];

@@ -7,14 +7,16 @@ namespace RaftSim.Cli.Commands.Restart;
 
 /// <summary>Finds the servers of a rolling restart and their HTTP addresses, and owns the clients for them.</summary>
 /// <param name="parsed">The command line.</param>
-/// <param name="terminal">The variables and the current folder.</param>
+/// <param name="terminal">Provides the environment variables and the working directory.</param>
 internal sealed class ServerFinder(ParseResult parsed, Terminal terminal) : IDisposable
 {
     private readonly List<OperatorClient> _clients = [];
 
-    /// <summary>Returns the servers that the arguments name, or all. Each has confirmed its name at its address.</summary>
+    /// <summary>
+    /// Returns the servers named by the arguments, or all. Verifies that each address serves the expected server.
+    /// </summary>
     /// <param name="arguments">SERVER or SERVER=HTTP_ADDRESS.</param>
-    /// <param name="cancellation">Ends the requests.</param>
+    /// <param name="cancellation">Cancels the requests.</param>
     public async Task<IReadOnlyList<RestartServer>> FindAsync(string[] arguments, CancellationToken cancellation)
     {
         OperatorClient general = Keep(ApiOptions.Connect(parsed, terminal));
@@ -53,8 +55,9 @@ internal sealed class ServerFinder(ParseResult parsed, Terminal terminal) : IDis
 
         ServerLabel LabelOf(RaftPeer peer) => new(peer.Id, peer.Name, peer.Address, self.Region);
 
-        // Servers do not publish their HTTP addresses. Usually the port is as far from the Raft port as on the server that was
-        // asked. Another program may listen there, so it gets no token before it has shown that it knows this cluster.
+        // Servers do not publish their HTTP addresses, so this assumes the same offset between Raft and HTTP port as on the
+        // queried server. Another program may listen there, so the token is withheld until an anonymous request shows that it
+        // knows this cluster.
         async Task<ServerApi> GuessAsync(ServerLabel peer)
         {
             try
@@ -88,7 +91,7 @@ internal sealed class ServerFinder(ParseResult parsed, Terminal terminal) : IDis
     private ServerApi Connect(string name, string address, bool isBare = false, bool isAnonymous = false) =>
         WithFallback(Open(name, address, isAnonymous), isBare, isAnonymous);
 
-    // An attacker can make TLS fail, so secrets are sent without it only on request.
+    // An attacker can make TLS fail to force a downgrade, so secrets are sent in plaintext only if the user opts in.
     private ServerApi WithFallback(OperatorClient client, bool isBare = false, bool isAnonymous = false)
     {
         const string Option = RollingRestartCommand.TlsUpgrade;
@@ -121,15 +124,15 @@ internal sealed class ServerFinder(ParseResult parsed, Terminal terminal) : IDis
     }
 }
 
-/// <summary>A server that a rolling restart can ask.</summary>
-/// <param name="Label">What it was called when the run began.</param>
+/// <summary>A server in a rolling restart, with its API client.</summary>
+/// <param name="Label">Its id, name and address when the run began.</param>
 /// <param name="Api">Its HTTP API.</param>
 internal sealed record RestartServer(ServerLabel Label, ServerApi Api)
 {
     /// <summary>Its name, without the region.</summary>
     public string Name => Label.Name;
 
-    /// <summary>Asks the server about itself, and checks that no other one answers.</summary>
+    /// <summary>Queries <c>/v1/agent/self</c>, and verifies that the response comes from the expected server.</summary>
     public async Task<ServerSelf> SelfAsync(CancellationToken cancellation)
     {
         ServerSelf self = await Api.SelfAsync(cancellation);

@@ -3,14 +3,14 @@ using RaftSim.Client;
 
 namespace RaftSim.Cli.Commands.Restart;
 
-/// <summary>What a server says about itself.</summary>
+/// <summary>The information that a server reports about itself at <c>/v1/agent/self</c>.</summary>
 /// <param name="Name">Its name, without the region.</param>
 /// <param name="Region">Its region.</param>
 /// <param name="Id">Its id.</param>
 /// <param name="Version">Its version.</param>
 /// <param name="Applied">The index of the last entry that it has applied.</param>
-/// <param name="StartTime">When it started; <see langword="null"/> if its release does not say so.</param>
-/// <param name="HealthInterval">The time between two health checks if it leads.</param>
+/// <param name="StartTime">Its start time; <see langword="null"/> if its release does not report one.</param>
+/// <param name="HealthInterval">The interval of its health checks while it is the leader.</param>
 internal sealed record ServerSelf(
     string Name, string Region, string Id, string Version, ulong Applied, string? StartTime, TimeSpan HealthInterval)
 {

@@ -7,15 +7,16 @@ using RaftSim.Variables;
 namespace RaftSim.Cli.Commands.Simulated;
 
 /// <summary>
-/// Callers that compete for locks. A holder renews, writes, releases, or sleeps, often for longer than its lock lasts. The others
-/// try to take its lock, and to change its variable without one. <see cref="LockChecker"/> judges their answers.
+/// Simulated clients that compete for locks. A holder renews, writes, releases, or sleeps, often until after its lock has
+/// expired. The others try to acquire its lock, and to modify its variable without one. <see cref="LockChecker"/> checks the
+/// results.
 /// </summary>
 internal sealed class LockCallers : ISimCaller
 {
     private static readonly Duration _ttl = Duration.Seconds(10);
     private static readonly Duration _sleepMax = Duration.Seconds(60);
 
-    // Three times as long as any lock lasts, because a leader's clock may be slow.
+    // Three times the maximum lifetime of a lock, because a leader's clock may be slow.
     private static readonly Duration _patience = Duration.Seconds(135);
 
     private readonly LockChecker _checker = new();
@@ -46,7 +47,7 @@ internal sealed class LockCallers : ISimCaller
         });
     }
 
-    /// <summary>Abandons all locks, and requires that each can be taken again.</summary>
+    /// <summary>Abandons all locks, and requires that each can be acquired again.</summary>
     public void Finish(SimWorld world)
     {
         Duration end = world.Now + _patience;
@@ -107,7 +108,7 @@ internal sealed class LockCallers : ISimCaller
         }
     }
 
-    // Without a command, it reads the variable.
+    // A null command sends a read of the variable.
     private SimRequest Send(SimWorld world, int server, string path, VariableCommand? command, Holder? holder = null)
     {
         int restores = world.Restores;
@@ -129,7 +130,7 @@ internal sealed class LockCallers : ISimCaller
                 _ => null,
             };
 
-            // It is not known on which side of a restore such a request was.
+            // Skips a request that overlapped a restore, because it may have taken effect before or after it.
             if (sight is not null && call.Restores == world.Restores)
             {
                 _checker.Judge(sight, world.Sometimes);

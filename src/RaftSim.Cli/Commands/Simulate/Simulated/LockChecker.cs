@@ -3,68 +3,68 @@ using RaftSim.Variables;
 
 namespace RaftSim.Cli.Commands.Simulated;
 
-/// <summary>A successful request as its caller saw it. The times are true ones, which no server's clock affects.</summary>
+/// <summary>A successful request as its client observed it. Times are global virtual time, not any server's clock.</summary>
 /// <param name="Path">The variable.</param>
-/// <param name="What">What happened to it, for a message.</param>
-/// <param name="LockId">The lock under which that happened; <see langword="null"/> for none.</param>
+/// <param name="What">The operation, as worded in violation messages.</param>
+/// <param name="LockId">The lock under which the operation ran; <see langword="null"/> for none.</param>
 /// <param name="Index">The index in the reply.</param>
 /// <param name="Restores">The number of restores before it.</param>
 /// <param name="AskedAt">When the request was sent.</param>
-/// <param name="AnsweredAt">When the reply came.</param>
+/// <param name="AnsweredAt">When the reply arrived.</param>
 internal sealed record Sight(
     string Path, string What, string? LockId, LogIndex Index, int Restores, Duration AskedAt, Duration AnsweredAt)
 {
-    /// <summary>The lock that the caller has got or renewed.</summary>
+    /// <summary>The lock that the client acquired or renewed.</summary>
     public LockTerms? Grant { get; init; }
 
     /// <inheritdoc/>
     public override string ToString() => $"{What} {(LockId is null ? "without a lock" : $"by {LockId}")} at index {Index} "
-        + $"(asked at {AskedAt.Rounded()}, answered at {AnsweredAt.Rounded()})";
+        + $"(sent at {AskedAt.Rounded()}, replied at {AnsweredAt.Rounded()})";
 }
 
 /// <summary>
-/// Judges locks only by what callers saw. A holder counts from before it sent its request. Until it sends a release, nothing at a
-/// later index may succeed without its id: not for its TTL, nor for the second TTL and the delay that Nomad adds. An operator's
-/// restore ends all promises.
+/// Checks locks using only what clients observed. A holder's TTL counts from when it sent its request. Until it sends a release,
+/// nothing at a later index may succeed without its lock id: neither during its TTL, nor during the second TTL and the lock delay
+/// that Nomad adds. A snapshot restore voids these guarantees.
 /// </summary>
 internal sealed class LockChecker
 {
-    /// <summary>The rule that no two callers hold a lock within their TTLs.</summary>
+    /// <summary>The invariant that no two clients hold a lock within their TTLs.</summary>
     public const string OneHolder = "one-holder";
 
-    /// <summary>The rule that only its holder changes a locked variable.</summary>
+    /// <summary>The invariant that only the holder modifies a locked variable.</summary>
     public const string LockedWrites = "locked-writes";
 
-    /// <summary>The rule that a variable stays locked for the delay after its lock has expired.</summary>
+    /// <summary>The invariant that a variable stays locked for the lock delay after its lock has expired.</summary>
     public const string LockDelay = "lock-delay";
 
-    /// <summary>The rule that an abandoned lock is freed.</summary>
+    /// <summary>The liveness property that an abandoned lock is eventually freed.</summary>
     public const string LocksEnd = "locks-end";
 
     private const string Writer = "writer";
 
-    // Longer than any lock lasts, so that long runs take linear time.
+    // Exceeds the lifetime of any lock. Older observations are dropped, so that checking takes linear time.
     private static readonly Duration _memory = Duration.Seconds(90);
 
     private readonly List<Sight> _seen = [];
     private readonly Dictionary<string, Duration> _releasedAt = new(StringComparer.Ordinal);
 
-    /// <summary>Returns the items that a caller writes, which name its lock.</summary>
+    /// <summary>Returns the items that a client writes, which record its lock id.</summary>
     public static Dictionary<string, string> ItemsOf(string lockId) => new(StringComparer.Ordinal) { [Writer] = lockId };
 
-    /// <summary>Returns the lock of a variable, if its holder has written the items.</summary>
+    /// <summary>Returns the lock id of a variable if the holder wrote its items, otherwise null.</summary>
     public static string? OwnerOf(Variable? variable) =>
         variable?.Items?.GetValueOrDefault(Writer) is { } id
         && string.Equals(variable.Lock?.Terms.Id, id, StringComparison.Ordinal)
             ? id
             : null;
 
-    /// <summary>Notes that a holder sends a release, and no longer relies on its lock.</summary>
+    /// <summary>Records that a holder sent a release, and no longer relies on its lock.</summary>
     public void Released(string lockId, Duration at) => _releasedAt.TryAdd(lockId, at);
 
-    /// <summary>Compares a reply with earlier ones, which may have higher indexes.</summary>
-    /// <param name="sight">The reply.</param>
-    /// <param name="reached">Receives the names of the cases that were judged.</param>
+    /// <summary>Checks an observation against earlier ones, which may have higher log indexes.</summary>
+    /// <param name="sight">The new observation.</param>
+    /// <param name="reached">Receives the name of each case that was checked, for coverage.</param>
     public void Judge(Sight sight, Action<string> reached)
     {
         _seen.RemoveAll(old => old.AnsweredAt + _memory < sight.AnsweredAt);

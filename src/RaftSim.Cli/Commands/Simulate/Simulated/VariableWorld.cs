@@ -4,13 +4,13 @@ using RaftSim.Variables;
 
 namespace RaftSim.Cli.Commands.Simulated;
 
-/// <summary>Lets a simulated cluster keep variables: <c>simulate --variables</c>.</summary>
+/// <summary>Runs the variable store in a simulated cluster: <c>simulate --variables</c>.</summary>
 internal static class VariableWorld
 {
-    /// <summary>The option of the command line, after a space.</summary>
+    /// <summary>The command-line option, with a leading space.</summary>
     public const string Option = " --variables";
 
-    /// <summary>The variables that callers lock.</summary>
+    /// <summary>The variables that clients lock.</summary>
     public static IReadOnlyList<string> LockPaths { get; } = ["locks/a", "locks/b", "locks/c", "locks/d/1", "locks/d/2"];
 
     private static IReadOnlyList<string> Paths { get; } = ["app", "app/a", "app/b", "app/b/1", "other", .. LockPaths];
@@ -22,11 +22,11 @@ internal static class VariableWorld
         Workload = Workload.Of(MakeCommand, MakeQuery) with { Caller = static () => new LockCallers() },
     };
 
-    /// <summary>Returns one of some values.</summary>
+    /// <summary>Picks a random element.</summary>
     /// <typeparam name="T">The type of the values.</typeparam>
     public static T Pick<T>(this Prng random, IReadOnlyList<T> values) => values[(int)random.Below((ulong)values.Count)];
 
-    // These callers know no lock, and remember nothing. Now and then one sends a path that is not allowed.
+    // These clients are stateless and use no locks. Occasionally one sends an invalid path.
     private static byte[] MakeCommand(Prng random)
     {
         string path = random.Chance(1, 50) ? "no path" : random.Pick(Paths);

@@ -9,15 +9,15 @@ namespace RaftSim.Cli.Certificates;
 /// <summary>A certificate with its private key, both as PEM.</summary>
 internal sealed record CertificatePair(string Certificate, string Key);
 
-/// <summary>Signs certificates. They have the same names as those of Nomad's <c>tls</c> commands.</summary>
+/// <summary>Issues certificates with the same subject names as Nomad's <c>tls</c> commands.</summary>
 internal sealed class CertificateAuthority(X509Certificate2 certificate) : IDisposable
 {
     private const int SerialBytes = 16;
 
-    // Clocks of other machines may be late.
+    // Certificates are backdated by this much, because other machines' clocks may be behind.
     private static readonly TimeSpan _tolerance = TimeSpan.FromMinutes(10);
 
-    /// <summary>Creates a new authority.</summary>
+    /// <summary>Creates a self-signed CA.</summary>
     public static CertificatePair Create(string name, int days, DateTimeOffset now)
     {
         using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -30,7 +30,7 @@ internal sealed class CertificateAuthority(X509Certificate2 certificate) : IDisp
         return Pair(certificate, key);
     }
 
-    /// <summary>Reads an authority from the files that two options name.</summary>
+    /// <summary>Loads a CA from the certificate and key files that two options specify.</summary>
     public static CertificateAuthority Open(GivenValue certificate, GivenValue key, string folder)
     {
         X509Certificate2Collection all = PemOptions.Certificates(certificate, folder);
@@ -44,12 +44,12 @@ internal sealed class CertificateAuthority(X509Certificate2 certificate) : IDisp
                 + "may not sign certificates");
     }
 
-    /// <summary>Creates a certificate that is signed by this authority, and that ends with it at the latest.</summary>
-    /// <param name="role">The first part of its name: <c>server</c>, <c>client</c> or <c>cli</c>.</param>
-    /// <param name="region">The second part.</param>
-    /// <param name="names">Further host names.</param>
+    /// <summary>Issues a certificate signed by this CA. It expires no later than the CA certificate.</summary>
+    /// <param name="role">The first label of the subject name: <c>server</c>, <c>client</c> or <c>cli</c>.</param>
+    /// <param name="region">The second label.</param>
+    /// <param name="names">Additional DNS names.</param>
     /// <param name="addresses">IP addresses.</param>
-    /// <param name="days">How long it is valid.</param>
+    /// <param name="days">The validity period in days.</param>
     /// <param name="now">The time from which it is valid.</param>
     public CertificatePair Issue(
         string role, string region, IEnumerable<string> names, IEnumerable<IPAddress> addresses, int days, DateTimeOffset now)
@@ -85,10 +85,10 @@ internal sealed class CertificateAuthority(X509Certificate2 certificate) : IDisp
         if (last <= now || first >= wanted)
         {
             throw new UsageException(
-                $"the authority {certificate.Subject} is valid only from {TlsChain.Text(first)} to {TlsChain.Text(last)}");
+                $"the CA {certificate.Subject} is valid only from {TlsChain.Text(first)} to {TlsChain.Text(last)}");
         }
 
-        // The authority's key may be of another kind than the new one.
+        // The CA's key may use a different algorithm than the new key.
         using RSA? rsa = certificate.GetRSAPrivateKey();
         using ECDsa? ecdsa = certificate.GetECDsaPrivateKey();
         using X509Certificate2 issued = request.Create(

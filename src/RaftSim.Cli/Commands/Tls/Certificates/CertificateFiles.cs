@@ -1,14 +1,12 @@
 namespace RaftSim.Cli.Certificates;
 
-/// <summary>
-/// A certificate and its key as files of a folder: <c>NAME.pem</c> and <c>NAME-key.pem</c>, as Nomad names them.
-/// </summary>
+/// <summary>A certificate and its key in a directory: <c>NAME.pem</c> and <c>NAME-key.pem</c>, as Nomad names them.</summary>
 internal sealed record CertificateFiles(string Folder, string Name)
 {
-    /// <summary>The name of an authority's files.</summary>
+    /// <summary>The base name of the CA's files.</summary>
     public const string Authority = "nomad-agent-ca";
 
-    /// <summary>Returns the name of the files for a certificate.</summary>
+    /// <summary>Returns the base name of a certificate's files.</summary>
     public static string NameOf(string role, string region) => $"{region}-{role}-nomad";
 
     /// <summary>The file with the certificate.</summary>
@@ -28,7 +26,7 @@ internal sealed record CertificateFiles(string Folder, string Name)
             }
         }
 
-        // Only the owner may read the key, from the first moment.
+        // Create the key file with owner-only permissions, so that it is never readable by others.
         FileStreamOptions options = new() { Mode = FileMode.CreateNew, Access = FileAccess.Write };
         if (!OperatingSystem.IsWindows())
         {
@@ -43,7 +41,7 @@ internal sealed record CertificateFiles(string Folder, string Name)
         File.WriteAllText(Certificate, pair.Certificate);
     }
 
-    /// <summary>Reads the files of an authority.</summary>
+    /// <summary>Loads these files as a CA.</summary>
     public CertificateAuthority OpenAuthority() =>
         CertificateAuthority.Open(new("--tls", Certificate), new("--tls", Key), Folder);
 }

@@ -2,12 +2,12 @@ using RaftSim.Runtime;
 
 namespace RaftSim.Cli.Certificates;
 
-/// <summary>Makes the certificates of <c>raftsim cluster --tls</c>, which all its servers share.</summary>
+/// <summary>Generates the certificates of <c>raftsim cluster --tls</c>, which all its servers share.</summary>
 internal static class ClusterCertificates
 {
     private const int Days = 3_650;
 
-    /// <summary>Returns settings that name files in a folder, after making those that do not exist.</summary>
+    /// <summary>Returns TLS options for the certificate files in a directory, generating any that are missing.</summary>
     public static TlsOptions Make(string folder, string region, DateTimeOffset now)
     {
         PrivateFiles.CreateFolder(folder);

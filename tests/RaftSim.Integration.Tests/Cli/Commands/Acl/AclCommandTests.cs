@@ -174,7 +174,7 @@ public sealed partial class AclCommandTests : IAsyncLifetime, IDisposable
         [
             ($"bootstrap {Manager}", "the argument must be a file with the secret"),
             ("policy apply a none.hcl", "Failed to read file: none.hcl: no such file"),
-            ("policy apply a .", ".: must be a file, not a folder"),
+            ("policy apply a .", ".: must be a file, not a directory"),
             ("policy apply a large.hcl", "large.hcl: must be at most 1 MiB"),
             ("policy apply a bad.hcl", "policy \"reed\" must be read, write or deny"),
             ("policy apply a?b good.hcl", "invalid name 'a?b'"),

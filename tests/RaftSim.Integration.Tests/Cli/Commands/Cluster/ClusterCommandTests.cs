@@ -64,7 +64,7 @@ public sealed partial class ClusterCommandTests : IDisposable
 
         string line = await InProcess.FailAsync(_folder.Path, null, ["cluster", "--servers", "5"]);
         Assert.Matches(
-            "^error: --servers \"5\": the folder .* contains a cluster of 3; use that number, or another --data-dir$",
+            "^error: --servers \"5\": the directory .* contains a cluster of 3; use that number, or another --data-dir$",
             line);
     }
 

@@ -17,7 +17,7 @@ public sealed partial class ClusterKeysTests : IDisposable
         await using InProcess run = InProcess.StartWith(
             _folder.Path, screen.Connect, ["cluster", "--ephemeral", .. ClusterCommandTests.Timings]);
         string first = await screen.WaitForAsync(text => Healthy().Count(text) == 3);
-        Assert.Matches("^Live page: http://127\\.0\\.0\\.1:[0-9]+/ui/\n", first);
+        Assert.Matches("^Web UI: http://127\\.0\\.0\\.1:[0-9]+/ui/\n", first);
         string server = FollowerOf(first);
 
         screen.Press(server[1..]);

@@ -35,7 +35,7 @@ public sealed class ProcessTests
         await cluster[victim].StopAsync();
 
         // After a pause, a server may warn that it has not reached another one in time.
-        Assert.DoesNotMatch(@"(?m)^(?!\S+ warning \S+: Cannot reach .*no answer within).+$", cluster[victim].Error.Text);
+        Assert.DoesNotMatch(@"(?m)^(?!\S+ warning \S+: Cannot reach .*no response within).+$", cluster[victim].Error.Text);
     }
 
     [Theory]

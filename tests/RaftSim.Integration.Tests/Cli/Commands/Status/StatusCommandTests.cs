@@ -84,7 +84,7 @@ public sealed class StatusCommandTests
         silent.Start();
         (string json, string error) = await InProcess.EndAsync(
             1, ".", null, "status", "-json", "-timeout=100ms", $"-address=http://{silent.LocalEndpoint}");
-        Assert.Contains("did not answer within", error, StringComparison.Ordinal);
+        Assert.Contains("did not respond within", error, StringComparison.Ordinal);
         JsonNode status = JsonNode.Parse(json)!;
         Assert.Equal(("unknown", error.TrimEnd()), ((string?)status["Verdict"], (string?)status["Summary"]));
     }

@@ -36,7 +36,7 @@ public sealed class StatusScreenTests
             n2, n3, n4, n6, n7, n8 and 14 more  voter      1.11.3   healthy     0    39ms
             n25                                 non-voter  1.12.0   healthy     0    39ms
 
-            Next       Start or reconnect n9, n20. To remove a server for good:
+            Next       Start or reconnect n9, n20. To remove a server permanently:
                        raftsim server force-leave n9
                        Check the process, network and disk of n5.
 

@@ -190,10 +190,10 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
         string log = At("dotnext", "log");
         string page = Path.Combine("metadata", $"{Last / StoredEntries.EntriesPerPage}");
         StoredFolder.Flip(log, page, Last % StoredEntries.EntriesPerPage * 64);
-        await RequireAsync(Data, $"--data-dir \"{Data}\": entry {Last} of the log in {log} is damaged. ");
+        await RequireAsync(Data, $"--data-dir \"{Data}\": entry {Last} of the log in {log} is corrupt. ");
 
         File.Delete(At("dotnext", "members"));
-        await RequireAsync(Data, $"--data-dir \"{Data}\": {At("dotnext")} is missing or damaged. ");
+        await RequireAsync(Data, $"--data-dir \"{Data}\": {At("dotnext")} is missing or corrupt. ");
         await RequireAsync(At("server"), $"--data-dir \"{At("server")}\": must be the whole data directory, {Data}");
 
         using FileDisk running = new(At("server"), _ => { });

@@ -27,7 +27,7 @@ public sealed class StorageRecoverTests : IDisposable
         (string text, _) = await RecoverAsync(0, "server-1\n", "a=10.0.0.1:1");
 
         Assert.Contains(
-            $"The folder {_data} belongs to server server-1 at 10.0.0.1:1.\n", text, StringComparison.Ordinal);
+            $"The directory {_data} belongs to server server-1 at 10.0.0.1:1.\n", text, StringComparison.Ordinal);
         Assert.Contains("will replace the membership of entry 5:\n", text, StringComparison.Ordinal);
         Assert.Contains("server-1  10.0.0.1:1  a     voter      voter, this server\n", text, StringComparison.Ordinal);
         Assert.Contains("server-3  10.0.0.3:1        non-voter  removed\n", text, StringComparison.Ordinal);

@@ -112,7 +112,7 @@ public sealed class StorageVerifyTests : IDisposable
         Assert.Equal(
             "error: --data-dir \"empty\": is empty: it contains no log", await FailAsync("--data-dir", "empty"));
         Assert.Equal(
-            $"error: --data-dir \".\": must be the folder of one server, such as {Path.Combine(".", "s1")}",
+            $"error: --data-dir \".\": must be the directory of one server, such as {Path.Combine(".", "s1")}",
             await FailAsync("--data-dir", "."));
         Directory.CreateDirectory(Path.Combine(empty, "music"));
         Assert.Equal(

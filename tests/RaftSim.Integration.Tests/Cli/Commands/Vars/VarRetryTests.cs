@@ -5,7 +5,7 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>Tests the <c>var</c> commands against the replies of a cluster that is changing its leader.</summary>
 public sealed class VarRetryTests
 {
-    private const string Unknown = "500 outcome unknown: the leader did not answer in time";
+    private const string Unknown = "500 outcome unknown: the leader did not respond in time";
     private const string Stored = """{"Path":"a","ModifyIndex":9,"Items":{"k":"v"}}""";
     private const string Missing = "404 variable not found";
 

@@ -137,7 +137,7 @@ public sealed class ClusterReadingTests
     {
         UsageException refusal = await Assert.ThrowsAsync<UsageException>((FakeNomad.With() with { Leader = null }).ReadAsync);
 
-        Assert.Contains("no leader answers, although 3 of 3 voters look alive", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("no leader responds, although 3 of 3 voters look alive", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -68,7 +68,7 @@ public sealed class WhatIfCheckUpTests : IDisposable
         await _shell.WriteAsync("product nomad;zone <b> s0 s1;zone c s2;autopilot CleanupDeadServers=false");
         (string text, string error) = await InProcess.EndAsync(
             1, _shell.Folder, null, WhatIfShell.Split("what-if q.txt --check-up --duration 15s --seed 1 --html p.html"));
-        Assert.Matches(@"\n  Zone <b> is lost +failed +lost in 1 of 1 runs +for good\n  Zone c is lost +passed ", text);
+        Assert.Matches(@"\n  Zone <b> is lost +failed +lost in 1 of 1 runs +permanently\n  Zone c is lost +passed ", text);
         Assert.Contains("is lost\n  Run 2 more servers, 5 in all, in 3 zones.", text, StringComparison.Ordinal);
         Assert.Contains("\nAdvice: Replace all servers\n", text, StringComparison.Ordinal);
         Assert.Contains("\n  Set CleanupDeadServers to true.", text, StringComparison.Ordinal);
@@ -105,7 +105,7 @@ public sealed class WhatIfCheckUpTests : IDisposable
         Assert.StartsWith("Found\n  ", text, StringComparison.Ordinal);
         Assert.Equal(TableOf(text), TableOf(await _shell.RunAsync("what-if q.txt --check-up --seed 1 --no-advice")));
 
-        static string TableOf(string text) => text.Split("The cluster passes")[1].Split("The story of each row")[0];
+        static string TableOf(string text) => text.Split("The cluster passes")[1].Split("The report for each row")[0];
     }
 
     private static string ResultsOf(JsonNode checkUp) =>

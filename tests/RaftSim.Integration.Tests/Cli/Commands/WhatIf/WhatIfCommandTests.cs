@@ -142,7 +142,7 @@ public sealed class WhatIfCommandTests : IDisposable
     [InlineData("--rolling reboot --server-stabilization-time 2000000h", "--rolling reboot: for ")]
     [InlineData("--servers 400 --stop 400 --one-at-a-time --spacing 8760h", "--spacing 8760h: for ")]
     [InlineData("--one-at-a-time", "--one-at-a-time: needs the time between two servers, such as --spacing 1m")]
-    [InlineData("--check-up --kill 1", "--check-up: asks its own questions, so it cannot be used with --kill")]
+    [InlineData("--check-up --kill 1", "--check-up: runs its own scenarios, so it cannot be used with --kill")]
     [InlineData("lose-a-zone --check-up", "--check-up: lose-a-zone must describe only a cluster")]
     [InlineData("--html no/such/folder/p.html", "--html no/such/folder/p.html: ")]
     [InlineData("--from 127.0.0.1", "--from \"127.0.0.1\": must be a URL such as http://127.0.0.1:4646")]

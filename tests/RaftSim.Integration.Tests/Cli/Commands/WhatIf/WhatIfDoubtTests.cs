@@ -39,7 +39,7 @@ public sealed class WhatIfDoubtTests : IDisposable
     }
 
     [Theory]
-    [InlineData("n2", "alive", "n1 does not answer")]
+    [InlineData("n2", "alive", "n1 does not respond")]
     [InlineData("n2", "leaving", "n1 is leaving")]
     [InlineData("n1", "leaving", "n1 is leaving")]
     [Extended]

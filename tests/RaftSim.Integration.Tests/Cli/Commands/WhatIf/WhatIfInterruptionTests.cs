@@ -14,7 +14,7 @@ public sealed class WhatIfInterruptionTests
     {
         string text = await InterruptAsync("^[1-9].* runs", "what-if --kill 2 --duration 15s --seeds 1..100000");
         Assert.Matches(
-            @"(?s)\nPartial answer: interrupted after (?<runs>[1-9]\d*) of 100000 runs\.\nLost\."
+            @"(?s)\nPartial result: interrupted after (?<runs>[1-9]\d*) of 100000 runs\.\nLost\."
                 + @".* are killed.*\nerror: interrupted after \k<runs> of 100000 runs\n$",
             text);
         Assert.DoesNotContain("Advice", text, StringComparison.Ordinal);
