@@ -20,7 +20,7 @@ public class AutopilotBenchmarks
     public int Servers { get; set; }
 
     [GlobalSetup]
-    public void Make()
+    public void Setup()
     {
         string[] ids = [.. Enumerable.Range(0, Servers).Select(i => i.ToString("D4", CultureInfo.InvariantCulture))];
         WallTime now = new(1_700_000_000_000_000_000);
@@ -31,7 +31,7 @@ public class AutopilotBenchmarks
             Config = AutopilotConfig.Default with { EnableRedundancyZones = true },
             RaftServers = [.. ids.Select((id, i) => new RaftServer(
                 new(id), new($"{id}:1"), i % 2 == 0 ? RaftSuffrage.Voter : RaftSuffrage.NonVoter))],
-            KnownServers = [.. ids.Select(Known)],
+            KnownServers = [.. ids.Select(KnownServer)],
             Leader = new(ids[0]),
             IsLeader = true,
             LastIndex = new(100),
@@ -70,7 +70,7 @@ public class AutopilotBenchmarks
     [Benchmark(Description = "autopilot: explain")]
     public int Explain() => _driver.Explain(_inputs, default).Servers.Count;
 
-    private static AutopilotServer Known(string id, int number) => new()
+    private static AutopilotServer KnownServer(string id, int number) => new()
     {
         Id = new(id),
         Name = id,

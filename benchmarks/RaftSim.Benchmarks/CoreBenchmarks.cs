@@ -78,10 +78,10 @@ public class CoreBenchmarks
     }
 
     // Closed loop: whenever a command is committed, the next one is proposed, in a separate batch.
-    private void RunWindow(Func<CoreGroup, bool> goesOn)
+    private void RunWindow(Func<CoreGroup, bool> shouldContinue)
     {
         int proposed = 0;
-        while (goesOn(_group))
+        while (shouldContinue(_group))
         {
             for (; proposed - _group.Committed < InFlight; proposed++)
             {

@@ -110,9 +110,9 @@ internal sealed class CoreGroup
     }
 
     /// <summary>Throws if the group did not do what the benchmark measures, because the result would be wrong.</summary>
-    public static void Require(bool holds)
+    public static void Require(bool condition)
     {
-        if (!holds)
+        if (!condition)
         {
             throw new InvalidOperationException("the group did not do what is measured");
         }
@@ -134,9 +134,9 @@ internal sealed class CoreGroup
         return Leader >= 0;
     }
 
-    private void Pump(int number)
+    private void Pump(int index)
     {
-        RaftNode node = _nodes[number];
+        RaftNode node = _nodes[index];
         while (node.TryTakeReady(out Ready ready))
         {
             foreach (ref readonly RaftMessage message in ready.Messages)
@@ -148,7 +148,7 @@ internal sealed class CoreGroup
             foreach (ReadOnlyMemory<LogEntry> slice in ready.Committed)
             {
                 applied = slice.Span[^1].Index;
-                Committed += number == Leader ? slice.Length : 0;
+                Committed += index == Leader ? slice.Length : 0;
             }
 
             ulong written = ready.Write?.Sequence ?? 0;

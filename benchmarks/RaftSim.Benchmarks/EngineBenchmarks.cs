@@ -14,11 +14,11 @@ namespace RaftSim.Benchmarks;
 [InvocationCount(1, 1)]
 public class EngineBenchmarks : IAsyncDisposable
 {
-    private const int CommitsEach = 40;
+    private const int CommitsPerClient = 40;
     private const int CommandBytes = 64;
 
     private readonly byte[] _command = new byte[CommandBytes];
-    private DirectoryInfo _folder = null!;
+    private DirectoryInfo _directory = null!;
     private LocalCluster _cluster = null!;
     private LocalServer _leader = null!;
 
@@ -28,10 +28,10 @@ public class EngineBenchmarks : IAsyncDisposable
     [GlobalSetup]
     public async Task StartAsync()
     {
-        _folder = Directory.CreateTempSubdirectory("raftsim-engines-");
+        _directory = Directory.CreateTempSubdirectory("raftsim-engines-");
         _cluster = new LocalCluster(new LocalClusterOptions
         {
-            DataFolder = _folder.FullName,
+            DataFolder = _directory.FullName,
             Configure = options => options.Engine = Engine == "dotnext" ? new DotNextEngine() : null,
         });
         await _cluster.StartAsync();
@@ -42,20 +42,20 @@ public class EngineBenchmarks : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _cluster.DisposeAsync();
-        _folder.Delete(recursive: true);
+        _directory.Delete(recursive: true);
         GC.SuppressFinalize(this);
     }
 
     [IterationSetup(Target = nameof(FailOver))]
     public void Repair() => RepairAsync().GetAwaiter().GetResult();
 
-    [Benchmark(Description = "commit, 1 client", OperationsPerInvoke = CommitsEach)]
+    [Benchmark(Description = "commit, 1 client", OperationsPerInvoke = CommitsPerClient)]
     public Task Commit1() => CommitAsync(1);
 
-    [Benchmark(Description = "commit, 16 clients", OperationsPerInvoke = 16 * CommitsEach)]
+    [Benchmark(Description = "commit, 16 clients", OperationsPerInvoke = 16 * CommitsPerClient)]
     public Task Commit16() => CommitAsync(16);
 
-    [Benchmark(Description = "commit, 64 clients", OperationsPerInvoke = 64 * CommitsEach)]
+    [Benchmark(Description = "commit, 64 clients", OperationsPerInvoke = 64 * CommitsPerClient)]
     public Task Commit64() => CommitAsync(64);
 
     [Benchmark(Description = "leader killed, another one commits")]
@@ -65,9 +65,9 @@ public class EngineBenchmarks : IAsyncDisposable
         await FindLeaderAsync();
     }
 
-    private Task CommitAsync(int callers) => Task.WhenAll(Enumerable.Range(0, callers).Select(async _ =>
+    private Task CommitAsync(int clients) => Task.WhenAll(Enumerable.Range(0, clients).Select(async _ =>
     {
-        for (int i = 0; i < CommitsEach; i++)
+        for (int i = 0; i < CommitsPerClient; i++)
         {
             await ProposeAsync(_leader);
         }
@@ -95,17 +95,17 @@ public class EngineBenchmarks : IAsyncDisposable
         }
 
         // Waits until all servers have committed as much as the leader, so that any of them can become the next one.
-        TaskCompletionSource whole = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        using IDisposable subscription = _cluster.Subscribe((_, _) => Look());
-        await using Timer timer = new(_ => Look(), null, TimeSpan.Zero, TimeSpan.FromMilliseconds(50));
-        await whole.Task;
+        TaskCompletionSource caughtUp = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        using IDisposable subscription = _cluster.Subscribe((_, _) => Poll());
+        await using Timer timer = new(_ => Poll(), null, TimeSpan.Zero, TimeSpan.FromMilliseconds(50));
+        await caughtUp.Task;
 
-        void Look()
+        void Poll()
         {
             if (_cluster.Leader is { } leader && _cluster.Servers.All(server => server.Status.Commit == leader.Status.Commit))
             {
                 _leader = leader;
-                whole.TrySetResult();
+                caughtUp.TrySetResult();
             }
         }
     }

@@ -25,8 +25,8 @@ internal sealed class PerSecondColumn : IColumn
     public string Legend => "Median throughput in operations per second; docs/BENCHMARKS.md defines an operation";
 
     public string GetValue(Summary summary, BenchmarkCase benchmarkCase) =>
-        summary[benchmarkCase]?.ResultStatistics is { Median: > 0 } figures
-            ? (1e9 / figures.Median).ToString("N0", CultureInfo.InvariantCulture) : "-";
+        summary[benchmarkCase]?.ResultStatistics is { Median: > 0 } statistics
+            ? (1e9 / statistics.Median).ToString("N0", CultureInfo.InvariantCulture) : "-";
 
     public string GetValue(Summary summary, BenchmarkCase benchmarkCase, SummaryStyle style) =>
         GetValue(summary, benchmarkCase);

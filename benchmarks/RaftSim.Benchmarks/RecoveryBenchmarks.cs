@@ -14,7 +14,7 @@ public class RecoveryBenchmarks
     private const int Megabytes = 256;
 
     private StoredLog _log = null!;
-    private DirectoryInfo? _folder;
+    private DirectoryInfo? _directory;
 
     [Params(100, 4096)]
     public int EntryBytes { get; set; }
@@ -24,27 +24,27 @@ public class RecoveryBenchmarks
     public int EntriesPerBatch { get; set; }
 
     [GlobalSetup(Target = nameof(RecoverMemory))]
-    public void Make() => _log = StoredLog.Make(Megabytes * 1_000_000L, EntryBytes, EntriesPerBatch);
+    public void CreateLog() => _log = StoredLog.Create(Megabytes * 1_000_000L, EntryBytes, EntriesPerBatch);
 
     [GlobalSetup(Target = nameof(RecoverFiles))]
-    public void MakeFiles()
+    public void CreateFiles()
     {
-        Make();
-        _folder = Directory.CreateTempSubdirectory("raftsim-recovery-");
-        _log.CopyTo(_folder.FullName);
+        CreateLog();
+        _directory = Directory.CreateTempSubdirectory("raftsim-recovery-");
+        _log.CopyTo(_directory.FullName);
     }
 
     [GlobalCleanup]
-    public void Clean()
+    public void Cleanup()
     {
         _log = null!;
-        _folder?.Delete(recursive: true);
-        _folder = null;
+        _directory?.Delete(recursive: true);
+        _directory = null;
     }
 
     [Benchmark(Description = "MB of log recovered, memory", OperationsPerInvoke = Megabytes)]
     public int RecoverMemory() => _log.Recover();
 
     [Benchmark(Description = "MB of log recovered, files", OperationsPerInvoke = Megabytes)]
-    public int RecoverFiles() => _log.RecoverFrom(_folder!.FullName);
+    public int RecoverFiles() => _log.RecoverFrom(_directory!.FullName);
 }

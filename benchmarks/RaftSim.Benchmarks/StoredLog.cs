@@ -16,7 +16,7 @@ internal sealed class StoredLog : IDisk
     public long Bytes { get; private set; }
 
     /// <summary>Creates a log with at least this many bytes.</summary>
-    public static StoredLog Make(long bytes, int entryBytes, int entriesPerBatch)
+    public static StoredLog Create(long bytes, int entryBytes, int entriesPerBatch)
     {
         StoredLog stored = new();
         WriteAheadLog log = Open(stored);
@@ -62,29 +62,29 @@ internal sealed class StoredLog : IDisk
     }
 
     /// <summary>Recovers the log from the files that <see cref="CopyTo"/> has written.</summary>
-    public int RecoverFrom(string folder)
+    public int RecoverFrom(string directory)
     {
         using BlockingCollection<DiskCompletion> completions = [];
-        using FileDisk disk = new(folder, completions.Add);
+        using FileDisk disk = new(directory, completions.Add);
         WriteAheadLog log = Open(disk);
-        WriteAheadLogEvent happened;
-        while (!log.TryTakeEvent(out happened))
+        WriteAheadLogEvent logEvent;
+        while (!log.TryTakeEvent(out logEvent))
         {
             log.Complete(completions.Take());
         }
 
-        CoreGroup.Require(happened.Kind == WriteAheadLogEventKind.Opened);
+        CoreGroup.Require(logEvent.Kind == WriteAheadLogEventKind.Opened);
         return Check(log);
     }
 
     /// <summary>Writes the files of the log to a directory.</summary>
-    public void CopyTo(string folder)
+    public void CopyTo(string directory)
     {
-        foreach (FileId file in Ask(new DiskOp(1, DiskOpKind.List)).Files.ToArray())
+        foreach (FileId file in Execute(new DiskOp(1, DiskOpKind.List)).Files.ToArray())
         {
-            byte[] bytes = new byte[Ask(new DiskOp(2, DiskOpKind.Size, file)).Length];
-            Ask(new DiskOp(3, DiskOpKind.Read, file, Buffer: bytes));
-            File.WriteAllBytes(Path.Combine(folder, file.Name), bytes);
+            byte[] bytes = new byte[Execute(new DiskOp(2, DiskOpKind.Size, file)).Length];
+            Execute(new DiskOp(3, DiskOpKind.Read, file, Buffer: bytes));
+            File.WriteAllBytes(Path.Combine(directory, file.Name), bytes);
         }
     }
 
@@ -99,7 +99,7 @@ internal sealed class StoredLog : IDisk
         return log;
     }
 
-    private DiskCompletion Ask(in DiskOp op)
+    private DiskCompletion Execute(in DiskOp op)
     {
         _disk.Submit(op);
         CoreGroup.Require(_disk.TryTakeCompletion(out DiskCompletion completion) && completion.Status == DiskStatus.Ok);
@@ -113,9 +113,9 @@ internal sealed class StoredLog : IDisk
             log.Complete(completion);
         }
 
-        while (log.TryTakeEvent(out WriteAheadLogEvent happened))
+        while (log.TryTakeEvent(out WriteAheadLogEvent logEvent))
         {
-            CoreGroup.Require(happened.Kind != WriteAheadLogEventKind.Failed);
+            CoreGroup.Require(logEvent.Kind != WriteAheadLogEventKind.Failed);
         }
     }
 

@@ -13,7 +13,7 @@ namespace RaftSim.Benchmarks;
 /// <summary>Three web applications in this process, each with a Raft server and a data directory.</summary>
 internal sealed class WebCluster : IAsyncDisposable
 {
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("raftsim-transports-");
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("raftsim-transports-");
     private readonly List<WebApplication> _apps = [];
 
     public ServerHost Leader { get; private set; } = null!;
@@ -42,7 +42,7 @@ internal sealed class WebCluster : IAsyncDisposable
     {
         await Task.WhenAll(_apps.Select(static app => app.StopAsync()));
         await Task.WhenAll(_apps.Select(static app => app.DisposeAsync().AsTask()));
-        _folder.Delete(recursive: true);
+        _directory.Delete(recursive: true);
     }
 
     private static IPEndPoint[] FreeAddresses(int count)
@@ -61,7 +61,7 @@ internal sealed class WebCluster : IAsyncDisposable
             .ConfigureKestrel(kestrel => kestrel.Listen(usesWebSockets ? addresses[server] : new(IPAddress.Loopback, 0)));
         builder.Services.AddRoutingCore().AddRaftServer(options =>
         {
-            (options.Name, options.DataFolder) = ($"s{server}", Path.Combine(_folder.FullName, $"s{server}"));
+            (options.Name, options.DataFolder) = ($"s{server}", Path.Combine(_directory.FullName, $"s{server}"));
             options.Engine = engine == "dotnext" ? new DotNextEngine() : null;
             for (int peer = 0; peer < addresses.Length; peer++)
             {

@@ -11,7 +11,7 @@ namespace RaftSim.Benchmarks;
 /// </summary>
 public class WireBenchmarks
 {
-    private const int Repeats = 1024;
+    private const int Iterations = 1024;
     private const int PayloadBytes = 180;
 
     private readonly ArrayBufferWriter<byte> _output = new(1024);
@@ -20,7 +20,7 @@ public class WireBenchmarks
     private byte[] _bytes = [];
 
     [GlobalSetup]
-    public void Make()
+    public void Setup()
     {
         ServerId leader = new("1e0f2a64-5d1c-4c8f-9f4e-0a2b3c4d5e6f");
         ServerId follower = new("2f1e3b75-6e2d-4d90-a05f-1b3c4d5e6f70");
@@ -45,10 +45,10 @@ public class WireBenchmarks
         }
     }
 
-    [Benchmark(Description = "append of 350 bytes: encode", OperationsPerInvoke = Repeats)]
+    [Benchmark(Description = "append of 350 bytes: encode", OperationsPerInvoke = Iterations)]
     public int Encode()
     {
-        for (int i = 0; i < Repeats; i++)
+        for (int i = 0; i < Iterations; i++)
         {
             _output.ResetWrittenCount();
             WireCodec.Encode(_append, _output);
@@ -57,29 +57,29 @@ public class WireBenchmarks
         return _output.WrittenCount;
     }
 
-    [Benchmark(Description = "append of 350 bytes: decode", OperationsPerInvoke = Repeats)]
+    [Benchmark(Description = "append of 350 bytes: decode", OperationsPerInvoke = Iterations)]
     public bool Decode()
     {
-        bool isRead = true;
-        for (int i = 0; i < Repeats; i++)
+        bool isDecoded = true;
+        for (int i = 0; i < Iterations; i++)
         {
-            isRead &= _decoder.TryDecode(_bytes, out Envelope _, out string _);
+            isDecoded &= _decoder.TryDecode(_bytes, out Envelope _, out string _);
         }
 
-        return isRead;
+        return isDecoded;
     }
 
-    [Benchmark(Description = "append of 350 bytes: both", OperationsPerInvoke = Repeats)]
+    [Benchmark(Description = "append of 350 bytes: both", OperationsPerInvoke = Iterations)]
     public bool EncodeAndDecode()
     {
-        bool isRead = true;
-        for (int i = 0; i < Repeats; i++)
+        bool isDecoded = true;
+        for (int i = 0; i < Iterations; i++)
         {
             _output.ResetWrittenCount();
             WireCodec.Encode(_append, _output);
-            isRead &= _decoder.TryDecode(_output.WrittenMemory, out Envelope _, out string _);
+            isDecoded &= _decoder.TryDecode(_output.WrittenMemory, out Envelope _, out string _);
         }
 
-        return isRead;
+        return isDecoded;
     }
 }

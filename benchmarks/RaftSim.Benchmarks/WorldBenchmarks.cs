@@ -17,7 +17,7 @@ public class WorldBenchmarks
 
     // Starts after the first election and the promotion of the servers, because a world is in that state most of the time.
     [IterationSetup]
-    public void Settle()
+    public void Stabilize()
     {
         _world = new SimWorld(seed: 42, servers: 5);
         _world.RunFor(Duration.Seconds(30));

@@ -36,8 +36,9 @@ internal sealed class CoreSource
         _projects = hasTests ? [.. TestCases.Projects.Select(name => $"tests/{name}")] : ["src/RaftSim.Simulation"];
         Array.ForEach(_projects, one => Tool.Run(Root, "dotnet", "build", one, "-p:Lint=false", "-nologo", "-v", "quiet"));
         string core = Path.Combine(Root, "src/RaftSim.Core");
-        IEnumerable<string> written = FilesOf(core).Where(file => Path.GetRelativePath(core, file).Split('/', '\\')[0] != "obj");
-        IEnumerable<SyntaxTree> trees = written.Concat(FilesOf(Path.Combine(core, "obj/Debug"))).Select(file =>
+        IEnumerable<string> sourceFiles =
+            FilesOf(core).Where(file => Path.GetRelativePath(core, file).Split('/', '\\')[0] != "obj");
+        IEnumerable<SyntaxTree> trees = sourceFiles.Concat(FilesOf(Path.Combine(core, "obj/Debug"))).Select(file =>
             CSharpSyntaxTree.ParseText(File.ReadAllText(file), path: Path.GetRelativePath(Root, file).Replace('\\', '/')));
         IEnumerable<string> libraries = Directory.GetFiles(RuntimeEnvironment.GetRuntimeDirectory(), "System*.dll")
             .Where(file => !file.Contains(".Native.", StringComparison.Ordinal))
@@ -67,15 +68,15 @@ internal sealed class CoreSource
     /// <summary>
     /// Copies this program and the checkout's build output to a directory, and compiles Core into it with one switch per bug.
     /// </summary>
-    public void Build(IReadOnlyList<Bug> bugs, string folder)
+    public void Build(IReadOnlyList<Bug> bugs, string directory)
     {
-        Copy(AppContext.BaseDirectory, folder);
-        Array.ForEach(_projects, project => Copy(Path.Combine(Root, project, "bin/Debug/net10.0"), folder));
+        Copy(AppContext.BaseDirectory, directory);
+        Array.ForEach(_projects, project => Copy(Path.Combine(Root, project, "bin/Debug/net10.0"), directory));
         CSharpCompilation compilation = bugs
             .SelectMany((bug, number) => bug.Edits.Select(edit => (Edit: edit, Bug: number)))
             .GroupBy(each => each.Edit.Node.SyntaxTree)
             .Aggregate(_clean, (changed, edits) => changed.ReplaceSyntaxTree(edits.Key, Rewrite(edits.Key, edits)));
-        using FileStream library = File.Create(Path.Combine(folder, "RaftSim.Core.dll"));
+        using FileStream library = File.Create(Path.Combine(directory, "RaftSim.Core.dll"));
         EmitResult result = compilation.Emit(library);
         if (!result.Success)
         {
@@ -94,8 +95,8 @@ internal sealed class CoreSource
         }
     }
 
-    private static IEnumerable<string> FilesOf(string folder) =>
-        Directory.GetFiles(folder, "*.cs", SearchOption.AllDirectories).Order(StringComparer.Ordinal);
+    private static IEnumerable<string> FilesOf(string directory) =>
+        Directory.GetFiles(directory, "*.cs", SearchOption.AllDirectories).Order(StringComparer.Ordinal);
 
     private static bool IsError(Diagnostic diagnostic) => diagnostic.Severity == DiagnosticSeverity.Error;
 

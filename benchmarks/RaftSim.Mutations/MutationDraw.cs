@@ -11,7 +11,7 @@ namespace RaftSim.Mutations;
 /// <summary>Draws mechanical mutations of Raft, storage, the server and autopilot: a third of each kind.</summary>
 internal static class MutationDraw
 {
-    private static readonly string[] _folders = ["Raft", "Storage", "Server", "Autopilot"];
+    private static readonly string[] _directories = ["Raft", "Storage", "Server", "Autopilot"];
 
     private static readonly (string Name, Func<SyntaxNode, Edit?> Mutate)[] _kinds =
         [("negated", Negate), ("bound moved", MoveBound), ("dropped", Drop)];
@@ -22,7 +22,7 @@ internal static class MutationDraw
     /// </summary>
     public static List<Bug> Of(CoreSource source, int seed, int count, string[] files)
     {
-        SyntaxNode[] nodes = [.. NodesOf(source).Where(IsInBody).Where(IsWanted)];
+        SyntaxNode[] nodes = [.. NodesOf(source).Where(IsInBody).Where(IsSelected)];
         List<Bug> drawn = [];
         for (int kind = 0; kind < _kinds.Length; kind++)
         {
@@ -40,7 +40,7 @@ internal static class MutationDraw
 
         return drawn;
 
-        bool IsWanted(SyntaxNode node) =>
+        bool IsSelected(SyntaxNode node) =>
             files is [] || Array.Exists(files, part => node.SyntaxTree.FilePath.Contains(part, StringComparison.Ordinal));
     }
 
@@ -51,18 +51,19 @@ internal static class MutationDraw
     private static IEnumerable<Bug> All(SyntaxNode[] nodes, string kind, Func<SyntaxNode, Edit?> mutate) => nodes
         .Select(mutate).OfType<Edit>()
         .GroupBy(edit => $"{edit.Node.SyntaxTree.FilePath} {kind} {TextOf(edit.Node)}", StringComparer.Ordinal)
-        .SelectMany(alike => alike.Select((edit, number) => new Bug(
-            Hash(Invariant($"{alike.Key} {number}"))[..8],
-            $"{PlaceOf(edit.Node)} {kind}: {TextOf(edit.Node)}",
+        .SelectMany(duplicates => duplicates.Select((edit, number) => new Bug(
+            Hash(Invariant($"{duplicates.Key} {number}"))[..8],
+            $"{LocationOf(edit.Node)} {kind}: {TextOf(edit.Node)}",
             [edit])));
 
     // An initializer of a static field runs once, before any switch is set.
     private static bool IsInBody(SyntaxNode node) =>
-        node.Ancestors().Any(above => above is BlockSyntax or ArrowExpressionClauseSyntax);
+        node.Ancestors().Any(ancestor => ancestor is BlockSyntax or ArrowExpressionClauseSyntax);
 
     // Typed state machines are adapters for a user's code, which default worlds do not have.
     private static bool IsInScope(SyntaxTree file) =>
-        file.FilePath.Split('/') is ["src", "RaftSim.Core", string folder, not "Typed", ..] && _folders.Contains(folder);
+        file.FilePath.Split('/') is ["src", "RaftSim.Core", string directory, not "Typed", ..]
+            && _directories.Contains(directory);
 
     // Assertions, argument and settings validation, and message strings do not affect the behaviour of a correct program.
     private static bool IsInScope(SyntaxNode node) => node switch
@@ -103,13 +104,13 @@ internal static class MutationDraw
             SyntaxKind.GreaterThanOrEqualExpression => SyntaxKind.GreaterThanExpression,
             _ => null,
         };
-        bool isStep = node.Kind() is SyntaxKind.AddExpression or SyntaxKind.SubtractExpression
+        bool isOffByOne = node.Kind() is SyntaxKind.AddExpression or SyntaxKind.SubtractExpression
             && TextOf(((BinaryExpressionSyntax)node).Right) is "1";
-        return moved is null && !isStep ? null : new Edit(node, (current, isOn) =>
+        return moved is null && !isOffByOne ? null : new Edit(node, (current, isOn) =>
         {
-            BinaryExpressionSyntax clean = (BinaryExpressionSyntax)current;
-            ExpressionSyntax wrong = moved is { } kind ? BinaryExpression(kind, clean.Left, clean.Right) : clean.Left;
-            return ParenthesizedExpression(ConditionalExpression(isOn, wrong, clean));
+            BinaryExpressionSyntax original = (BinaryExpressionSyntax)current;
+            ExpressionSyntax mutated = moved is { } kind ? BinaryExpression(kind, original.Left, original.Right) : original.Left;
+            return ParenthesizedExpression(ConditionalExpression(isOn, mutated, original));
         });
     }
 
@@ -123,10 +124,10 @@ internal static class MutationDraw
     private static bool IsLogical(SyntaxNode? node) =>
         node.IsKind(SyntaxKind.LogicalAndExpression) || node.IsKind(SyntaxKind.LogicalOrExpression);
 
-    private static string PlaceOf(SyntaxNode node)
+    private static string LocationOf(SyntaxNode node)
     {
-        FileLinePositionSpan place = node.GetLocation().GetLineSpan();
-        return Invariant($"{place.Path["src/RaftSim.Core/".Length..]}:{place.StartLinePosition.Line + 1}");
+        FileLinePositionSpan span = node.GetLocation().GetLineSpan();
+        return Invariant($"{span.Path["src/RaftSim.Core/".Length..]}:{span.StartLinePosition.Line + 1}");
     }
 
     private static string TextOf(SyntaxNode node) =>

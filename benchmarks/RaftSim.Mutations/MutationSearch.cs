@@ -1,19 +1,19 @@
 namespace RaftSim.Mutations;
 
 /// <summary>The search state of one mutation.</summary>
-internal sealed class Suspect(int number, Bug bug)
+internal sealed class Mutant(int number, Bug bug)
 {
     public int Number => number;
 
     public Bug Bug => bug;
 
     /// <summary>The number of seeds that have executed the mutated code.</summary>
-    public int Reached { get; set; }
+    public int SeedsReached { get; set; }
 
     /// <summary>Whether it has changed a run in which it was the only bug.</summary>
     public bool HasChangedRun { get; set; }
 
-    public (Trial Trial, string Checker)? Found { get; set; }
+    public (Trial Trial, string Checker)? Detection { get; set; }
 }
 
 /// <summary>
@@ -21,25 +21,25 @@ internal sealed class Suspect(int number, Bug bug)
 /// run, since most of them change little. A detection counts only if the mutant fails in isolation, so batching can cause false
 /// negatives but no false positives.
 /// </summary>
-internal sealed class MutationSearch(Simulator simulator, IReadOnlyList<Bug> bugs, int together)
+internal sealed class MutationSearch(Simulator simulator, IReadOnlyList<Bug> bugs, int batchSize)
 {
-    private const int SeedsAlone = 6;
+    private const int IsolatedSeeds = 6;
 
-    public IReadOnlyList<Suspect> Suspects { get; } = [.. bugs.Select((bug, number) => new Suspect(number, bug))];
+    public IReadOnlyList<Mutant> Mutants { get; } = [.. bugs.Select((bug, number) => new Mutant(number, bug))];
 
     public void Try(ulong seed)
     {
-        Outcome clean = simulator.Clean(seed);
-        Suspect[] live = [.. clean.Reached.Select(number => Suspects[number]).Where(suspect => suspect.Found is null)];
-        Array.ForEach(live, suspect => suspect.Reached++);
+        Outcome baseline = simulator.Baseline(seed);
+        Mutant[] live = [.. baseline.Reached.Select(number => Mutants[number]).Where(mutant => mutant.Detection is null)];
+        Array.ForEach(live, mutant => mutant.SeedsReached++);
 
         // Shuffles the batches for each seed, so that no mutant always masks another.
-        live = [.. live.OrderBy(suspect => Prng.Hash(seed, (ulong)suspect.Number))];
-        IEnumerable<Suspect[]> groups = live.Where(suspect => suspect.Reached <= SeedsAlone).Chunk(1)
-            .Concat(live.Where(suspect => suspect.Reached > SeedsAlone).Chunk(together));
-        foreach (Suspect[] group in groups)
+        live = [.. live.OrderBy(mutant => Prng.Hash(seed, (ulong)mutant.Number))];
+        IEnumerable<Mutant[]> groups = live.Where(mutant => mutant.SeedsReached <= IsolatedSeeds).Chunk(1)
+            .Concat(live.Where(mutant => mutant.SeedsReached > IsolatedSeeds).Chunk(batchSize));
+        foreach (Mutant[] group in groups)
         {
-            Try(new Trial(seed, []), group, clean);
+            Try(new Trial(seed, []), group, baseline);
         }
     }
 
@@ -49,29 +49,30 @@ internal sealed class MutationSearch(Simulator simulator, IReadOnlyList<Bug> bug
     public void Try(string test)
     {
         Trial trial = new(0, [], test);
-        int[] live = [.. Suspects.Where(suspect => suspect.Found is null).Select(suspect => suspect.Number)];
+        int[] live = [.. Mutants.Where(mutant => mutant.Detection is null).Select(mutant => mutant.Number)];
         if (live.Length > 0 && simulator.Run(trial with { Bugs = live }).Checker is not null
-            && simulator.Run(trial) is { Checker: null } clean && live.Intersect(clean.Reached).ToArray() is [_, ..] reached)
+            && simulator.Run(trial) is { Checker: null } baseline
+                && live.Intersect(baseline.Reached).ToArray() is [_, ..] reached)
         {
-            Try(trial, Array.ConvertAll(reached, number => Suspects[number]), clean);
+            Try(trial, Array.ConvertAll(reached, number => Mutants[number]), baseline);
         }
     }
 
-    private void Try(Trial trial, Suspect[] group, Outcome clean)
+    private void Try(Trial trial, Mutant[] group, Outcome baseline)
     {
-        Outcome outcome = simulator.Run(trial with { Bugs = [.. group.Select(suspect => suspect.Number)] }, clean);
-        if (group is [Suspect alone])
+        Outcome outcome = simulator.Run(trial with { Bugs = [.. group.Select(mutant => mutant.Number)] }, baseline);
+        if (group is [Mutant single])
         {
-            alone.HasChangedRun |= outcome.Trace != clean.Trace;
-            alone.Found = outcome.Checker is { } checker ? (trial, checker) : null;
+            single.HasChangedRun |= outcome.Trace != baseline.Trace;
+            single.Detection = outcome.Checker is { } checker ? (trial, checker) : null;
         }
         else if (outcome.Checker is not null)
         {
             // A run that hangs costs more than many that pass, so its mutations are tried one by one instead of by bisection.
-            bool isCostly = outcome.Seconds > clean.Seconds * group.Length;
-            foreach (Suspect[] part in group.Chunk(isCostly ? 1 : (group.Length + 1) / 2))
+            bool isCostly = outcome.Seconds > baseline.Seconds * group.Length;
+            foreach (Mutant[] part in group.Chunk(isCostly ? 1 : (group.Length + 1) / 2))
             {
-                Try(trial, part, clean);
+                Try(trial, part, baseline);
             }
         }
     }

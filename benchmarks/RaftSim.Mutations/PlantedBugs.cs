@@ -52,19 +52,19 @@ internal static class PlantedBugs
     // Compares the members of a file, a namespace or a type.
     private static IEnumerable<Edit> EditsOf(string name, SyntaxNode clean, SyntaxNode patched)
     {
-        foreach (SyntaxNode member in PartsOf(patched))
+        foreach (SyntaxNode member in MembersOf(patched))
         {
             SyntaxNode? before =
-                PartsOf(clean).FirstOrDefault(other => string.Equals(KeyOf(other), KeyOf(member), StringComparison.Ordinal));
+                MembersOf(clean).FirstOrDefault(other => string.Equals(KeyOf(other), KeyOf(member), StringComparison.Ordinal));
             IEnumerable<Edit> edits = before switch
             {
                 null when clean is TypeDeclarationSyntax =>
                     [new(clean, (type, _) => ((TypeDeclarationSyntax)type).AddMembers((MemberDeclarationSyntax)member))],
                 not null when AreEquivalent(before, member) => [],
-                not null when BodyOf(before) is not null && BodyOf(member) is { } wrong =>
+                not null when BodyOf(before) is not null && BodyOf(member) is { } patchedBody =>
                     [new(before, (current, isOn) =>
-                        WithBody(current, Block(IfStatement(isOn, wrong, ElseClause(BodyOf(current)!)))))],
-                not null when PartsOf(before).Any() => EditsOf(name, before, member),
+                        WithBody(current, Block(IfStatement(isOn, patchedBody, ElseClause(BodyOf(current)!)))))],
+                not null when MembersOf(before).Any() => EditsOf(name, before, member),
                 _ => throw new InvalidOperationException(
                     $"{name} changes '{KeyOf(member)}': only bodies of members can have switches"),
             };
@@ -75,14 +75,14 @@ internal static class PlantedBugs
         }
     }
 
-    private static IEnumerable<SyntaxNode> PartsOf(SyntaxNode node) =>
+    private static IEnumerable<SyntaxNode> MembersOf(SyntaxNode node) =>
         node is BasePropertyDeclarationSyntax { AccessorList: { } list }
             ? list.Accessors
             : node.ChildNodes().OfType<MemberDeclarationSyntax>();
 
     private static string KeyOf(SyntaxNode member) => member switch
     {
-        BaseNamespaceDeclarationSyntax space => space.Name.ToString(),
+        BaseNamespaceDeclarationSyntax namespaceNode => namespaceNode.Name.ToString(),
         BaseTypeDeclarationSyntax type => type.Identifier.Text,
         MethodDeclarationSyntax method => $"{method.Identifier.Text}{method.ParameterList}",
         PropertyDeclarationSyntax property => property.Identifier.Text,

@@ -38,38 +38,38 @@ internal static class Program
 
     private static Command DrawCommand()
     {
-        Option<int> draw = Number("--draw", "The seed that draws the mutations", 1);
-        Option<int> count = Number("--mutations", "How many mutations are drawn", 150);
-        Option<int> seeds = Number("--seeds", "How many worlds look for each", 300);
-        Option<int> together = Number("--together", "How many survivors share a run; 1 is exact and slow", 12);
-        Option<string[]> only = Only();
-        Option<string[]> files = Texts("--files", "Draws only from files with one of these in their path");
-        Option<string[]> tests = Texts("--tests", "Runs only tests with one of these in their name");
+        Option<int> draw = NumberOption("--draw", "The seed that draws the mutations", 1);
+        Option<int> count = NumberOption("--mutations", "How many mutations are drawn", 150);
+        Option<int> seeds = NumberOption("--seeds", "How many worlds look for each", 300);
+        Option<int> together = NumberOption("--together", "How many survivors share a run; 1 is exact and slow", 12);
+        Option<string[]> only = OnlyOption();
+        Option<string[]> files = StringsOption("--files", "Draws only from files with one of these in their path");
+        Option<string[]> tests = StringsOption("--tests", "Runs only tests with one of these in their name");
         Option<bool> planted = new("--planted") { Description = "Looks for the bugs of tests/tools/Mutants instead" };
         Command command = new("draw", "Draws mechanical mutations and reports which ones default worlds or tests find.")
         {
             draw, count, seeds, together, only, files, tests, planted,
         };
-        command.SetAction(given =>
+        command.SetAction(parsed =>
         {
             CoreSource source = new(".", hasTests: true);
-            List<Bug> drawn = given.GetValue(planted)
+            List<Bug> drawn = parsed.GetValue(planted)
                 ? [.. PlantedBugs.NamesIn(".").Select(name => PlantedBugs.Read(source, name))]
-                : MutationDraw.Of(source, given.GetValue(draw), given.GetValue(count), given.GetValue(files) ?? []);
-            string[] names = Select(drawn.Select(bug => bug.Name), given.GetValue(only));
+                : MutationDraw.Of(source, parsed.GetValue(draw), parsed.GetValue(count), parsed.GetValue(files) ?? []);
+            string[] names = Select(drawn.Select(bug => bug.Name), parsed.GetValue(only));
             Bug[] bugs = [.. drawn.Where(bug => names.Contains(bug.Name))];
             using Simulator simulator = Simulator.Build(source, bugs);
-            MutationSearch search = new(simulator, bugs, given.GetValue(together));
-            for (int seed = 1, left = bugs.Length; seed <= given.GetValue(seeds) && left > 0; seed++)
+            MutationSearch search = new(simulator, bugs, parsed.GetValue(together));
+            for (int seed = 1, survivors = bugs.Length; seed <= parsed.GetValue(seeds) && survivors > 0; seed++)
             {
                 search.Try((ulong)seed);
-                left = search.Suspects.Count(suspect => suspect.Found is null);
-                Console.Error.Write(seed % 20 == 0 ? Invariant($"{left} survive {seed} seeds\n") : "");
+                survivors = search.Mutants.Count(mutant => mutant.Detection is null);
+                Console.Error.Write(seed % 20 == 0 ? Invariant($"{survivors} survive {seed} seeds\n") : "");
             }
 
-            string[] parts = given.GetValue(tests) is [_, ..] some ? some : [""];
-            simulator.Tests().Where(test => parts.Any(test.Contains)).ToList().ForEach(search.Try);
-            DrawReport.Print(source.Root, search.Suspects);
+            string[] filters = parsed.GetValue(tests) is [_, ..] matches ? matches : [""];
+            simulator.Tests().Where(test => filters.Any(test.Contains)).ToList().ForEach(search.Try);
+            DrawReport.Print(source.Root, search.Mutants);
         });
         return command;
     }
@@ -80,31 +80,32 @@ internal static class Program
         {
             Description = "Another checkout, for the second column. Only bugs that both have are measured",
         }.AcceptExistingOnly();
-        Option<int> first = Number("--first", "The first seed", 1);
-        Option<int> seeds = Number("--seeds", "How many worlds look for each bug at most", 1000);
-        Option<string[]> only = Only();
+        Option<int> first = NumberOption("--first", "The first seed", 1);
+        Option<int> seeds = NumberOption("--seeds", "How many worlds look for each bug at most", 1000);
+        Option<string[]> only = OnlyOption();
         Command command = new("planted", "Measures the CPU time that default worlds need for the planted bugs.")
         {
             against, first, seeds, only,
         };
-        command.SetAction(given =>
+        command.SetAction(parsed =>
         {
-            string[] roots = given.GetValue(against) is { } other ? [".", other.FullName] : ["."];
+            string[] roots = parsed.GetValue(against) is { } other ? [".", other.FullName] : ["."];
             string[] names = Select(
                 roots.Select(PlantedBugs.NamesIn).Aggregate((one, two) => one.Intersect(two, StringComparer.Ordinal)),
-                given.GetValue(only));
-            using Simulator own = Plant(roots[0], names);
+                parsed.GetValue(only));
+            using Simulator current = Plant(roots[0], names);
             using Simulator? second = roots.Length > 1 ? Plant(roots[1], names) : null;
-            PlantedRace.Run(second is null ? [own] : [own, second], names, (ulong)given.GetValue(first), given.GetValue(seeds));
+            PlantedBugBenchmark.Run(
+                second is null ? [current] : [current, second], names, (ulong)parsed.GetValue(first), parsed.GetValue(seeds));
         });
         return command;
     }
 
     private static Command UnreachedCommand()
     {
-        Option<int> seeds = Number("--seeds", "How many worlds are run", 300);
+        Option<int> seeds = NumberOption("--seeds", "How many worlds are run", 300);
         Command command = new("unreached", "Lists the lines that default worlds never run.") { seeds };
-        command.SetAction(given => Unreached.Print(new CoreSource("."), given.GetValue(seeds)));
+        command.SetAction(parsed => UnreachedCode.Print(new CoreSource("."), parsed.GetValue(seeds)));
         return command;
     }
 
@@ -114,25 +115,25 @@ internal static class Program
         return Simulator.Build(source, [.. names.Select(name => PlantedBugs.Read(source, name))]);
     }
 
-    private static string[] Select(IEnumerable<string> names, string[]? starts)
+    private static string[] Select(IEnumerable<string> names, string[]? prefixes)
     {
         string[] all = [.. names];
-        return starts is null or [] ? all : [.. starts.SelectMany(Matching).Distinct(StringComparer.Ordinal)];
+        return prefixes is null or [] ? all : [.. prefixes.SelectMany(Matching).Distinct(StringComparer.Ordinal)];
 
-        string[] Matching(string start) =>
-            Array.FindAll(all, name => name.StartsWith(start, StringComparison.Ordinal)) is [_, ..] some
-                ? some
-                : throw new InvalidOperationException($"--only {start}: the name of no bug starts like that");
+        string[] Matching(string prefix) =>
+            Array.FindAll(all, name => name.StartsWith(prefix, StringComparison.Ordinal)) is [_, ..] matches
+                ? matches
+                : throw new InvalidOperationException($"--only {prefix}: the name of no bug starts like that");
     }
 
-    private static Option<string[]> Only() => Texts("--only", "Only the bugs with names that start like these");
+    private static Option<string[]> OnlyOption() => StringsOption("--only", "Only the bugs with names that start like these");
 
-    private static Option<string[]> Texts(string name, string description) =>
+    private static Option<string[]> StringsOption(string name, string description) =>
         new(name) { Description = description, AllowMultipleArgumentsPerToken = true };
 
-    private static Option<int> Number(string name, string description, int usual)
+    private static Option<int> NumberOption(string name, string description, int defaultValue)
     {
-        Option<int> option = new(name) { Description = description, DefaultValueFactory = _ => usual };
+        Option<int> option = new(name) { Description = description, DefaultValueFactory = _ => defaultValue };
         option.Validators.Add(result =>
         {
             if (result.Tokens is [var token] && !(int.TryParse(token.Value, null, out int value) && value is >= 1 and <= 60_000))

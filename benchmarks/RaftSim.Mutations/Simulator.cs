@@ -9,14 +9,14 @@ namespace RaftSim.Mutations;
 internal sealed class Simulator : IDisposable
 {
     // Several times as long as the slowest bug-free world takes in a new process.
-    private static readonly TimeSpan _hangsAfter = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan _hangTimeout = TimeSpan.FromSeconds(30);
 
-    private readonly DirectoryInfo _folder;
-    private readonly Dictionary<ulong, Outcome> _clean = [];
+    private readonly DirectoryInfo _directory;
+    private readonly Dictionary<ulong, Outcome> _baselines = [];
     private Process? _worker;
 
     // Some tests look for files of the checkout above their own directory.
-    private Simulator(string root) => _folder = Directory.CreateDirectory(
+    private Simulator(string root) => _directory = Directory.CreateDirectory(
         Path.Combine(root, "src/RaftSim.Simulation/bin", $"bugs-{Path.GetRandomFileName()}"));
 
     public static Simulator Build(CoreSource source, IReadOnlyList<Bug> bugs)
@@ -24,7 +24,7 @@ internal sealed class Simulator : IDisposable
         Simulator simulator = new(source.Root);
         try
         {
-            source.Build(bugs, simulator._folder.FullName);
+            source.Build(bugs, simulator._directory.FullName);
             return simulator;
         }
         catch
@@ -37,9 +37,9 @@ internal sealed class Simulator : IDisposable
     /// <summary>
     /// Returns the outcome of a seed without bugs. Throws if it fails, because no detection would then be valid.
     /// </summary>
-    public Outcome Clean(ulong seed)
+    public Outcome Baseline(ulong seed)
     {
-        Outcome outcome = _clean[seed] = _clean.GetValueOrDefault(seed) ?? Run(seed);
+        Outcome outcome = _baselines[seed] = _baselines.GetValueOrDefault(seed) ?? Run(seed);
         return outcome.Checker is null
             ? outcome
             : throw new InvalidOperationException(
@@ -48,45 +48,45 @@ internal sealed class Simulator : IDisposable
 
     /// <summary>Returns the names of the tests, if the source was built with them.</summary>
     public string[] Tests() =>
-        JsonSerializer.Deserialize<string[]>(Tool.Run(_folder.FullName, "dotnet", "RaftSim.Mutations.dll", "tests"))!;
+        JsonSerializer.Deserialize<string[]>(Tool.Run(_directory.FullName, "dotnet", "RaftSim.Mutations.dll", "tests"))!;
 
     public Outcome Run(ulong seed, params int[] bugs) => Run(new Trial(seed, bugs));
 
     /// <summary>Runs a trial. The bug-free baseline, if known, extends the hang timeout for a slow test.</summary>
-    public Outcome Run(Trial trial, Outcome? clean = null)
+    public Outcome Run(Trial trial, Outcome? baseline = null)
     {
-        TimeSpan limit = _hangsAfter + TimeSpan.FromSeconds(5 * (clean?.Seconds ?? 0));
+        TimeSpan timeout = _hangTimeout + TimeSpan.FromSeconds(5 * (baseline?.Seconds ?? 0));
         _worker ??= Start();
         TimeSpan before = _worker.TotalProcessorTime, spent = TimeSpan.Zero;
         _worker.StandardInput.WriteLine(JsonSerializer.Serialize(trial));
         Task<string?> line = _worker.StandardOutput.ReadLineAsync();
-        while (!line.Wait(TimeSpan.FromSeconds(1)) && spent < limit)
+        while (!line.Wait(TimeSpan.FromSeconds(1)) && spent < timeout)
         {
             _worker.Refresh();
             spent = _worker.HasExited ? spent : _worker.TotalProcessorTime - before;
         }
 
-        if (line is { IsCompleted: true, Result: { } answer })
+        if (line is { IsCompleted: true, Result: { } response })
         {
-            return JsonSerializer.Deserialize<Outcome>(answer)!;
+            return JsonSerializer.Deserialize<Outcome>(response)!;
         }
 
         Stop();
-        return new Outcome(spent < limit ? "(crash)" : "(hang)", spent.TotalSeconds);
+        return new Outcome(spent < timeout ? "(crash)" : "(hang)", spent.TotalSeconds);
     }
 
     public void Dispose()
     {
         Stop();
-        _folder.Delete(recursive: true);
+        _directory.Delete(recursive: true);
     }
 
     private Process Start()
     {
-        string program = Path.Combine(_folder.FullName, "RaftSim.Mutations.dll");
+        string program = Path.Combine(_directory.FullName, "RaftSim.Mutations.dll");
         Process worker = Process.Start(new ProcessStartInfo("dotnet", [program, "worker"])
         {
-            WorkingDirectory = _folder.FullName,
+            WorkingDirectory = _directory.FullName,
             UseShellExecute = false,
             RedirectStandardInput = true,
             RedirectStandardOutput = true,

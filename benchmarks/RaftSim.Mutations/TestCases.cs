@@ -14,9 +14,9 @@ internal sealed class TestCases
         foreach (string project in Projects)
         {
             Assembly tests = Assembly.LoadFrom(Path.Combine(AppContext.BaseDirectory, project + ".dll"));
-            using XunitTestFramework xunit = new(new Messages());
-            Messages found = new();
-            xunit.GetDiscoverer(Reflector.Wrap(tests)).Find(includeSourceInformation: false, found, new Defaults());
+            using XunitTestFramework xunit = new(new MessageSink());
+            MessageSink found = new();
+            xunit.GetDiscoverer(Reflector.Wrap(tests)).Find(includeSourceInformation: false, found, new DefaultOptions());
             foreach (ITestCaseDiscoveryMessage one in found.All.OfType<ITestCaseDiscoveryMessage>())
             {
                 // Display names truncate long arguments, so they can collide.
@@ -32,13 +32,13 @@ internal sealed class TestCases
 
     public bool Passes(string name)
     {
-        using XunitTestFramework xunit = new(new Messages());
-        Messages results = new();
-        xunit.GetExecutor(_cases[name].Project).RunTests([_cases[name].Case], results, new Defaults());
+        using XunitTestFramework xunit = new(new MessageSink());
+        MessageSink results = new();
+        xunit.GetExecutor(_cases[name].Project).RunTests([_cases[name].Case], results, new DefaultOptions());
         return !results.All.OfType<IFailureInformation>().Any();
     }
 
-    private sealed class Messages : Xunit.LongLivedMarshalByRefObject, IMessageSink
+    private sealed class MessageSink : Xunit.LongLivedMarshalByRefObject, IMessageSink
     {
         private readonly List<IMessageSinkMessage> _messages = [];
         private readonly TaskCompletionSource<List<IMessageSinkMessage>> _all = new();
@@ -53,7 +53,7 @@ internal sealed class TestCases
         }
     }
 
-    private sealed class Defaults : ITestFrameworkDiscoveryOptions, ITestFrameworkExecutionOptions
+    private sealed class DefaultOptions : ITestFrameworkDiscoveryOptions, ITestFrameworkExecutionOptions
     {
         public TValue GetValue<TValue>(string name) => default!;
 

@@ -12,17 +12,17 @@ namespace RaftSim.Race;
 /// </summary>
 internal static class ApiReads
 {
-    private const int Callers = 64;
-    private const int RequestsOfTurn = 4_000;
-    private const int Turns = 40;
+    private const int Clients = 64;
+    private const int RequestsPerRound = 4_000;
+    private const int Rounds = 40;
 
     // JIT warm-up takes several seconds when all cores are busy.
-    private const int WarmUpTurns = 25;
-    private const string Nothing = "/nothing";
-    private const string Health = "/v1/operator/autopilot/health";
+    private const int WarmUpRounds = 25;
+    private const string EmptyPath = "/nothing";
+    private const string HealthPath = "/v1/operator/autopilot/health";
 
     private static readonly string[] _paths =
-        [Nothing, Health, "/v1/operator/raft/configuration", "/v1/operator/autopilot/configuration"];
+        [EmptyPath, HealthPath, "/v1/operator/raft/configuration", "/v1/operator/autopilot/configuration"];
 
     public static async Task RunAsync(Report report)
     {
@@ -37,33 +37,33 @@ internal static class ApiReads
     private static async Task<double[][]> MeasureAsync(LocalServer server)
     {
         await using WebApplication web = OperatorWebHost.Create(server, "127.0.0.1:0");
-        web.Map(Nothing, static _ => Task.CompletedTask);
+        web.Map(EmptyPath, static _ => Task.CompletedTask);
         await web.StartAsync();
         IPEndPoint address = IPEndPoint.Parse(new Uri(web.Urls.First()).Authority);
-        using (HttpCallers first = new(address, callers: 1))
+        using (HttpClients first = new(address, clients: 1))
         {
-            await Waiting.UntilAsync(() => Task.FromResult(first.StatusOf(Health) == 200), "the cluster is not healthy");
+            await Polling.UntilAsync(() => Task.FromResult(first.StatusOf(HealthPath) == 200), "the cluster is not healthy");
         }
 
         // The clients block, so they must not take a thread from the web server's pool.
         return await Task.Factory.StartNew(
-            () => TakeTurns(address), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            () => RunRounds(address), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
     }
 
-    private static double[][] TakeTurns(IPEndPoint address)
+    private static double[][] RunRounds(IPEndPoint address)
     {
-        using HttpCallers callers = new(address, Callers);
-        double[][] turns = new double[WarmUpTurns + Turns][];
-        for (int turn = 0; turn < turns.Length; turn++)
+        using HttpClients clients = new(address, Clients);
+        double[][] rounds = new double[WarmUpRounds + Rounds][];
+        for (int round = 0; round < rounds.Length; round++)
         {
-            turns[turn] = Array.ConvertAll(_paths, path =>
+            rounds[round] = Array.ConvertAll(_paths, path =>
             {
                 long startedAt = Stopwatch.GetTimestamp();
-                callers.Get(path, RequestsOfTurn);
-                return RequestsOfTurn / Stopwatch.GetElapsedTime(startedAt).TotalSeconds;
+                clients.Get(path, RequestsPerRound);
+                return RequestsPerRound / Stopwatch.GetElapsedTime(startedAt).TotalSeconds;
             });
         }
 
-        return turns[WarmUpTurns..];
+        return rounds[WarmUpRounds..];
     }
 }

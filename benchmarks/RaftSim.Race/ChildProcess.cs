@@ -27,14 +27,14 @@ internal sealed class ChildProcess : IDisposable
     public int Id => _process.Id;
 
     /// <summary>Writes a request line to stdin and returns the response line from stdout.</summary>
-    public async Task<string> AskAsync(string line)
+    public async Task<string> RequestAsync(string line)
     {
         try
         {
             await _process.StandardInput.WriteLineAsync(line);
-            if (await _process.StandardOutput.ReadLineAsync() is { } answer)
+            if (await _process.StandardOutput.ReadLineAsync() is { } response)
             {
-                return answer;
+                return response;
             }
         }
         catch (IOException)

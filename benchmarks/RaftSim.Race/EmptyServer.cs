@@ -7,7 +7,7 @@ namespace RaftSim.Race;
 internal sealed class EmptyServer : IOperator
 {
     private readonly Task<ServerReply> _reply = Task.FromResult<ServerReply>(new CommandReply(new(1), default));
-    private readonly Task<ServerReply> _value = Task.FromResult<ServerReply>(new QueryReply(new(1), Contest.Value));
+    private readonly Task<ServerReply> _value = Task.FromResult<ServerReply>(new QueryReply(new(1), WriteRace.Value));
 
     public string Name => "empty";
 

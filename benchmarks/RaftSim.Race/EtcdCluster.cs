@@ -6,10 +6,10 @@ using RaftSim.Race.Etcd;
 namespace RaftSim.Race;
 
 /// <summary>Three members of etcd with their default settings, except for a larger quota.</summary>
-internal sealed class EtcdCluster : IContender
+internal sealed class EtcdCluster : ICluster
 {
     private readonly string _program;
-    private readonly string _folder;
+    private readonly string _directory;
     private readonly int[] _clientPorts;
     private readonly int[] _peerPorts;
     private readonly ChildProcess?[] _members = new ChildProcess?[3];
@@ -17,10 +17,10 @@ internal sealed class EtcdCluster : IContender
     private readonly PutRequest _write;
     private readonly RangeRequest _read;
 
-    public EtcdCluster(string program, string folder, byte[] key, byte[] value)
+    public EtcdCluster(string program, string directory, byte[] key, byte[] value)
     {
         _program = program;
-        _folder = folder;
+        _directory = directory;
         int[] ports = Ports.Free(6);
         _clientPorts = ports[..3];
         _peerPorts = ports[3..];
@@ -31,11 +31,11 @@ internal sealed class EtcdCluster : IContender
 
     public string Name => "etcd";
 
-    public IReadOnlyList<(string Way, Func<int, int, TimeSpan, Task<Load>> Measure)> Ways =>
-        [("gRPC", (member, callers, duration) => Load.MeasureAsync(callers, duration, () => WriteAsync(member, default)))];
+    public IReadOnlyList<(string Mode, Func<int, int, TimeSpan, Task<Load>> Measure)> WriteModes =>
+        [("gRPC", (member, clients, duration) => Load.MeasureAsync(clients, duration, () => WriteAsync(member, default)))];
 
-    public IReadOnlyList<(string Way, Func<int, int, TimeSpan, Task<Load>> Measure)> ReadWays =>
-        [("gRPC", (member, callers, duration) => Load.MeasureAsync(callers, duration, () => ReadAsync(member)))];
+    public IReadOnlyList<(string Mode, Func<int, int, TimeSpan, Task<Load>> Measure)> ReadModes =>
+        [("gRPC", (member, clients, duration) => Load.MeasureAsync(clients, duration, () => ReadAsync(member)))];
 
     public async Task StartAsync()
     {
@@ -44,7 +44,7 @@ internal sealed class EtcdCluster : IContender
             Restart(i);
         }
 
-        await Waiting.UntilAsync(async () => await LeaderAsync() >= 0, "etcd elects no leader");
+        await Polling.UntilAsync(async () => await LeaderAsync() >= 0, "etcd elects no leader");
     }
 
     public async Task<int> LeaderAsync()
@@ -73,7 +73,7 @@ internal sealed class EtcdCluster : IContender
         await new KV.KVClient(_channels[member]).PutAsync(_write, cancellationToken: cancellation);
 
     private async Task ReadAsync(int member) =>
-        ReadContest.RequireValue((await new KV.KVClient(_channels[member]).RangeAsync(_read)).Kvs[0].Value.Length);
+        ReadRace.RequireValue((await new KV.KVClient(_channels[member]).RangeAsync(_read)).Kvs[0].Value.Length);
 
     public void Kill(int member) => _members[member]?.Kill();
 
@@ -85,7 +85,7 @@ internal sealed class EtcdCluster : IContender
         _members[member] = new ChildProcess(
             _program,
             "--name", $"m{member}",
-            "--data-dir", Path.Combine(_folder, $"m{member}"),
+            "--data-dir", Path.Combine(_directory, $"m{member}"),
             "--listen-client-urls", client,
             "--advertise-client-urls", client,
             "--listen-peer-urls", peer,

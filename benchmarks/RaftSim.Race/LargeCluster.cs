@@ -3,18 +3,18 @@ using System.Globalization;
 namespace RaftSim.Race;
 
 /// <summary>Three processes of <see cref="LargeMember"/>, with their statistics from /proc.</summary>
-internal sealed class LargeCluster(string folder, string engine) : IDisposable
+internal sealed class LargeCluster(string directory, string engine) : IDisposable
 {
     public const int Size = 3;
 
-    private static readonly TimeSpan _orderTimeout = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan _commandTimeout = TimeSpan.FromMinutes(10);
 
     private readonly string _peers = string.Join(',', Ports.Free(Size).Select((port, i) => $"s{i}=127.0.0.1:{port}"));
     private readonly ChildProcess?[] _members = new ChildProcess?[Size];
 
     public static IEnumerable<int> Members => Enumerable.Range(0, Size);
 
-    public string FolderOf(int member) => Path.Combine(folder, $"s{member}");
+    public string DirectoryOf(int member) => Path.Combine(directory, $"s{member}");
 
     public void Start(int member)
     {
@@ -27,7 +27,7 @@ internal sealed class LargeCluster(string folder, string engine) : IDisposable
             "large-member",
             $"s{member}",
             _peers,
-            FolderOf(member),
+            DirectoryOf(member),
             engine);
     }
 
@@ -35,18 +35,18 @@ internal sealed class LargeCluster(string folder, string engine) : IDisposable
     public void Kill(int member) => _members[member]?.Kill();
 
     /// <summary>Sends a command to a member, and returns its response once it has been executed.</summary>
-    public Task<string> OrderAsync(int member, params object[] words) =>
-        _members[member]!.AskAsync(string.Join('\t', words)).WaitAsync(_orderTimeout);
+    public Task<string> SendAsync(int member, params object[] arguments) =>
+        _members[member]!.RequestAsync(string.Join('\t', arguments)).WaitAsync(_commandTimeout);
 
-    public Task OrderAllAsync(params object[] words) => Task.WhenAll(Members.Select(member => OrderAsync(member, words)));
+    public Task SendAllAsync(params object[] arguments) => Task.WhenAll(Members.Select(member => SendAsync(member, arguments)));
 
     public async Task<int> LeaderAsync()
     {
         int leader = -1;
-        await Waiting.UntilAsync(
+        await Polling.UntilAsync(
             async () =>
             {
-                leader = Array.IndexOf(await Task.WhenAll(Members.Select(member => OrderAsync(member, "leads"))), "yes");
+                leader = Array.IndexOf(await Task.WhenAll(Members.Select(member => SendAsync(member, "leads"))), "yes");
                 return leader >= 0;
             },
             "RaftSim elects no leader");

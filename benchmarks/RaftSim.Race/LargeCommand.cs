@@ -44,11 +44,11 @@ internal static class LargeCommand
         List<IReadOnlyList<(string Measure, string Result)>> columns = [];
         foreach (int size in sizes)
         {
-            DirectoryInfo folder = Directory.CreateTempSubdirectory("raftsim-large-");
+            DirectoryInfo directory = Directory.CreateTempSubdirectory("raftsim-large-");
             try
             {
-                using LargeCluster cluster = new(folder.FullName, engine);
-                columns.Add(await new LargeState(cluster, folder.FullName, size).RunAsync().WaitAsync(cancellation));
+                using LargeCluster cluster = new(directory.FullName, engine);
+                columns.Add(await new LargeState(cluster, directory.FullName, size).RunAsync().WaitAsync(cancellation));
             }
             catch (Exception) when (cancellation.IsCancellationRequested)
             {
@@ -56,7 +56,7 @@ internal static class LargeCommand
             }
             catch (Exception e) when (e is InvalidOperationException or TimeoutException)
             {
-                IEnumerable<string> events = folder.EnumerateFiles("*.log")
+                IEnumerable<string> events = directory.EnumerateFiles("*.log")
                     .SelectMany(static log => File.ReadLines(log.FullName).TakeLast(EventsShown))
                     .Order(StringComparer.Ordinal);
                 await Console.Error.WriteLineAsync(string.Join('\n', events.Append(e.Message)));
@@ -64,7 +64,7 @@ internal static class LargeCommand
             }
             finally
             {
-                folder.Delete(recursive: true);
+                directory.Delete(recursive: true);
             }
         }
 

@@ -7,14 +7,14 @@ namespace RaftSim.Race;
 /// Fills a cluster with a state of one size, and takes it through restarts, backups, a new follower and a restore. After each
 /// step that could change the state, it checks every row.
 /// </summary>
-internal sealed class LargeState(LargeCluster cluster, string folder, int megabytes)
+internal sealed class LargeState(LargeCluster cluster, string directory, int megabytes)
 {
     private readonly int _rows = (int)Math.Ceiling(megabytes * 1e6 / Rows.ValueBytes);
-    private readonly string _archive = Path.Combine(folder, "backup.snap");
+    private readonly string _archive = Path.Combine(directory, "backup.snap");
     private readonly List<(string Measure, string Result)> _results = [];
 
     // The peak memory of each member under small writes, in MiB.
-    private double[] _normal = [];
+    private double[] _baselineMemory = [];
 
     /// <summary>Returns the same metrics in the same order for every size.</summary>
     public async Task<IReadOnlyList<(string Measure, string Result)>> RunAsync()
@@ -34,12 +34,12 @@ internal sealed class LargeState(LargeCluster cluster, string folder, int megaby
             cluster.Start(member);
         }
 
-        await cluster.OrderAllAsync("catch up");
+        await cluster.SendAllAsync("catch up");
         int leader = await cluster.LeaderAsync();
         double seconds = await TimeAsync(async () =>
         {
-            await cluster.OrderAsync(leader, "write", _rows, false);
-            await cluster.OrderAllAsync("catch up");
+            await cluster.SendAsync(leader, "write", _rows, false);
+            await cluster.SendAllAsync("catch up");
         });
         double bytes = new Rows(_rows, IsChanged: false).CommandBytes;
         Add("filling", $"{seconds:0.0} s, {bytes / 1e6 / seconds:0} MB/s");
@@ -67,21 +67,21 @@ internal sealed class LargeState(LargeCluster cluster, string folder, int megaby
         int leader = await cluster.LeaderAsync();
 
         // The servers have just started, so the first writes wait for the JIT compiler.
-        await cluster.OrderAsync(leader, "load");
+        await cluster.SendAsync(leader, "load");
         cluster.ResetPeaks();
-        Load usual = Load.Parse(await cluster.OrderAsync(leader, "load"));
-        _normal = [.. LargeCluster.Members.Select(cluster.PeakOf)];
-        Add("normal memory", $"{_normal.Min():0} to {_normal.Max():0} MiB");
+        Load baseline = Load.Parse(await cluster.SendAsync(leader, "load"));
+        _baselineMemory = [.. LargeCluster.Members.Select(cluster.PeakOf)];
+        Add("normal memory", $"{_baselineMemory.Min():0} to {_baselineMemory.Max():0} MiB");
 
-        Load during = Load.Parse(await cluster.OrderAsync(leader, "load and save", _archive));
+        Load during = Load.Parse(await cluster.SendAsync(leader, "load and save", _archive));
         Add("p99 of writes: usual, during a backup, ratio",
-            $"{usual.Slow:0.0} ms, {during.Slow:0.0} ms, {during.Slow / usual.Slow:0.00}");
-        Add("commits/s: usual, during a backup", $"{usual.PerSecond:0}, {during.PerSecond:0}");
-        Add("backup under writes: memory above normal", $"{AboveNormal()}");
+            $"{baseline.P99:0.0} ms, {during.P99:0.0} ms, {during.P99 / baseline.P99:0.00}");
+        Add("commits/s: usual, during a backup", $"{baseline.PerSecond:0}, {during.PerSecond:0}");
+        Add("backup under writes: memory above normal", $"{AboveBaseline()}");
 
         // The archive that is restored later is the one that was made under writes.
         string other = _archive + ".idle";
-        await CompareAsync("backup", leader, () => cluster.OrderAsync(leader, "save", other));
+        await CompareAsync("backup", leader, () => cluster.SendAsync(leader, "save", other));
         File.Delete(other);
 
         // This checks the restarts, too. Reading everything right after them would have raised the memory baseline.
@@ -92,15 +92,15 @@ internal sealed class LargeState(LargeCluster cluster, string folder, int megaby
     {
         int leader = await cluster.LeaderAsync();
         int follower = (leader + 1) % LargeCluster.Size;
-        await cluster.OrderAsync(leader, "write", _rows, true);
-        await cluster.OrderAllAsync("catch up");
+        await cluster.SendAsync(leader, "write", _rows, true);
+        await cluster.SendAllAsync("catch up");
         double copy = TimeCopy(leader);
         cluster.ResetPeaks();
         cluster.Kill(follower);
-        Directory.Delete(cluster.FolderOf(follower), recursive: true);
+        Directory.Delete(cluster.DirectoryOf(follower), recursive: true);
         cluster.Start(follower);
-        Add("new follower: wait for its admission", $"{await TimeAsync(() => cluster.OrderAsync(follower, "join")):0.0} s");
-        Compare("new follower", await TimeAsync(() => cluster.OrderAsync(follower, "catch up")), copy);
+        Add("new follower: wait for its admission", $"{await TimeAsync(() => cluster.SendAsync(follower, "join")):0.0} s");
+        Compare("new follower", await TimeAsync(() => cluster.SendAsync(follower, "catch up")), copy);
         await CheckAsync(isChanged: true);
     }
 
@@ -109,8 +109,8 @@ internal sealed class LargeState(LargeCluster cluster, string folder, int megaby
         int leader = await cluster.LeaderAsync();
         await CompareAsync("restore", leader, async () =>
         {
-            await cluster.OrderAsync(leader, "restore", _archive);
-            await cluster.OrderAllAsync("catch up");
+            await cluster.SendAsync(leader, "restore", _archive);
+            await cluster.SendAllAsync("catch up");
         });
         await CheckAsync(isChanged: false);
     }
@@ -118,13 +118,13 @@ internal sealed class LargeState(LargeCluster cluster, string folder, int megaby
     private Task<string> StartAsync(int member)
     {
         cluster.Start(member);
-        return cluster.OrderAsync(member, "catch up");
+        return cluster.SendAsync(member, "catch up");
     }
 
     private async Task CheckAsync(bool isChanged)
     {
-        await cluster.OrderAllAsync("catch up");
-        await cluster.OrderAllAsync("check", _rows, isChanged);
+        await cluster.SendAllAsync("catch up");
+        await cluster.SendAllAsync("check", _rows, isChanged);
     }
 
     private async Task CompareAsync(string step, int leader, Func<Task> work)
@@ -137,18 +137,18 @@ internal sealed class LargeState(LargeCluster cluster, string folder, int megaby
     private void Compare(string step, double seconds, double copy)
     {
         Add($"{step}: time, that of a copy, ratio of speeds", $"{seconds:0.00} s, {copy:0.00} s, {copy / seconds:0.00}");
-        Add($"{step}: memory above normal", $"{AboveNormal()}");
+        Add($"{step}: memory above normal", $"{AboveBaseline()}");
     }
 
-    private string AboveNormal() => string.Join(", ", LargeCluster.Members.Select(member =>
-        (int)Math.Round(cluster.PeakOf(member) - _normal[member]))) + " MiB";
+    private string AboveBaseline() => string.Join(", ", LargeCluster.Members.Select(member =>
+        (int)Math.Round(cluster.PeakOf(member) - _baselineMemory[member]))) + " MiB";
 
     // Returns the seconds that it takes to copy the database and fsync the copy.
     private double TimeCopy(int member)
     {
-        FileInfo database = new DirectoryInfo(cluster.FolderOf(member))
+        FileInfo database = new DirectoryInfo(cluster.DirectoryOf(member))
             .EnumerateFiles("*.db", SearchOption.AllDirectories).MaxBy(static file => file.Length)!;
-        string copy = Path.Combine(folder, "copy");
+        string copy = Path.Combine(directory, "copy");
         long startedAt = Stopwatch.GetTimestamp();
         database.CopyTo(copy);
         using (FileStream file = File.OpenWrite(copy))

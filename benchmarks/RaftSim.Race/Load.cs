@@ -6,22 +6,22 @@ namespace RaftSim.Race;
 /// <summary>The throughput and latency of closed-loop clients.</summary>
 /// <param name="PerSecond">The total throughput, in calls per second.</param>
 /// <param name="Median">The median latency, in milliseconds.</param>
-/// <param name="Slow">The p99 latency, in milliseconds.</param>
-internal sealed record Load(double PerSecond, double Median, double Slow)
+/// <param name="P99">The p99 latency, in milliseconds.</param>
+internal sealed record Load(double PerSecond, double Median, double P99)
 {
     // Connections, buffers and compiled code are ready after this time.
     private static readonly TimeSpan _warmUp = TimeSpan.FromSeconds(1);
 
-    public static async Task<Load> MeasureAsync(int callers, TimeSpan duration, Func<Task> call)
+    public static async Task<Load> MeasureAsync(int clients, TimeSpan duration, Func<Task> call)
     {
-        await RunAsync(callers, elapsed => elapsed >= _warmUp, call);
-        return await RunAsync(callers, elapsed => elapsed >= duration, call);
+        await RunAsync(clients, elapsed => elapsed >= _warmUp, call);
+        return await RunAsync(clients, elapsed => elapsed >= duration, call);
     }
 
     /// <summary>Measures for as long as other work takes, without a warm-up.</summary>
-    public static async Task<Load> MeasureAsync(int callers, Task work, Func<Task> call)
+    public static async Task<Load> MeasureAsync(int clients, Task work, Func<Task> call)
     {
-        Load load = await RunAsync(callers, _ => work.IsCompleted, call);
+        Load load = await RunAsync(clients, _ => work.IsCompleted, call);
         await work;
         return load;
     }
@@ -32,31 +32,32 @@ internal sealed record Load(double PerSecond, double Median, double Slow)
         return new(parts[0], parts[1], parts[2]);
     }
 
-    public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{PerSecond} {Median} {Slow}");
+    public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{PerSecond} {Median} {P99}");
 
-    private static async Task<Load> RunAsync(int callers, Func<TimeSpan, bool> isOver, Func<Task> call)
+    private static async Task<Load> RunAsync(int clients, Func<TimeSpan, bool> isDone, Func<Task> call)
     {
         long startedAt = Stopwatch.GetTimestamp();
-        List<long>[] times = await Task.WhenAll(Enumerable.Range(0, callers).Select(_ => Task.Run(async () =>
+        List<long>[] times = await Task.WhenAll(Enumerable.Range(0, clients).Select(_ => Task.Run(async () =>
         {
-            List<long> own = [];
+            List<long> latencies = [];
             long before = Stopwatch.GetTimestamp();
             do
             {
                 await call();
                 long now = Stopwatch.GetTimestamp();
-                own.Add(now - before);
+                latencies.Add(now - before);
                 before = now;
             }
-            while (!isOver(Stopwatch.GetElapsedTime(startedAt)));
+            while (!isDone(Stopwatch.GetElapsedTime(startedAt)));
 
-            return own;
+            return latencies;
         })));
         double seconds = Stopwatch.GetElapsedTime(startedAt).TotalSeconds;
-        long[] all = [.. times.SelectMany(static own => own)];
+        long[] all = [.. times.SelectMany(static latencies => latencies)];
         Array.Sort(all);
-        return new(all.Length / seconds, At(0.5), At(0.99));
+        return new(all.Length / seconds, Percentile(0.5), Percentile(0.99));
 
-        double At(double share) => Stopwatch.GetElapsedTime(0, all[(int)(share * (all.Length - 1))]).TotalMilliseconds;
+        double Percentile(double quantile) =>
+            Stopwatch.GetElapsedTime(0, all[(int)(quantile * (all.Length - 1))]).TotalMilliseconds;
     }
 }

@@ -15,10 +15,10 @@ namespace RaftSim.Race;
 /// </summary>
 internal static class MemberProcess
 {
-    public static async Task RunAsync(string name, string peers, string listen, string folder, string? certificates)
+    public static async Task RunAsync(string name, string peers, string listen, string directory, string? certificates)
     {
         using TlsCertificates? tls = certificates is null ? null : RaceCertificate.Open(certificates);
-        RaftServerOptions options = OptionsOf(name, peers, folder);
+        RaftServerOptions options = OptionsOf(name, peers, directory);
         options.Certificates = tls;
         await using ServerHost server = new(options, new KeyValueStore());
         await using WebApplication port = StateMachineWebHost.Create(
@@ -27,14 +27,14 @@ internal static class MemberProcess
         await server.StartAsync();
         await port.StartAsync();
         RaftClient client = new(server);
-        while (await Console.In.ReadLineAsync() is { } question)
+        while (await Console.In.ReadLineAsync() is { } request)
         {
-            Console.WriteLine(question.Split(' ') switch
+            Console.WriteLine(request.Split(' ') switch
             {
-                ["load", string callers, string seconds, .. var size] =>
-                    await LoadAsync(callers, seconds, Writer(server, size)),
-                ["read", string callers, string seconds] =>
-                    await LoadAsync(callers, seconds, () => ReadContest.ReadAsync(client)),
+                ["load", string clients, string seconds, .. var size] =>
+                    await LoadAsync(clients, seconds, Writer(server, size)),
+                ["read", string clients, string seconds] =>
+                    await LoadAsync(clients, seconds, () => ReadRace.ReadAsync(client)),
                 ["empty"] => await AddressOfAsync(empty),
                 _ when server.Status.Role == RaftRole.Leader => "yes",
                 _ => "no",
@@ -43,9 +43,9 @@ internal static class MemberProcess
     }
 
     /// <summary>Returns the default settings for one of <paramref name="peers"/>: NAME=ADDRESS, separated by commas.</summary>
-    public static RaftServerOptions OptionsOf(string name, string peers, string folder)
+    public static RaftServerOptions OptionsOf(string name, string peers, string directory)
     {
-        RaftServerOptions options = new() { Name = name, DataFolder = folder };
+        RaftServerOptions options = new() { Name = name, DataFolder = directory };
         foreach (string[] peer in peers.Split(',').Select(static peer => peer.Split('=')))
         {
             options.Peers.Add(new ListedPeer(peer[0], new ServerAddress(peer[1])));
@@ -79,16 +79,17 @@ internal static class MemberProcess
         }
     }
 
-    private static async Task<string> LoadAsync(string callers, string seconds, Func<Task> call)
+    private static async Task<string> LoadAsync(string clients, string seconds, Func<Task> call)
     {
         TimeSpan duration = TimeSpan.FromSeconds(double.Parse(seconds, CultureInfo.InvariantCulture));
-        return (await Load.MeasureAsync(int.Parse(callers, CultureInfo.InvariantCulture), duration, call)).ToString();
+        return (await Load.MeasureAsync(int.Parse(clients, CultureInfo.InvariantCulture), duration, call)).ToString();
     }
 
     private static Func<Task> Writer(ServerHost server, string[] size)
     {
-        byte[] value = size is [string bytes] ? Contest.ValueOf(int.Parse(bytes, CultureInfo.InvariantCulture)) : Contest.Value;
-        ProposeRequest write = new(KeyValueStore.Put(Contest.Key, value));
+        byte[] value =
+            size is [string bytes] ? WriteRace.ValueOf(int.Parse(bytes, CultureInfo.InvariantCulture)) : WriteRace.Value;
+        ProposeRequest write = new(KeyValueStore.Put(WriteRace.Key, value));
         return async () =>
         {
             if (await server.RequestAsync(write) is not CommandReply)

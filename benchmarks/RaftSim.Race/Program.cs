@@ -9,9 +9,9 @@ internal static class Program
 {
     public static async Task<int> Main(string[] arguments)
     {
-        if (arguments is ["member", string name, string peers, string listen, string folder, .. var certificates])
+        if (arguments is ["member", string name, string peers, string listen, string directory, .. var certificates])
         {
-            await MemberProcess.RunAsync(name, peers, listen, folder, certificates.FirstOrDefault());
+            await MemberProcess.RunAsync(name, peers, listen, directory, certificates.FirstOrDefault());
             return 0;
         }
 
@@ -33,21 +33,21 @@ internal static class Program
     private static RootCommand RaceCommand()
     {
         Option<bool> reads = new("--reads") { Description = "Measures linearizable reads on the leader and on a follower" };
-        Option<int[]> callers = new("--callers")
+        Option<int[]> clients = new("--callers")
         {
             Description = "The numbers of concurrent clients; each is measured separately",
-            DefaultValueFactory = given => given.GetValue(reads) ? [1, 16, 64] : [1, 16, 64, 256],
+            DefaultValueFactory = parsed => parsed.GetValue(reads) ? [1, 16, 64] : [1, 16, 64, 256],
             AllowMultipleArgumentsPerToken = true,
         };
-        Option<int> size = Positive("--value-bytes", "The size of the value that every write sets", Contest.ValueBytes);
+        Option<int> size = Positive("--value-bytes", "The size of the value that every write sets", WriteRace.ValueBytes);
         Option<double> seconds = Positive("--seconds", "How long each measurement takes, after a second of warm-up", 3.0);
-        Option<int> turns = Positive("--turns", "How often each measurement is repeated", 3);
+        Option<int> rounds = Positive("--turns", "How often each measurement is repeated", 3);
         Option<int> kills = new("--kills")
         {
             Description = "How often each cluster loses its leader", DefaultValueFactory = _ => 10,
         };
         Option<string> etcd = new("--etcd") { Description = "The program of etcd", DefaultValueFactory = _ => "etcd" };
-        Option<FileInfo?> parent = new("--against")
+        Option<FileInfo?> otherBuild = new("--against")
         {
             Description = "Another build of this program (RaftSim.Race.dll), which takes the place of etcd",
         };
@@ -61,7 +61,7 @@ internal static class Program
         };
         RootCommand command = new("Races RaftSim against etcd and prints medians and ratios.")
         {
-            reads, callers, size, seconds, turns, kills, etcd, parent, secure, disk,
+            reads, clients, size, seconds, rounds, kills, etcd, otherBuild, secure, disk,
         };
         command.Validators.Add(result =>
         {
@@ -72,14 +72,14 @@ internal static class Program
         });
         command.SetAction((parsed, cancellation) => RunAsync(
             new(
-                parsed.GetValue(callers)!,
+                parsed.GetValue(clients)!,
                 TimeSpan.FromSeconds(parsed.GetValue(seconds)),
-                parsed.GetValue(turns),
+                parsed.GetValue(rounds),
                 parsed.GetValue(kills),
                 parsed.GetValue(reads),
                 parsed.GetValue(size)),
             parsed.GetValue(etcd)!,
-            parsed.GetValue(parent) ?? (parsed.GetValue(secure) ? new(typeof(Program).Assembly.Location) : null),
+            parsed.GetValue(otherBuild) ?? (parsed.GetValue(secure) ? new(typeof(Program).Assembly.Location) : null),
             parsed.GetValue(secure),
             parsed.GetValue(disk),
             cancellation));
@@ -91,23 +91,23 @@ internal static class Program
         Command growth = new("growth", "Measures scaling with cluster size, log length and a follower's downtime.");
         growth.SetAction(async (_, _) =>
         {
-            DirectoryInfo folder = Directory.CreateTempSubdirectory("raftsim-growth-");
+            DirectoryInfo directory = Directory.CreateTempSubdirectory("raftsim-growth-");
             try
             {
-                await Growth.RunAsync(folder);
+                await ScalingBenchmark.RunAsync(directory);
             }
             finally
             {
-                folder.Delete(recursive: true);
+                directory.Delete(recursive: true);
             }
         });
         return growth;
     }
 
-    private static Option<T> Positive<T>(string name, string description, T standard)
+    private static Option<T> Positive<T>(string name, string description, T defaultValue)
         where T : struct, System.Numerics.INumber<T>
     {
-        Option<T> option = new(name) { Description = description, DefaultValueFactory = _ => standard };
+        Option<T> option = new(name) { Description = description, DefaultValueFactory = _ => defaultValue };
         option.Validators.Add(result =>
         {
             if (result.GetValueOrDefault<T>() <= T.Zero)
@@ -119,42 +119,42 @@ internal static class Program
     }
 
     private static async Task<int> RunAsync(
-        RaceSettings settings, string program, FileInfo? parent, bool isSecure, DirectoryInfo? place,
+        RaceSettings settings, string program, FileInfo? otherBuild, bool isSecure, DirectoryInfo? dataRoot,
         CancellationToken cancellation)
     {
-        if (place is { Exists: true })
+        if (dataRoot is { Exists: true })
         {
-            await Console.Error.WriteLineAsync($"{place} exists: --folder must be a new directory.");
+            await Console.Error.WriteLineAsync($"{dataRoot} exists: --folder must be a new directory.");
             return 1;
         }
 
-        place?.Create();
-        DirectoryInfo folder = place ?? Directory.CreateTempSubdirectory("raftsim-race-");
+        dataRoot?.Create();
+        DirectoryInfo directory = dataRoot ?? Directory.CreateTempSubdirectory("raftsim-race-");
         try
         {
             Report report = new(Console.Out);
-            report.PrintLimit(MachineLimit.Measure(folder.FullName));
-            byte[] value = Contest.ValueOf(settings.ValueBytes);
-            await using IContender rival = parent is null
-                ? new EtcdCluster(program, folder.FullName, Contest.Key, value)
+            report.PrintLatencyFloor(LatencyFloor.Measure(directory.FullName));
+            byte[] value = WriteRace.ValueOf(settings.ValueBytes);
+            await using ICluster baseline = otherBuild is null
+                ? new EtcdCluster(program, directory.FullName, WriteRace.Key, value)
                 : new RaftSimCluster(
-                    isSecure ? "without TLS" : "other build", parent.FullName, folder.FullName, Contest.Key, value);
-            RaceCertificate.Create(folder.FullName);
-            await using RaftSimCluster own = new(
-                "RaftSim", null, folder.FullName, Contest.Key, value, isSecure ? folder.FullName : null)
+                    isSecure ? "without TLS" : "other build", otherBuild.FullName, directory.FullName, WriteRace.Key, value);
+            RaceCertificate.Create(directory.FullName);
+            await using RaftSimCluster subject = new(
+                "RaftSim", null, directory.FullName, WriteRace.Key, value, isSecure ? directory.FullName : null)
             {
-                MeasuresEmptyPort = parent is null,
+                MeasuresEmptyPort = otherBuild is null,
             };
 
             // On Ctrl+C, killing the members aborts the measurement in progress.
-            await using CancellationTokenRegistration end = cancellation.Register(() => KillAll(rival, own));
+            await using CancellationTokenRegistration end = cancellation.Register(() => KillAll(baseline, subject));
             if (settings.Reads)
             {
-                await new ReadContest(settings, rival, own).RunAsync(report);
+                await new ReadRace(settings, baseline, subject).RunAsync(report);
             }
             else
             {
-                report.Print(settings, await new Contest(settings, rival, own).RunAsync(), rival, own);
+                report.Print(settings, await new WriteRace(settings, baseline, subject).RunAsync(), baseline, subject);
             }
 
             return 0;
@@ -170,17 +170,17 @@ internal static class Program
         }
         finally
         {
-            folder.Delete(recursive: true);
+            directory.Delete(recursive: true);
         }
     }
 
-    private static void KillAll(params ReadOnlySpan<IContender> contenders)
+    private static void KillAll(params ReadOnlySpan<ICluster> clusters)
     {
-        foreach (IContender contender in contenders)
+        foreach (ICluster cluster in clusters)
         {
             for (int member = 0; member < 3; member++)
             {
-                contender.Kill(member);
+                cluster.Kill(member);
             }
         }
     }

@@ -15,7 +15,7 @@ internal static class RaceCertificate
     private const string KeyFile = "race-key.pem";
 
     /// <summary>Creates the self-signed certificate, which also serves as the CA.</summary>
-    public static void Create(string folder)
+    public static void Create(string directory)
     {
         using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         CertificateRequest request = new("CN=race", key, HashAlgorithmName.SHA256);
@@ -25,27 +25,27 @@ internal static class RaceCertificate
         request.CertificateExtensions.Add(names.Build());
         DateTimeOffset now = DateTimeOffset.UtcNow;
         using X509Certificate2 certificate = request.CreateSelfSigned(now.AddDays(-1), now.AddYears(1));
-        File.WriteAllText(Path.Combine(folder, CertificateFile), certificate.ExportCertificatePem());
-        File.WriteAllText(Path.Combine(folder, KeyFile), key.ExportPkcs8PrivateKeyPem());
+        File.WriteAllText(Path.Combine(directory, CertificateFile), certificate.ExportCertificatePem());
+        File.WriteAllText(Path.Combine(directory, KeyFile), key.ExportPkcs8PrivateKeyPem());
     }
 
     /// <summary>Opens the certificate for a member.</summary>
-    public static TlsCertificates Open(string folder) => TlsCertificates.Open(new()
+    public static TlsCertificates Open(string directory) => TlsCertificates.Open(new()
     {
-        CaFile = Path.Combine(folder, CertificateFile),
-        CertFile = Path.Combine(folder, CertificateFile),
-        KeyFile = Path.Combine(folder, KeyFile),
+        CaFile = Path.Combine(directory, CertificateFile),
+        CertFile = Path.Combine(directory, CertificateFile),
+        KeyFile = Path.Combine(directory, KeyFile),
     });
 
     /// <summary>Returns the chain policy with which a client validates the certificate.</summary>
-    public static X509ChainPolicy Trust(string folder)
+    public static X509ChainPolicy Trust(string directory)
     {
         X509ChainPolicy policy = new()
         {
             TrustMode = X509ChainTrustMode.CustomRootTrust,
             RevocationMode = X509RevocationMode.NoCheck,
         };
-        policy.CustomTrustStore.ImportFromPemFile(Path.Combine(folder, CertificateFile));
+        policy.CustomTrustStore.ImportFromPemFile(Path.Combine(directory, CertificateFile));
         return policy;
     }
 }

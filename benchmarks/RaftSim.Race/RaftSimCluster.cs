@@ -10,10 +10,10 @@ using RaftSim.Server;
 namespace RaftSim.Race;
 
 /// <summary>Three processes with a server of RaftSim each, with its default settings.</summary>
-internal sealed class RaftSimCluster : IContender
+internal sealed class RaftSimCluster : ICluster
 {
     private readonly string _program;
-    private readonly string _folder;
+    private readonly string _directory;
     private readonly string? _certificates;
     private readonly string _size;
     private readonly Metadata? _token;
@@ -30,22 +30,22 @@ internal sealed class RaftSimCluster : IContender
     /// <summary>Prepares the cluster.</summary>
     /// <param name="name">The name in the results.</param>
     /// <param name="program">A build of this program, which runs the members; <see langword="null"/> for this one.</param>
-    /// <param name="folder">The directory for all data.</param>
+    /// <param name="directory">The directory for all data.</param>
     /// <param name="key">The key that every write sets.</param>
     /// <param name="value">The value that every write sets.</param>
     /// <param name="certificates">
     /// The directory of the certificate for all ports, which then also need a token; <see langword="null"/> for neither.
     /// </param>
     public RaftSimCluster(
-        string name, string? program, string folder, byte[] key, byte[] value, string? certificates = null)
+        string name, string? program, string directory, byte[] key, byte[] value, string? certificates = null)
     {
         Name = name;
         _program = program ?? typeof(Program).Assembly.Location;
-        _folder = folder;
+        _directory = directory;
         _certificates = certificates;
 
         // Older builds support only the default size, and accept no size argument.
-        _size = value.Length == Contest.ValueBytes ? "" : string.Create(CultureInfo.InvariantCulture, $" {value.Length}");
+        _size = value.Length == WriteRace.ValueBytes ? "" : string.Create(CultureInfo.InvariantCulture, $" {value.Length}");
         _token = certificates is null ? null : new() { { "x-nomad-token", RaceCertificate.Token } };
         int[] ports = Ports.Free(6);
         _clientPorts = ports[..3];
@@ -68,20 +68,20 @@ internal sealed class RaftSimCluster : IContender
     /// <summary>Whether to also measure a gRPC port without a server.</summary>
     public bool MeasuresEmptyPort { get; init; }
 
-    public IReadOnlyList<(string Way, Func<int, int, TimeSpan, Task<Load>> Measure)> Ways =>
+    public IReadOnlyList<(string Mode, Func<int, int, TimeSpan, Task<Load>> Measure)> WriteModes =>
     [
-        ("gRPC", (member, callers, duration) => Load.MeasureAsync(callers, duration, () => WriteAsync(member, default))),
-        ("RemoteServer", (member, callers, duration) => Load.MeasureAsync(callers, duration, () => WriteTogetherAsync(member))),
-        ("in process", (member, callers, duration) => LoadInsideAsync("load", member, callers, duration)),
+        ("gRPC", (member, clients, duration) => Load.MeasureAsync(clients, duration, () => WriteAsync(member, default))),
+        ("RemoteServer", (member, clients, duration) => Load.MeasureAsync(clients, duration, () => WriteBatchedAsync(member))),
+        ("in process", (member, clients, duration) => LoadInProcessAsync("load", member, clients, duration)),
         .. EmptyPort("empty gRPC port (no commits)", channel => WriteAsync(channel, default)),
     ];
 
-    public IReadOnlyList<(string Way, Func<int, int, TimeSpan, Task<Load>> Measure)> ReadWays =>
+    public IReadOnlyList<(string Mode, Func<int, int, TimeSpan, Task<Load>> Measure)> ReadModes =>
     [
-        ("gRPC", (member, callers, duration) => Load.MeasureAsync(callers, duration, () => ReadAsync(_channels[member]))),
-        ("RemoteServer", (member, callers, duration) =>
-            Load.MeasureAsync(callers, duration, () => ReadContest.ReadAsync(new RaftClient(_remote[member])))),
-        ("in process", (member, callers, duration) => LoadInsideAsync("read", member, callers, duration)),
+        ("gRPC", (member, clients, duration) => Load.MeasureAsync(clients, duration, () => ReadAsync(_channels[member]))),
+        ("RemoteServer", (member, clients, duration) =>
+            Load.MeasureAsync(clients, duration, () => ReadRace.ReadAsync(new RaftClient(_remote[member])))),
+        ("in process", (member, clients, duration) => LoadInProcessAsync("read", member, clients, duration)),
         .. EmptyPort("empty gRPC port (no server)", ReadAsync),
     ];
 
@@ -92,14 +92,14 @@ internal sealed class RaftSimCluster : IContender
             Restart(i);
         }
 
-        await Waiting.UntilAsync(async () => await LeaderAsync() >= 0, "RaftSim elects no leader");
+        await Polling.UntilAsync(async () => await LeaderAsync() >= 0, "RaftSim elects no leader");
     }
 
     public async Task<int> LeaderAsync()
     {
         for (int i = 0; i < 3; i++)
         {
-            if (await _members[i]!.AskAsync("leads") is "yes")
+            if (await _members[i]!.RequestAsync("leads") is "yes")
             {
                 return i;
             }
@@ -114,7 +114,7 @@ internal sealed class RaftSimCluster : IContender
         await new StateMachine.StateMachineClient(channel).ApplyAsync(_write, _token, cancellationToken: cancellation);
 
     // Writes one value with the client that batches concurrent commands.
-    private async Task WriteTogetherAsync(int member)
+    private async Task WriteBatchedAsync(int member)
     {
         if (await _remote[member].RequestAsync(_propose) is not CommandReply)
         {
@@ -122,21 +122,21 @@ internal sealed class RaftSimCluster : IContender
         }
     }
 
-    private async Task ReadAsync(GrpcChannel channel) => ReadContest.RequireValue(
+    private async Task ReadAsync(GrpcChannel channel) => ReadRace.RequireValue(
         (await new StateMachine.StateMachineClient(channel).QueryAsync(_read, _token)).Result.Length);
 
     // Runs a write ("load") or read workload inside the member's process.
-    private async Task<Load> LoadInsideAsync(string verb, int member, int callers, TimeSpan duration) => Load.Parse(
-        await _members[member]!.AskAsync(
-            string.Create(CultureInfo.InvariantCulture, $"{verb} {callers} {duration.TotalSeconds}{_size}")));
+    private async Task<Load> LoadInProcessAsync(string verb, int member, int clients, TimeSpan duration) => Load.Parse(
+        await _members[member]!.RequestAsync(
+            string.Create(CultureInfo.InvariantCulture, $"{verb} {clients} {duration.TotalSeconds}{_size}")));
 
-    private (string, Func<int, int, TimeSpan, Task<Load>>)[] EmptyPort(string way, Func<GrpcChannel, Task> call) =>
-        MeasuresEmptyPort ? [(way, (member, callers, duration) => LoadEmptyAsync(member, callers, duration, call))] : [];
+    private (string, Func<int, int, TimeSpan, Task<Load>>)[] EmptyPort(string mode, Func<GrpcChannel, Task> call) =>
+        MeasuresEmptyPort ? [(mode, (member, clients, duration) => LoadEmptyAsync(member, clients, duration, call))] : [];
 
-    private async Task<Load> LoadEmptyAsync(int member, int callers, TimeSpan duration, Func<GrpcChannel, Task> call)
+    private async Task<Load> LoadEmptyAsync(int member, int clients, TimeSpan duration, Func<GrpcChannel, Task> call)
     {
-        using GrpcChannel channel = Channels.To(new Uri(await _members[member]!.AskAsync("empty")).Port);
-        return await Load.MeasureAsync(callers, duration, () => call(channel));
+        using GrpcChannel channel = Channels.To(new Uri(await _members[member]!.RequestAsync("empty")).Port);
+        return await Load.MeasureAsync(clients, duration, () => call(channel));
     }
 
     public void Kill(int member) => _members[member]?.Kill();
@@ -152,7 +152,7 @@ internal sealed class RaftSimCluster : IContender
                 $"s{member}",
                 peers,
                 $"127.0.0.1:{_clientPorts[member]}",
-                Path.Combine(_folder, $"{Name} {member}"),
+                Path.Combine(_directory, $"{Name} {member}"),
                 .. _certificates is null ? Array.Empty<string>() : [_certificates],
             ]);
     }

@@ -11,7 +11,7 @@ internal readonly record struct Rows(int Count, bool IsChanged)
     public const int ValueBytes = 64 << 10;
 
     private const int ChangedEvery = 100;
-    private const int Callers = 64;
+    private const int Clients = 64;
 
     /// <summary>The size of the commands that write all rows.</summary>
     public long CommandBytes => (long)Count * (1 + sizeof(int) + ValueBytes);
@@ -22,8 +22,8 @@ internal readonly record struct Rows(int Count, bool IsChanged)
         Rows rows = this;
         return Parallel.ForEachAsync(
             Enumerable.Range(0, Count).Where(row => !rows.IsChanged || rows.VersionOf(row) > 0),
-            new ParallelOptions { MaxDegreeOfParallelism = Callers },
-            async (row, cancellation) => await LargeMember.RepeatAsync(() =>
+            new ParallelOptions { MaxDegreeOfParallelism = Clients },
+            async (row, cancellation) => await LargeMember.RetryAsync(() =>
                 client.ApplyAsync(rows.CommandOf(row), cancellationToken: cancellation)));
     }
 

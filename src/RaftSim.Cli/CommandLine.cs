@@ -32,21 +32,21 @@ public static class CommandLine
     {
         ArgumentNullException.ThrowIfNull(args);
         ArgumentNullException.ThrowIfNull(terminal);
-        terminal = PlainText.Guard(terminal);
+        terminal = PlainText.Sanitize(terminal);
 
         // Creating all commands takes longer than most of them run. Only help, completion and typo suggestions need the others.
         ParseResult? parsed = args is [string name, ..] && Create(name, terminal) is { } named
             ? Parse(new RootCommand { named }, args)
             : null;
         if (parsed is null || parsed.Action != parsed.CommandResult.Command.Action || parsed.Action is null
-            || Mistakes.AreIn(parsed))
+            || ParseErrors.HasErrors(parsed))
         {
             parsed = Parse(CreateRoot(terminal), args);
         }
 
-        if (Mistakes.AreIn(parsed) && parsed.Action is not Suggestions)
+        if (ParseErrors.HasErrors(parsed) && parsed.Action is not Suggestions)
         {
-            return Fail(terminal, Mistakes.Explain(parsed));
+            return Fail(terminal, ParseErrors.Explain(parsed));
         }
 
         InvocationConfiguration invocation = new()
@@ -56,17 +56,17 @@ public static class CommandLine
             EnableDefaultExceptionHandler = false,
             ProcessTerminationTimeout = null,
         };
-        return await ReportingAsync(terminal, () => parsed.InvokeAsync(invocation));
+        return await RunAndReportAsync(terminal, () => parsed.InvokeAsync(invocation));
     }
 
     /// <summary>Runs a command, and turns its expected failures into one line and an exit code.</summary>
-    internal static async Task<int> ReportingAsync(Terminal terminal, Func<Task<int>> run)
+    internal static async Task<int> RunAndReportAsync(Terminal terminal, Func<Task<int>> run)
     {
         try
         {
             return await run();
         }
-        catch (UsageException e) when (e.IsWhole)
+        catch (UsageException e) when (e.IsVerbatim)
         {
             return Fail(terminal, e.Message, prefix: "");
         }
@@ -92,11 +92,11 @@ public static class CommandLine
         root.Add(CompletionCommand.Create(terminal));
         GroupedHelp help = new(terminal);
         root.Add(HelpCommand.Create(root, help));
-        root.Add(new Command("version", "Prints the version of this program.") { Action = new VersionLine() });
+        root.Add(new Command("version", "Prints the version of this program.") { Action = new VersionAction() });
         root.Options.OfType<HelpOption>().Single().Action = help;
         help.ShowForGroups(root);
         VersionOption version = root.Options.OfType<VersionOption>().Single();
-        version.Action = new VersionLine();
+        version.Action = new VersionAction();
         version.Aliases.Add("-v");
         SuggestDirective suggest = root.Directives.OfType<SuggestDirective>().Single();
         suggest.Action = new Suggestions(root, suggest);
@@ -106,15 +106,16 @@ public static class CommandLine
     /// <summary>
     /// Returns an error as one plain line. A long one is truncated in the middle, because the violated rule is at its end.
     /// </summary>
-    internal static string LineOf(string error)
+    internal static string FormatError(string error)
     {
         // Nomad lists several causes on indented lines.
-        string line = PlainText.Cell(Secrets.Hide(error).Replace("\n\t", " ", StringComparison.Ordinal).ReplaceLineEndings(" "));
+        string line =
+            PlainText.Cell(Secrets.Redact(error).Replace("\n\t", " ", StringComparison.Ordinal).ReplaceLineEndings(" "));
         return line.Length <= 1_500 ? line : $"{line[..500]} ... {line[^995..]}";
     }
 
     private static ParseResult Parse(RootCommand root, IReadOnlyList<string> args) =>
-        root.Parse(new OneDash(root).Normalize(args));
+        root.Parse(new SingleDashOptions(root).Normalize(args));
 
     private static Command? Create(string name, Terminal terminal) => name switch
     {
@@ -136,7 +137,7 @@ public static class CommandLine
     {
         try
         {
-            terminal.Error.WriteLine(prefix + LineOf(error));
+            terminal.Error.WriteLine(prefix + FormatError(error));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

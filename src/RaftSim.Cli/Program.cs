@@ -8,13 +8,13 @@ if (args is ["var" or "status" or "operator" or "acl", ..] or ["server", "member
     ClientWarmUp.Begin();
 }
 
-using Interruption interruption = new();
-int exitCode = await CommandLine.RunAsync(args, Terminal.OfProcess(interruption));
+using InterruptHandler interruption = new();
+int exitCode = await CommandLine.RunAsync(args, Terminal.ForProcess(interruption));
 
 // These commands have documented exit codes after Ctrl+C.
 if (exitCode != 0 && args is not ["server" or "cluster" or "what-if", ..])
 {
-    interruption.RaiseAgain();
+    interruption.Reraise();
 }
 
 return exitCode;

@@ -13,8 +13,8 @@ public sealed class UsageException : Exception
     public UsageException() { }
 
     /// <summary>Whether the message is printed verbatim, without the "error: " prefix.</summary>
-    public bool IsWhole { get; private init; }
+    public bool IsVerbatim { get; private init; }
 
     /// <summary>Creates an error that is printed verbatim, because other programs match its message.</summary>
-    public static UsageException Whole(string message) => new(message) { IsWhole = true };
+    public static UsageException Verbatim(string message) => new(message) { IsVerbatim = true };
 }

@@ -22,14 +22,15 @@ public sealed class ClusterClient : IDisposable
     {
         ArgumentNullException.ThrowIfNull(options);
         Variables = new(new(options));
-        _send = (method, path, body, cancellation) => Servers.SendAsync(method, path, body, Servers.Usual, cancellation);
+        _send = (method, path, body, cancellation) => Servers.SendAsync(method, path, body, Servers.DefaultPolicy, cancellation);
     }
 
     /// <summary>Creates a client with a custom retry policy for operator API requests.</summary>
     internal ClusterClient(ServerPool servers, RequestSender send) => (Variables, _send) = (new(servers), send);
 
     /// <summary>Sends a request, with all its retries.</summary>
-    internal delegate Task<ApiReply> RequestSender(HttpMethod method, string path, string? body, CancellationToken cancellation);
+    internal delegate Task<ApiResponse> RequestSender(
+        HttpMethod method, string path, string? body, CancellationToken cancellation);
 
     internal VarClient Variables { get; }
 
@@ -66,11 +67,11 @@ public sealed class ClusterClient : IDisposable
     {
         ArgumentNullException.ThrowIfNull(settings);
         string path = $"{AutopilotConfiguration.Path}?cas={settings.ModifyIndex}";
-        ApiReply reply = await WriteAsync(HttpMethod.Put, path, settings.ToJson(), cancellationToken).ConfigureAwait(false);
-        bool isDone = reply.Read(static json => json).Flag;
-        return isDone || !reply.IsInDoubt
-            ? isDone
-            : throw (reply with { Problem = "an attempt got no response, and the retry hit a conflict" }).ToException();
+        ApiResponse response = await WriteAsync(HttpMethod.Put, path, settings.ToJson(), cancellationToken).ConfigureAwait(false);
+        bool isApplied = response.Read(static json => json).Flag;
+        return isApplied || !response.IsOutcomeUnknown
+            ? isApplied
+            : throw (response with { ErrorMessage = "an attempt got no response, and the retry hit a conflict" }).ToException();
     }
 
     /// <summary>
@@ -86,8 +87,8 @@ public sealed class ClusterClient : IDisposable
         string next = "";
         do
         {
-            ApiReply page = await Variables.PageAsync(prefix, 100, next, cancellationToken).ConfigureAwait(false);
-            foreach (VarData variable in VarClient.Listed(page))
+            ApiResponse page = await Variables.PageAsync(prefix, 100, next, cancellationToken).ConfigureAwait(false);
+            foreach (VarData variable in VarClient.ParseList(page))
             {
                 yield return Variable.Of(variable);
             }
@@ -121,13 +122,13 @@ public sealed class ClusterClient : IDisposable
     public async IAsyncEnumerable<Variable?> WatchVariableAsync(
         string path, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        (ulong?, long?)? shown = null;
-        await foreach (VarData? now in Variables.FollowAsync(path, cancellationToken).ConfigureAwait(false))
+        (ulong?, long?)? lastVersion = null;
+        await foreach (VarData? current in Variables.WatchAsync(path, cancellationToken).ConfigureAwait(false))
         {
-            if (shown != (now?.ModifyIndex, now?.ModifyTime))
+            if (lastVersion != (current?.ModifyIndex, current?.ModifyTime))
             {
-                shown = (now?.ModifyIndex, now?.ModifyTime);
-                yield return now is null ? null : Variable.Of(now);
+                lastVersion = (current?.ModifyIndex, current?.ModifyTime);
+                yield return current is null ? null : Variable.Of(current);
             }
         }
     }
@@ -166,13 +167,13 @@ public sealed class ClusterClient : IDisposable
         where T : class
     {
         path += stale ? "?stale" : "";
-        ApiReply reply = await _send(HttpMethod.Get, path, null, cancellation).ConfigureAwait(false);
-        return reply.Read(read);
+        ApiResponse response = await _send(HttpMethod.Get, path, null, cancellation).ConfigureAwait(false);
+        return response.Read(read);
     }
 
-    private async Task<ApiReply> WriteAsync(HttpMethod method, string path, string? body, CancellationToken cancellation)
+    private async Task<ApiResponse> WriteAsync(HttpMethod method, string path, string? body, CancellationToken cancellation)
     {
-        ApiReply reply = await _send(method, path, body, cancellation).ConfigureAwait(false);
-        return reply.Status is 200 ? reply : throw reply.ToException();
+        ApiResponse response = await _send(method, path, body, cancellation).ConfigureAwait(false);
+        return response.Status is 200 ? response : throw response.ToException();
     }
 }

@@ -5,48 +5,50 @@ namespace RaftSim.Client;
 /// <summary>The settings of a <see cref="ClusterClient"/>. Unset ones fall back to Nomad's environment variables.</summary>
 public sealed class ClusterClientOptions
 {
-    private readonly Dictionary<string, GivenValue?> _set = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, SourcedValue?> _overrides = new(StringComparer.Ordinal);
 
     /// <summary>
     /// The HTTP addresses of the servers, separated by commas. Without any, <c>http://127.0.0.1:4646</c>. <c>HOST:PORT</c> means
     /// <c>https</c> if a TLS setting is given, and else <c>http</c>. <c>NOMAD_ADDR</c>.
     /// </summary>
-    public string? Address { get => Given(NomadVariable.Address)?.Value; set => Set(NomadVariable.Address, value); }
+    public string? Address { get => Resolve(NomadEnvironment.Address)?.Value; set => Set(NomadEnvironment.Address, value); }
 
     /// <summary>The secret of an ACL token. <c>NOMAD_TOKEN</c>.</summary>
-    public string? Token { get => Given(NomadVariable.Token)?.Value; set => Set(NomadVariable.Token, value); }
+    public string? Token { get => Resolve(NomadEnvironment.Token)?.Value; set => Set(NomadEnvironment.Token, value); }
 
     /// <summary>The region, if it is not the server's own. <c>NOMAD_REGION</c>.</summary>
-    public string? Region { get => Given(NomadVariable.Region)?.Value; set => Set(NomadVariable.Region, value); }
+    public string? Region { get => Resolve(NomadEnvironment.Region)?.Value; set => Set(NomadEnvironment.Region, value); }
 
     /// <summary>The namespace of variables. RaftSim has only <c>default</c>. <c>NOMAD_NAMESPACE</c>.</summary>
-    public string? Namespace { get => Given(NomadVariable.Namespace)?.Value; set => Set(NomadVariable.Namespace, value); }
+    public string? Namespace { get => Resolve(NomadEnvironment.Namespace)?.Value; set => Set(NomadEnvironment.Namespace, value); }
 
     /// <summary>USER:PASSWORD for a reverse proxy. <c>NOMAD_HTTP_AUTH</c>.</summary>
-    public string? HttpAuth { get => Given(NomadVariable.HttpAuth)?.Value; set => Set(NomadVariable.HttpAuth, value); }
+    public string? HttpAuth { get => Resolve(NomadEnvironment.HttpAuth)?.Value; set => Set(NomadEnvironment.HttpAuth, value); }
 
     /// <summary>A PEM file with the CA certificates to trust instead of the system's. <c>NOMAD_CACERT</c>.</summary>
-    public string? CaCert { get => Given(NomadVariable.CaCert)?.Value; set => Set(NomadVariable.CaCert, value); }
+    public string? CaCert { get => Resolve(NomadEnvironment.CaCert)?.Value; set => Set(NomadEnvironment.CaCert, value); }
 
     /// <summary>A directory of CA certificate files, used if <see cref="CaCert"/> is not set. <c>NOMAD_CAPATH</c>.</summary>
-    public string? CaPath { get => Given(NomadVariable.CaPath)?.Value; set => Set(NomadVariable.CaPath, value); }
+    public string? CaPath { get => Resolve(NomadEnvironment.CaPath)?.Value; set => Set(NomadEnvironment.CaPath, value); }
 
     /// <summary>A PEM file with the client certificate for mTLS. <c>NOMAD_CLIENT_CERT</c>.</summary>
-    public string? ClientCert { get => Given(NomadVariable.ClientCert)?.Value; set => Set(NomadVariable.ClientCert, value); }
+    public string? ClientCert { get => Resolve(NomadEnvironment.ClientCert)?.Value; set =>
+        Set(NomadEnvironment.ClientCert, value); }
 
     /// <summary>
     /// A PEM file with the client's private key, unless the certificate file contains it. <c>NOMAD_CLIENT_KEY</c>.
     /// </summary>
-    public string? ClientKey { get => Given(NomadVariable.ClientKey)?.Value; set => Set(NomadVariable.ClientKey, value); }
+    public string? ClientKey { get => Resolve(NomadEnvironment.ClientKey)?.Value; set => Set(NomadEnvironment.ClientKey, value); }
 
     /// <summary>The expected name in server certificates, if it differs from the host. <c>NOMAD_TLS_SERVER_NAME</c>.</summary>
-    public string? TlsServerName { get => Given(NomadVariable.ServerName)?.Value; set => Set(NomadVariable.ServerName, value); }
+    public string? TlsServerName { get => Resolve(NomadEnvironment.ServerName)?.Value; set =>
+        Set(NomadEnvironment.ServerName, value); }
 
     /// <summary>Disables certificate verification, so anyone can impersonate a server. <c>NOMAD_SKIP_VERIFY</c>.</summary>
     public bool TlsSkipVerify
     {
-        get => Given(NomadVariable.SkipVerify)?.ToFlag() ?? false;
-        set => Set(NomadVariable.SkipVerify, value ? "true" : "false");
+        get => Resolve(NomadEnvironment.SkipVerify)?.ToFlag() ?? false;
+        set => Set(NomadEnvironment.SkipVerify, value ? "true" : "false");
     }
 
     /// <summary>
@@ -64,7 +66,7 @@ public sealed class ClusterClientOptions
     public TimeProvider Time { get; set; } = TimeProvider.System;
 
     /// <summary>Looks up an environment variable, or the command-line option that overrides it.</summary>
-    internal Func<string, GivenValue?> Defaults { get; init; } =
+    internal Func<string, SourcedValue?> Defaults { get; init; } =
         static name => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? new(name, value) : null;
 
     /// <summary>Maps an environment variable to the name that error messages use for its setting.</summary>
@@ -86,8 +88,9 @@ public sealed class ClusterClientOptions
     internal bool HasTlsSettings => (CaCert ?? CaPath ?? ClientCert ?? TlsServerName) is not null || TlsSkipVerify;
 
     /// <summary>Returns the effective value of a setting, identified by its environment variable, with its source.</summary>
-    internal GivenValue? Given(string variable) => _set.TryGetValue(variable, out GivenValue? set) ? set : Defaults(variable);
+    internal SourcedValue? Resolve(string variable) =>
+        _overrides.TryGetValue(variable, out SourcedValue? set) ? set : Defaults(variable);
 
     private void Set(string variable, string? value, [CallerMemberName] string property = "") =>
-        _set[variable] = string.IsNullOrEmpty(value) ? null : new(property, value);
+        _overrides[variable] = string.IsNullOrEmpty(value) ? null : new(property, value);
 }

@@ -31,8 +31,8 @@ public sealed class ClusterException(ClusterErrorKind kind, string message) : Ex
     /// After a check-and-set conflict, the variable as it is now; <see langword="null"/> if it is missing or locked. It has no
     /// items if the token may not read them.
     /// </summary>
-    public Variable? Current => Met is { ModifyIndex: > 0 } met ? Variable.Of(met) : null;
+    public Variable? Current => Conflicting is { ModifyIndex: > 0 } conflicting ? Variable.Of(conflicting) : null;
 
     /// <summary>The stored variable that a write conflicted with. Its index is 0 if it is locked or missing.</summary>
-    internal VarData? Met { get; init; }
+    internal VarData? Conflicting { get; init; }
 }

@@ -27,8 +27,8 @@ internal static class GoDuration
             nanos = nanos > NanosMax ? NanosMax : nanos;
         }
 
-        return nanos is { } whole
-            ? new TimeSpan((long)Math.Ceiling(whole / TimeSpan.NanosecondsPerTick) * (text[0] is '-' ? -1 : 1))
+        return nanos is { } total
+            ? new TimeSpan((long)Math.Ceiling(total / TimeSpan.NanosecondsPerTick) * (text[0] is '-' ? -1 : 1))
             : null;
     }
 

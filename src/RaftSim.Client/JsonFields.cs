@@ -41,22 +41,22 @@ internal sealed class JsonFields(JsonElement json)
     public string[] Texts => Array.ConvertAll(Items, static item => item.Text);
 
     public JsonFields this[string name] =>
-        json.ValueKind is JsonValueKind.Object && json.TryGetProperty(name, out JsonElement part) ? new(part) : None;
+        json.ValueKind is JsonValueKind.Object && json.TryGetProperty(name, out JsonElement element) ? new(element) : None;
 
     /// <summary>Parses a response body. Throws <see cref="FormatException"/> unless it is valid JSON.</summary>
     public static JsonFields Parse(string text)
     {
         try
         {
-            JsonElement whole = JsonElement.Parse(text);
+            JsonElement root = JsonElement.Parse(text);
             if (text.Contains("\\ud", StringComparison.OrdinalIgnoreCase))
             {
                 // Strings are decoded lazily, so an unpaired surrogate would otherwise fail later.
                 using Utf8JsonWriter check = new(Stream.Null);
-                whole.WriteTo(check);
+                root.WriteTo(check);
             }
 
-            return new(whole);
+            return new(root);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
@@ -65,7 +65,7 @@ internal sealed class JsonFields(JsonElement json)
     }
 
     /// <summary>Returns the element if it is an object; otherwise throws <see cref="FormatException"/>.</summary>
-    public static JsonFields Whole(JsonFields part) => part.Require(JsonValueKind.Object, "it is not an object");
+    public static JsonFields RequireObject(JsonFields element) => element.Require(JsonValueKind.Object, "it is not an object");
 
     /// <summary>
     /// Reads a list of objects, which Go writes as null if it is empty. Throws <see cref="FormatException"/> for anything else.
@@ -73,7 +73,7 @@ internal sealed class JsonFields(JsonElement json)
     /// <typeparam name="T">The type that each object is mapped to.</typeparam>
     public T[] List<T>(string name, Func<JsonFields, T> read) => json.ValueKind is JsonValueKind.Null
         ? []
-        : Array.ConvertAll(Require(JsonValueKind.Array, $"it has no list of {name}").Items, item => read(Whole(item)));
+        : Array.ConvertAll(Require(JsonValueKind.Array, $"it has no list of {name}").Items, item => read(RequireObject(item)));
 
     /// <summary>Returns the members of an object, as strings.</summary>
     public Dictionary<string, string> ToMap()

@@ -6,7 +6,7 @@ namespace RaftSim;
 internal static class ByteCount
 {
     /// <summary>Returns a size such as <c>512 B</c>, <c>1.5 KiB</c> or <c>2 GiB</c>.</summary>
-    public static string Text(long bytes)
+    public static string Format(long bytes)
     {
         string[] units = ["B", "KiB", "MiB", "GiB", "TiB"];
         int unit = 0;

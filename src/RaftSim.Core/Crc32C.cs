@@ -16,7 +16,7 @@ public static class Crc32C
     private const int BlockBytes = 1 << 10;
 
     // CRC is linear. For each value of each of its four bytes, this table holds the CRC after a further block of zeros.
-    private static readonly ImmutableArray<uint> _afterZeros = [.. Enumerable.Range(0, 4 << 8).Select(AfterZeros)];
+    private static readonly ImmutableArray<uint> _shiftTable = [.. Enumerable.Range(0, 4 << 8).Select(ShiftTableEntry)];
 
     /// <summary>
     /// Returns the checksum of <paramref name="data"/>. To continue a checksum over several pieces, pass the previous
@@ -27,7 +27,7 @@ public static class Crc32C
         uint crc = ~before;
         for (; data.Length >= 3 * BlockBytes && BitConverter.IsLittleEndian; data = data[(3 * BlockBytes)..])
         {
-            crc = OfThreeBlocks(data, crc);
+            crc = ComputeThreeBlocks(data, crc);
         }
 
         while (data.Length >= sizeof(ulong))
@@ -44,7 +44,7 @@ public static class Crc32C
         return ~crc;
     }
 
-    private static uint OfThreeBlocks(ReadOnlySpan<byte> data, uint before)
+    private static uint ComputeThreeBlocks(ReadOnlySpan<byte> data, uint before)
     {
         const int Words = BlockBytes / sizeof(ulong);
         ReadOnlySpan<ulong> words = MemoryMarshal.Cast<byte, ulong>(data)[..(3 * Words)];
@@ -56,18 +56,18 @@ public static class Crc32C
             third = BitOperations.Crc32C(third, words[unchecked(i + (2 * Words))]);
         }
 
-        return PastBlock(PastBlock(first) ^ second) ^ third;
+        return ShiftByBlock(ShiftByBlock(first) ^ second) ^ third;
     }
 
-    private static uint PastBlock(uint crc) =>
-        _afterZeros[(int)(crc & 0xFF)]
-        ^ _afterZeros[0x100 | (int)((crc >> 8) & 0xFF)]
-        ^ _afterZeros[0x200 | (int)((crc >> 16) & 0xFF)]
-        ^ _afterZeros[0x300 | (int)(crc >> 24)];
+    private static uint ShiftByBlock(uint crc) =>
+        _shiftTable[(int)(crc & 0xFF)]
+        ^ _shiftTable[0x100 | (int)((crc >> 8) & 0xFF)]
+        ^ _shiftTable[0x200 | (int)((crc >> 16) & 0xFF)]
+        ^ _shiftTable[0x300 | (int)(crc >> 24)];
 
-    private static uint AfterZeros(int place)
+    private static uint ShiftTableEntry(int index)
     {
-        uint crc = (uint)(place & 0xFF) << (8 * (place >> 8));
+        uint crc = (uint)(index & 0xFF) << (8 * (index >> 8));
         for (int i = 0; i < BlockBytes / sizeof(ulong); i++)
         {
             crc = BitOperations.Crc32C(crc, 0UL);

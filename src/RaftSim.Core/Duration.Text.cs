@@ -238,10 +238,10 @@ public readonly partial record struct Duration
         if (rest != 0)
         {
             text.Append('.');
-            for (ulong place = unit / 10; rest != 0; place /= 10)
+            for (ulong divisor = unit / 10; rest != 0; divisor /= 10)
             {
-                text.Append((char)('0' + (rest / place)));
-                rest %= place;
+                text.Append((char)('0' + (rest / divisor)));
+                rest %= divisor;
             }
         }
 

@@ -18,7 +18,7 @@ internal sealed class DurationConverter : TextConverter<Duration>
             return duration;
         }
 
-        return text.Count(letter => letter == ':') == 2
+        return text.Count(character => character == ':') == 2
             && TimeSpan.TryParseExact(text, "c", CultureInfo.InvariantCulture, out TimeSpan span)
             && span.Ticks is > long.MinValue / NanosPerTick and < long.MaxValue / NanosPerTick
                 ? new Duration(span.Ticks * NanosPerTick)

@@ -56,6 +56,6 @@ public static class Limits
     public const int AutopilotEventCharsMax = 1_000;
 
     /// <summary>Returns an error message if the size exceeds the command limit; otherwise <see langword="null"/>.</summary>
-    internal static string? SizeProblem(string what, int bytes) =>
-        bytes > CommandBytesMax ? $"{what} of {bytes} bytes: at most {CommandBytesMax} are allowed" : null;
+    internal static string? SizeError(string subject, int bytes) =>
+        bytes > CommandBytesMax ? $"{subject} of {bytes} bytes: at most {CommandBytesMax} are allowed" : null;
 }

@@ -84,7 +84,7 @@ internal readonly record struct LogRun(LogIndex First, Term Term, int Count, int
 /// <summary>A recovered log that is too large to load into memory.</summary>
 /// <param name="Last">Its last entry.</param>
 /// <param name="Runs">The terms and sizes of all its entries.</param>
-/// <param name="Landmarks">
+/// <param name="AlwaysLoaded">
 /// The entries that are always loaded because they are needed before they are applied, such as configurations.
 /// </param>
-internal sealed record UnloadedLog(LogPosition Last, IReadOnlyList<LogRun> Runs, IReadOnlyList<LogEntry> Landmarks);
+internal sealed record UnloadedLog(LogPosition Last, IReadOnlyList<LogRun> Runs, IReadOnlyList<LogEntry> AlwaysLoaded);

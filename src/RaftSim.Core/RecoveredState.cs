@@ -22,7 +22,7 @@ public sealed record RecoveredState
     public LogPosition LogStart { get; init; }
 
     /// <summary>Returns the error message for a log that starts after the end of its snapshot.</summary>
-    internal static string MissingBefore(LogIndex start, LogIndex snapshot) => snapshot == LogIndex.Zero
+    internal static string LogGapMessage(LogIndex start, LogIndex snapshot) => snapshot == LogIndex.Zero
         ? $"the log begins after index {start}, but there is no snapshot"
         : $"the log begins after index {start}, but the snapshot ends at index {snapshot}";
 
@@ -33,7 +33,7 @@ public sealed record RecoveredState
     internal UnloadedLog? Unloaded { get; init; }
 
     /// <summary>The entries that are in memory. They include all configurations.</summary>
-    internal IReadOnlyList<LogEntry> Loaded => Unloaded?.Landmarks ?? Entries;
+    internal IReadOnlyList<LogEntry> Loaded => Unloaded?.AlwaysLoaded ?? Entries;
 
     /// <summary>The index of the last entry.</summary>
     internal LogIndex LastIndex => Unloaded?.Last.Index ?? LogStart.Index + (ulong)Entries.Count;

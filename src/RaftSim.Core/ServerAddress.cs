@@ -20,7 +20,7 @@ public readonly record struct ServerAddress(string Value) : IComparable<ServerAd
     public bool IsSameAs(ServerAddress other) => this == other || (!IsNone && Normalized == other.Normalized);
 
     /// <summary>The canonical form of this address.</summary>
-    internal ServerAddress Normalized => IsNone ? this : new(AddressSpelling.Of(Value));
+    internal ServerAddress Normalized => IsNone ? this : new(AddressNormalizer.Normalize(Value));
 
     /// <summary>Returns the address as text; empty if there is none.</summary>
     public override string ToString() => Value ?? "";

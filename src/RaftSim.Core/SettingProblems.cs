@@ -5,23 +5,23 @@ namespace RaftSim;
 /// </summary>
 internal sealed class SettingProblems
 {
-    private readonly List<(string Name, string Line)> _found = [];
+    private readonly List<(string Name, string Line)> _errors = [];
 
     /// <summary>The errors, in the order of the checks.</summary>
-    public IReadOnlyList<string> Lines => [.. _found.Select(problem => problem.Line)];
+    public IReadOnlyList<string> Lines => [.. _errors.Select(problem => problem.Line)];
 
     /// <summary>Adds an error unless the rule holds. A string value is quoted.</summary>
-    public void Check(bool holds, string name, object? value, string rule)
+    public void Check(bool isValid, string name, object? value, string rule)
     {
-        if (!holds)
+        if (!isValid)
         {
-            string shown = value switch
+            string formatted = value switch
             {
                 null => "null",
                 string text => $"\"{text}\"",
                 _ => $"{value}",
             };
-            _found.Add((name, $"{name} {shown}: {rule}"));
+            _errors.Add((name, $"{name} {formatted}: {rule}"));
         }
     }
 
@@ -31,7 +31,7 @@ internal sealed class SettingProblems
     /// <summary>Throws <see cref="ArgumentException"/> for the first error, if any.</summary>
     public void Throw()
     {
-        if (_found is [(string name, string line), ..])
+        if (_errors is [(string name, string line), ..])
         {
             throw new ArgumentException(line, name);
         }

@@ -22,12 +22,12 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
     private readonly ConsensusStart _start;
     private readonly ServerOptions _options;
     private readonly EngineServices _services;
-    private readonly ulong _level;
+    private readonly ulong _protocolLevel;
     private readonly CommittedConfiguration _committed;
     private readonly NodeBootstrap _bootstrap;
     private readonly LogCursor _cursor;
     private readonly PeerTracker _peers;
-    private readonly Standby _standby;
+    private readonly StandbyController _standby;
     private readonly List<RaftMessage> _messages = [];
     private readonly ReadOnlyMemory<LogEntry>[] _slices = new ReadOnlyMemory<LogEntry>[1];
     private Leadership? _leadership;
@@ -38,7 +38,7 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
     /// <summary>Initializes from the server's persisted state.</summary>
     public DotNextConsensus(ConsensusStart start, EngineServices services, DotNextEngine engine)
     {
-        (_start, _options, _services, _level, _now) = (start, start.Options, services, engine.ProtocolLevel, start.Now);
+        (_start, _options, _services, _protocolLevel, _now) = (start, start.Options, services, engine.ProtocolLevel, start.Now);
         _committed = new(start.Disk);
         _bootstrap = new(start, services, engine, _committed);
         _cursor = new(_committed);
@@ -52,10 +52,10 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
 
     /// <inheritdoc cref="IConsensusEngine.HasNonVoters"/>
     public bool HasNonVoters =>
-        _level >= PeerHeartbeat.NonVoterLevel && _peers.AllSupportNonVoters(_committed.Current, _start.Disk);
+        _protocolLevel >= PeerHeartbeat.NonVoterLevel && _peers.AllSupportNonVoters(_committed.Current, _start.Disk);
 
     /// <inheritdoc/>
-    public RaftRole Role => Leads ? RaftRole.Leader : RaftRole.Follower;
+    public RaftRole Role => IsLeader ? RaftRole.Leader : RaftRole.Follower;
 
     /// <inheritdoc/>
     public Term Term { get; private set; }
@@ -67,7 +67,7 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
     public LogIndex LastIndex => _bootstrap.IsEmpty ? LogIndex.Zero : new((ulong)Math.Max(1, Node?.Log.LastEntryIndex ?? 0));
 
     /// <inheritdoc/>
-    public LogIndex Commit => _cursor.HandedOut;
+    public LogIndex Commit => _cursor.Delivered;
 
     /// <summary>Always the default, because DotNext manages the log.</summary>
     public LogPosition LogStart => default;
@@ -85,7 +85,7 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
     public Configuration SettledConfiguration => _committed.Current.Configuration;
 
     /// <inheritdoc/>
-    public bool HasCommittedThisTerm => Leads && _leadership.HasCommitted;
+    public bool HasCommittedThisTerm => IsLeader && _leadership.HasCommitted;
 
     /// <inheritdoc/>
     public ServerId TransferTarget => _leadership?.TransferTargetAt(_now) ?? default;
@@ -122,10 +122,10 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
     bool IConsensus.IsReplaying => _bootstrap.IsReplaying(Commit);
 
     /// <inheritdoc/>
-    bool IConsensus.IsHoldingCommitted => Commit < LastCommitted;
+    bool IConsensus.HasApplyBacklog => Commit < LastCommitted;
 
     /// <inheritdoc/>
-    bool IConsensus.HasRoom => !IsChangingMembers;
+    bool IConsensus.HasCapacity => !IsChangingMembers;
 
     /// <inheritdoc/>
     ConfigurationChange? IConsensus.UnrecordedChange => HasCommittedThisTerm ? _leadership!.Membership.Unrecorded : null;
@@ -134,15 +134,15 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
 
     // DotNext's leader does not count as leader for the server until the initial configuration is in the replicated log.
     [MemberNotNullWhen(true, nameof(_leadership))]
-    private bool Leads => _leadership is not null && _committed.IsReplicated;
+    private bool IsLeader => _leadership is not null && _committed.IsReplicated;
 
     private bool IsChangingMembers => _leadership is { Membership.IsChangingMembers: true };
 
     // Can be ahead of Commit, because entries are delivered only as fast as they are applied (backpressure).
-    private LogIndex LastCommitted => LogIndex.Max(Commit, Node?.Entries.HandOver.Last ?? default);
+    private LogIndex LastCommitted => LogIndex.Max(Commit, Node?.Entries.Queue.Last ?? default);
 
     // Capped at half of the snapshot interval, because with more the log would never be compacted.
-    private ulong Trailing => Math.Min(_options.TrailingEntries, _options.SnapshotEntries / 2);
+    private ulong TrailingEntries => Math.Min(_options.TrailingEntries, _options.SnapshotEntries / 2);
 
     /// <inheritdoc/>
     public void Tick(MonoTime now)
@@ -152,7 +152,7 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
         if (_now >= _heartbeatAt)
         {
             _heartbeatAt = _now + _heartbeatInterval;
-            _cursor.IsOfferDue = true;
+            _cursor.ShouldReoffer = true;
             SendHeartbeats();
             MaintainNode();
         }
@@ -168,9 +168,9 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
                 HandleHeartbeat(message);
                 break;
             case RaftMessageKind.HeartbeatReply:
-                _peers.NoteResponse(message, _now);
-                _bootstrap.NoteResponse(message.Disk);
-                _leadership?.NoteResponse(message.Disk);
+                _peers.RecordResponse(message, _now);
+                _bootstrap.RecordResponse(message.Disk);
+                _leadership?.RecordResponse(message.Disk);
                 break;
             case RaftMessageKind.StandBy when !((long)message.Term.Value < Node?.Term):
                 _standby.Begin(Node, message.Term, _now);
@@ -187,7 +187,7 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
         ulong[] reads = _leadership?.Reads.TakeConfirmed() ?? [];
         _heartbeatAt = _bootstrap.TryEndReplay() ? _now : _heartbeatAt;
         LogEntry[] entries = _cursor.Advance(Node);
-        NoteHandedOut(entries);
+        RecordDelivered(entries);
         _slices[0] = entries;
         RaftMessage[] messages = [.. _messages];
         _messages.Clear();
@@ -208,14 +208,14 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
 
     /// <inheritdoc/>
     public ProposeOutcome Propose(ReadOnlySpan<Proposal> batch, MonoTime now) =>
-        RefusalToPropose() ?? _leadership!.Propose(batch, _cursor.Applied);
+        CheckCanPropose() ?? _leadership!.Propose(batch, _cursor.Applied);
 
     /// <inheritdoc/>
     public ProposeOutcome ChangeConfiguration(in ConfigurationChange change, MonoTime now)
     {
-        if (RefusalToPropose() is { } refusal)
+        if (CheckCanPropose() is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
         ProposeResult result = HasCommittedThisTerm
@@ -236,8 +236,8 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
     public ProposeOutcome TransferLeadership(ServerId? target, MonoTime now)
     {
         ProposeOutcome outcome =
-            Leads ? _leadership.BeginTransfer(target, _now) : new(ProposeResult.NotLeader, default, Term, Leader);
-        YieldIfDue();
+            IsLeader ? _leadership.BeginTransfer(target, _now) : new(ProposeResult.NotLeader, default, Term, Leader);
+        StepDownIfReady();
         return outcome;
     }
 
@@ -246,7 +246,7 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
     {
         if (!HasCommittedThisTerm)
         {
-            return Leads ? ProposeResult.NoCommitThisTerm : ProposeResult.NotLeader;
+            return IsLeader ? ProposeResult.NoCommitThisTerm : ProposeResult.NotLeader;
         }
 
         _leadership!.Reads.Add(context);
@@ -258,7 +258,7 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
         _committed.TermAt(index) is { } found ? found == term : index <= SnapshotEnd.Index;
 
     /// <inheritdoc/>
-    public IReadOnlyList<ProgressStatus> GetProgress() => Leads ? _leadership.GetProgress() : [];
+    public IReadOnlyList<ProgressStatus> GetProgress() => IsLeader ? _leadership.GetProgress() : [];
 
     /// <inheritdoc/>
     public void Applied(LogIndex through, MonoTime now) => _cursor.Applied = LogIndex.Max(_cursor.Applied, through);
@@ -282,7 +282,7 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(snapshot);
         _cursor.Snapshot = snapshot.Last;
-        Node!.Entries.Store(snapshot.Last, Commit, Trailing);
+        Node!.Entries.SnapshotStored(snapshot.Last, Commit, TrailingEntries);
     }
 
     /// <inheritdoc/>
@@ -292,14 +292,14 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
         if (snapshot.Last.Index > Commit)
         {
             _cursor.Restore(snapshot);
-            Node!.Entries.Installed(snapshot.Last);
+            Node!.Entries.SnapshotInstalled(snapshot.Last);
         }
     }
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => Node?.DisposeAsync() ?? ValueTask.CompletedTask;
 
-    private ProposeOutcome? RefusalToPropose() => (Leads, TransferTarget) switch
+    private ProposeOutcome? CheckCanPropose() => (IsLeader, TransferTarget) switch
     {
         (false, _) => new(ProposeResult.NotLeader, default, Term, Leader),
         (_, { IsNone: false } target) => new(ProposeResult.TransferInProgress, default, Term, target),
@@ -316,10 +316,10 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
         }
 
         long term = node.Term;
-        bool leads;
+        bool isLeader;
         try
         {
-            leads = node.LeadsIn(term);
+            isLeader = node.IsLeaderIn(term);
         }
         catch (Exception e)
         {
@@ -328,13 +328,13 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
         }
 
         Term = new((ulong)term);
-        if (_leadership is not null && (!leads || _leadership.Term != Term))
+        if (_leadership is not null && (!isLeader || _leadership.Term != Term))
         {
             _leadership = null;
             node.ReplicateTo(Term, []);
         }
 
-        if (leads && _leadership is null)
+        if (isLeader && _leadership is null)
         {
             _leadership = new Leadership(node, _committed, Term, _start);
             node.Append(EntryKind.Noop, _noop, Term);
@@ -343,9 +343,9 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
         _leadership?.Membership.Advance();
 
         // A new leader sends heartbeats immediately, because the other servers discover it through them.
-        _heartbeatAt = Leads && Leader != _start.Id ? _now : _heartbeatAt;
-        _ledAt = Leads ? _now : _ledAt;
-        Leader = Leads ? _start.Id : FindLeader(node);
+        _heartbeatAt = IsLeader && Leader != _start.Id ? _now : _heartbeatAt;
+        _ledAt = IsLeader ? _now : _ledAt;
+        Leader = IsLeader ? _start.Id : FindLeader(node);
     }
 
     // Uses the peer heartbeat, because DotNext reports a leader before that server itself knows that it leads, and it would
@@ -359,7 +359,7 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
     // heartbeats also count as contact, but only while DotNext's messages keep arriving.
     private MonoTime? LeaderContact()
     {
-        if (Leads || Node?.HeardLeaderAt is not { } heard || heard < _ledAt)
+        if (IsLeader || Node?.HeardLeaderAt is not { } heard || heard < _ledAt)
         {
             return _ledAt;
         }
@@ -373,13 +373,13 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
         return MonoTime.Min(heard, _now);
     }
 
-    private void NoteHandedOut(LogEntry[] entries)
+    private void RecordDelivered(LogEntry[] entries)
     {
         foreach (LogEntry entry in entries)
         {
             if (entry.Kind == EntryKind.Configuration)
             {
-                _peers.NoteConfiguration(_committed.Current, _leadership is not null);
+                _peers.OnConfigurationChanged(_committed.Current, _leadership is not null);
             }
             else if (entry.Kind == EntryKind.Noop && entry.Term == _leadership?.Term)
             {
@@ -387,7 +387,7 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
             }
         }
 
-        Node?.Entries.PublishIfDue(Commit, Trailing);
+        Node?.Entries.PublishIfReady(Commit, TrailingEntries);
     }
 
     private void SendHeartbeats()
@@ -401,11 +401,11 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
 
         PeerHeartbeat heartbeat = new()
         {
-            LeaderTerm = Leads ? Term : Term.Zero,
-            ElectedTerm = !Leads && Node?.Log.LedTerm == (long)Term.Value ? Term : Term.Zero,
+            LeaderTerm = IsLeader ? Term : Term.Zero,
+            ElectedTerm = !IsLeader && Node?.Log.LedTerm == (long)Term.Value ? Term : Term.Zero,
             Configuration = _bootstrap.ConfigurationToSend,
             Members = _leadership is null && Node is { } node ? MemberAdvertisement.Of(node) : null,
-            Level = _level,
+            Level = _protocolLevel,
             SentAt = _now,
         };
         foreach (ConfiguredServer server in Configuration.Servers)
@@ -420,7 +420,7 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
     private void HandleHeartbeat(in RaftMessage message)
     {
         PeerHeartbeat heartbeat = PeerHeartbeat.From(message);
-        _peers.NoteHeartbeat(message, heartbeat, Term, _now);
+        _peers.RecordHeartbeat(message, heartbeat, Term, _now);
         if (Node is not { IsStarted: true } node)
         {
             _bootstrap.Join(message.From, heartbeat);
@@ -432,12 +432,12 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
             heartbeat.Members?.ApplyTo(node);
         }
 
-        _messages.Add(PeerHeartbeat.ResponseTo(message, _level));
+        _messages.Add(PeerHeartbeat.ResponseTo(message, _protocolLevel));
     }
 
     private void MaintainNode()
     {
-        _bootstrap.OpenIfDue();
+        _bootstrap.OpenIfReady();
         if (Node is not { } node)
         {
             return;
@@ -452,21 +452,21 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
         node.Connections.Routes = _committed.RoutesTo(node.MemberNames, _start.AddressOf, _services.Address);
 
         // A server that is catching up may find its address in an old member list, where it named a different server.
-        bool mayCampaign = !IsDisplaced && _committed.OwnName is { } name && node.Members.List.Contains(name)
+        bool mayCampaign = !IsDisplaced && _committed.LocalName is { } name && node.Members.List.Contains(name)
             && (node.Members.Version > MemberFile.Provisional || node.Members.List.IsOnly(name));
-        _bootstrap.StartIfDue(node, Commit, mayCampaign);
+        _bootstrap.StartIfReady(node, Commit, mayCampaign);
         if (node.IsStarted)
         {
             _leadership?.Reconcile(HasNonVoters, _now);
-            YieldIfDue();
+            StepDownIfReady();
             _standby.Apply(node, Leader.IsNone ? null : Term, mayCampaign || _leadership is not null, _now);
         }
     }
 
     // DotNext cannot transfer leadership to a given server, so all other servers enter standby and only the target campaigns.
-    private void YieldIfDue()
+    private void StepDownIfReady()
     {
-        if (!Leads || !_leadership.TryYield(_now))
+        if (!IsLeader || !_leadership.TryStepDown(_now))
         {
             return;
         }

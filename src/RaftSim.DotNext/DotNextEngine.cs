@@ -47,7 +47,7 @@ public sealed class DotNextEngine : IRaftEngine
     /// Warns about non-default settings that have no effect on DotNext. They are not errors, because earlier releases accepted
     /// them.
     /// </summary>
-    internal static void WarnOfIgnoredSettings(ServerOptions options, EngineServices services)
+    internal static void WarnAboutIgnoredSettings(ServerOptions options, EngineServices services)
     {
         ILogger logger = EngineLog.LoggerOf(services);
         if (options.InflightAppendsMax != _defaults.InflightAppendsMax)
@@ -82,7 +82,7 @@ internal sealed class OpenDotNextEngine(EngineServices services, DotNextEngine e
     {
         if (_consensus is null)
         {
-            DotNextEngine.WarnOfIgnoredSettings(start.Options, services);
+            DotNextEngine.WarnAboutIgnoredSettings(start.Options, services);
         }
 
         return _consensus = new DotNextConsensus(start, services, engine);

@@ -5,36 +5,36 @@ namespace RaftSim.Grpc;
 /// Not a <c>ConcurrencyLimiter</c>: its leases are released whole, whereas a call releases its bytes incrementally.
 /// </remarks>
 /// <param name="bytesMax">The limit.</param>
-/// <param name="whole">The parent budget, which reservations also count against.</param>
-internal sealed class ByteBudget(long bytesMax, ByteBudget? whole = null)
+/// <param name="parent">The parent budget, which reservations also count against.</param>
+internal sealed class ByteBudget(long bytesMax, ByteBudget? parent = null)
 {
-    private long _held;
+    private long _reserved;
 
     /// <summary>The number of bytes reserved.</summary>
-    public long Held => Volatile.Read(ref _held);
+    public long Reserved => Volatile.Read(ref _reserved);
 
     /// <summary>Reserves bytes; false if that would exceed the limit.</summary>
-    public bool TryTake(long bytes)
+    public bool TryReserve(long bytes)
     {
-        if (bytes == 0 || (Interlocked.Add(ref _held, bytes) <= bytesMax && whole?.TryTake(bytes) != false))
+        if (bytes == 0 || (Interlocked.Add(ref _reserved, bytes) <= bytesMax && parent?.TryReserve(bytes) != false))
         {
             return true;
         }
 
-        Interlocked.Add(ref _held, -bytes);
+        Interlocked.Add(ref _reserved, -bytes);
         return false;
     }
 
     /// <summary>Releases bytes.</summary>
-    public void Return(long bytes)
+    public void Release(long bytes)
     {
         if (bytes != 0)
         {
-            Interlocked.Add(ref _held, -bytes);
-            whole?.Return(bytes);
+            Interlocked.Add(ref _reserved, -bytes);
+            parent?.Release(bytes);
         }
     }
 
     /// <summary>Creates a child budget that may use half of this budget.</summary>
-    public ByteBudget Half() => new(bytesMax / 2, this);
+    public ByteBudget HalfShare() => new(bytesMax / 2, this);
 }

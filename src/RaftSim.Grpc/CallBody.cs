@@ -11,8 +11,8 @@ namespace RaftSim.Grpc;
 /// <param name="body">The body.</param>
 /// <param name="memory">Limits the memory of all calls.</param>
 /// <param name="isCompressed">Whether messages may be compressed.</param>
-/// <param name="pauseMax">The idle timeout within a large message.</param>
-internal sealed class CallBody(PipeReader body, CallMemory memory, bool isCompressed, TimeSpan pauseMax)
+/// <param name="idleTimeout">The idle timeout within a large message.</param>
+internal sealed class CallBody(PipeReader body, CallMemory memory, bool isCompressed, TimeSpan idleTimeout)
     : PipeReader, IRequestBodyPipeFeature, IDisposable
 {
     // gRPC's default message size limit, unless the application overrides it.
@@ -23,8 +23,8 @@ internal sealed class CallBody(PipeReader body, CallMemory memory, bool isCompre
 
     private ReadResult _read;
     private long _consumed;
-    private long _held;
-    private bool _isRefused;
+    private long _reserved;
+    private bool _isOverBudget;
 
     /// <inheritdoc/>
     public PipeReader Reader => this;
@@ -38,19 +38,19 @@ internal sealed class CallBody(PipeReader body, CallMemory memory, bool isCompre
     /// <inheritdoc/>
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
-        RequireRoom();
-        if (_held == 0)
+        ThrowIfOverBudget();
+        if (_reserved == 0)
         {
             return _read = await body.ReadAsync(cancellationToken).ConfigureAwait(false);
         }
 
-        using CancellationTokenSource pause = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        pause.CancelAfter(pauseMax);
+        using CancellationTokenSource idle = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        idle.CancelAfter(idleTimeout);
         try
         {
-            return _read = await body.ReadAsync(pause.Token).ConfigureAwait(false);
+            return _read = await body.ReadAsync(idle.Token).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (pause.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+        catch (OperationCanceledException) when (idle.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
             throw new RpcException(new(StatusCode.DeadlineExceeded, "the rest of a message has not arrived in time"));
         }
@@ -59,7 +59,7 @@ internal sealed class CallBody(PipeReader body, CallMemory memory, bool isCompre
     /// <inheritdoc/>
     public override bool TryRead(out ReadResult result)
     {
-        RequireRoom();
+        ThrowIfOverBudget();
         bool hasRead = body.TryRead(out _read);
         result = _read;
         return hasRead;
@@ -73,11 +73,11 @@ internal sealed class CallBody(PipeReader body, CallMemory memory, bool isCompre
     {
         long bytes = _consumed + _read.Buffer.Slice(0, examined).Length;
         _consumed += _read.Buffer.Slice(0, consumed).Length;
-        long count = CallMemory.CountOf(isCompressed ? Math.Max(bytes, Math.Min(bytes * Expansion, MessageBytesMax)) : bytes);
-        if (count > _held)
+        long charge = CallMemory.ChargeFor(isCompressed ? Math.Max(bytes, Math.Min(bytes * Expansion, MessageBytesMax)) : bytes);
+        if (charge > _reserved)
         {
-            _isRefused |= !memory.Messages.TryTake(count - _held);
-            _held = _isRefused ? _held : count;
+            _isOverBudget |= !memory.Messages.TryReserve(charge - _reserved);
+            _reserved = _isOverBudget ? _reserved : charge;
         }
 
         body.AdvanceTo(consumed, examined);
@@ -93,19 +93,19 @@ internal sealed class CallBody(PipeReader body, CallMemory memory, bool isCompre
     /// Adjusts the reservation to a message's actual size, which for a compressed message is known only after reading. Throws
     /// <see cref="RpcException"/> if the message exceeded the budget.
     /// </summary>
-    public void Settle(int bytes)
+    public void AdjustToActualSize(int bytes)
     {
-        RequireRoom();
-        long excess = Math.Max(0, _held - CallMemory.CountOf(bytes));
-        memory.Messages.Return(excess);
-        _held -= excess;
+        ThrowIfOverBudget();
+        long excess = Math.Max(0, _reserved - CallMemory.ChargeFor(bytes));
+        memory.Messages.Release(excess);
+        _reserved -= excess;
     }
 
     /// <summary>Releases the reservation for the messages that were read.</summary>
     public void Release()
     {
-        memory.Messages.Return(_held);
-        (_held, _consumed) = (0, 0);
+        memory.Messages.Release(_reserved);
+        (_reserved, _consumed) = (0, 0);
     }
 
     /// <summary>
@@ -113,8 +113,8 @@ internal sealed class CallBody(PipeReader body, CallMemory memory, bool isCompre
     /// </summary>
     public bool TryHoldReply(int bytes)
     {
-        bool fits = memory.Replies.TryTake(CallMemory.CountOf(bytes));
-        ReplyBytes = fits ? CallMemory.CountOf(bytes) : 0;
+        bool fits = memory.Replies.TryReserve(CallMemory.ChargeFor(bytes));
+        ReplyBytes = fits ? CallMemory.ChargeFor(bytes) : 0;
         return fits;
     }
 
@@ -122,12 +122,12 @@ internal sealed class CallBody(PipeReader body, CallMemory memory, bool isCompre
     public void Dispose()
     {
         Release();
-        memory.Replies.Return(ReplyBytes);
+        memory.Replies.Release(ReplyBytes);
     }
 
-    private void RequireRoom()
+    private void ThrowIfOverBudget()
     {
-        if (_isRefused)
+        if (_isOverBudget)
         {
             throw ProtocolMap.ToException(CallMemory.Full);
         }

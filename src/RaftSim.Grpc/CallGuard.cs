@@ -25,41 +25,41 @@ internal sealed class CallGuard(IOptions<OperatorApiOptions> options, CallMemory
     /// <summary>The header of a call that was rejected before any of its messages was read.</summary>
     public const string UnreadHeader = "raftsim-unread";
 
-    private readonly AccessControl _access = new(options.Value.Checked().Access, time ?? TimeProvider.System);
-    private readonly TimeSpan _pauseMax =
+    private readonly AccessControl _access = new(options.Value.Validated().Access, time ?? TimeProvider.System);
+    private readonly TimeSpan _idleTimeout =
         options.Value.Limits.RequestTimeout.ToTimeSpan();
 
     // Per-token memory budgets. An entry is collected together with its token.
     private readonly ConditionalWeakTable<StoredToken, CallMemory> _shares = [];
 
     // Caches a server whose state machine is known to have no custom access rules.
-    private volatile IOperator? _unruled;
+    private volatile IOperator? _serverWithoutRules;
 
     /// <summary>Returns the client's effective permissions for this service.</summary>
-    public async ValueTask<AccessRights> RightsOfAsync(
-        HttpContext context, IOperator server, AccessRights needed = AccessRights.OperatorRead)
+    public async ValueTask<AclPermissions> GetPermissionsAsync(
+        HttpContext context, IOperator server, AclPermissions needed = AclPermissions.OperatorRead)
     {
-        AccessRights rights = await _access.RightsOfAsync(context, server, needed).ConfigureAwait(false);
-        if (rights.HasFlag(AccessRights.Management) || !rights.HasFlag(needed) || ReferenceEquals(_unruled, server))
+        AclPermissions perms = await _access.GetPermissionsAsync(context, server, needed).ConfigureAwait(false);
+        if (perms.HasFlag(AclPermissions.Management) || !perms.HasFlag(needed) || ReferenceEquals(_serverWithoutRules, server))
         {
-            return rights;
+            return perms;
         }
 
         ServerReply agent = await server.RequestAsync(new GetAgentRequest(), context.RequestAborted).ConfigureAwait(false);
         if (agent is AgentReply { Setup: null or { HasOwnAccessRules: false } })
         {
-            _unruled = server;
-            return rights;
+            _serverWithoutRules = server;
+            return perms;
         }
 
-        return agent is AgentReply ? AccessRights.Valid : AccessRights.NotKnown;
+        return agent is AgentReply ? AclPermissions.Valid : AclPermissions.Unknown;
     }
 
     /// <summary>
     /// Returns the error reply if the client lacks permission for the request; otherwise <see langword="null"/>.
     /// </summary>
-    public static ErrorReply? Denial(ServerRequest request, AccessRights rights) =>
-        AccessControl.Denial(rights, request.IsWrite ? AccessRights.OperatorWrite : AccessRights.OperatorRead);
+    public static ErrorReply? Denial(ServerRequest request, AclPermissions perms) =>
+        AccessControl.Denial(perms, request.IsWrite ? AclPermissions.OperatorWrite : AclPermissions.OperatorRead);
 
     /// <summary>Logs a denial that was caused by the token's permissions.</summary>
     public void LogDenial(HttpContext context, ErrorReply? denial)
@@ -71,27 +71,27 @@ internal sealed class CallGuard(IOptions<OperatorApiOptions> options, CallMemory
     }
 
     /// <summary>Passes a call on to gRPC if it fits the memory budget and the client has the required permission.</summary>
-    public async Task ServeAsync(HttpContext context, AccessRights needed, RequestDelegate grpc)
+    public async Task ServeAsync(HttpContext context, AclPermissions needed, RequestDelegate grpc)
     {
         IHeaderDictionary headers = context.Request.Headers;
         long bytes = CallMemory.CallBytes
             + headers.Sum(static header => sizeof(char) * (header.Key.Length + header.Value.Sum(static value => value!.Length)));
-        CallMemory? holder = null;
+        CallMemory? reservedFrom = null;
         try
         {
             IOperator server = context.RequestServices.GetRequiredService<IOperator>();
-            AccessRights rights = await RightsOfAsync(context, server, needed).ConfigureAwait(false);
-            CallMemory share = rights.HasFlag(AccessRights.Management) ? memory : ShareOf(context, server);
-            if ((AccessControl.Denial(rights, needed) ?? (share.Calls.TryTake(bytes) ? null : CallMemory.Full)) is { } refusal)
+            AclPermissions perms = await GetPermissionsAsync(context, server, needed).ConfigureAwait(false);
+            CallMemory share = perms.HasFlag(AclPermissions.Management) ? memory : ShareOf(context, server);
+            if ((AccessControl.Denial(perms, needed) ?? (share.Calls.TryReserve(bytes) ? null : CallMemory.Full)) is { } refusal)
             {
                 LogDenial(context, refusal);
-                Refuse(context.Response, refusal);
+                Reject(context.Response, refusal);
                 return;
             }
 
-            holder = share;
+            reservedFrom = share;
             bool isCompressed = headers["grpc-encoding"].ToString() is not ("" or "identity");
-            using CallBody body = new(context.Request.BodyReader, share, isCompressed, _pauseMax);
+            using CallBody body = new(context.Request.BodyReader, share, isCompressed, _idleTimeout);
             context.Features.Set<IRequestBodyPipeFeature>(body);
             context.Features.Set(body);
             await grpc(context).ConfigureAwait(false);
@@ -107,17 +107,17 @@ internal sealed class CallGuard(IOptions<OperatorApiOptions> options, CallMemory
         }
         finally
         {
-            holder?.Calls.Return(bytes);
+            reservedFrom?.Calls.Release(bytes);
         }
     }
 
     private CallMemory ShareOf(HttpContext context, IOperator server) =>
-        _access.Identify(context, _access.CopyOf(server).Latest.Known).Token is { What: var token }
+        _access.Identify(context, _access.CacheOf(server).Latest.Known).Token is { Value: var token }
             ? _shares.GetValue(token, _ => memory.Share())
             : memory;
 
     // A status-only response. Source: "gRPC over HTTP2", Trailers-Only.
-    private static void Refuse(HttpResponse response, ErrorReply error)
+    private static void Reject(HttpResponse response, ErrorReply error)
     {
         Status status = ProtocolMap.ToException(error).Status;
         response.ContentType = "application/grpc";

@@ -20,8 +20,8 @@ internal sealed class CallMemory
     /// <summary>Creates the budgets of a web server.</summary>
     public CallMemory() => (Calls, Messages, Requests, Replies) = (new(2 * _unit), new(_unit), new(_unit), new(_unit));
 
-    private CallMemory(CallMemory whole) => (Calls, Messages, Requests, Replies) =
-        (whole.Calls.Half(), whole.Messages.Half(), whole.Requests.Half(), whole.Replies.Half());
+    private CallMemory(CallMemory parent) => (Calls, Messages, Requests, Replies) =
+        (parent.Calls.HalfShare(), parent.Messages.HalfShare(), parent.Requests.HalfShare(), parent.Replies.HalfShare());
 
     /// <summary>The reply to a call that exceeds a budget.</summary>
     public static ErrorReply Full { get; } =
@@ -45,10 +45,10 @@ internal sealed class CallMemory
     public CallMemory Share() => new(this);
 
     /// <summary>Returns the bytes to reserve for a message of this size.</summary>
-    public static long CountOf(long bytes) => bytes > SmallBytes ? bytes : 0;
+    public static long ChargeFor(long bytes) => bytes > SmallBytes ? bytes : 0;
 
     /// <summary>Returns the error that replaces a response that exceeds the budget. A write has still been executed.</summary>
-    public static ErrorReply NoRoomFor(int bytes, bool isWrite) => new(
+    public static ErrorReply OverBudget(int bytes, bool isWrite) => new(
         isWrite ? ServerErrorKind.OutcomeUnknown : ServerErrorKind.Busy,
         $"a response of {bytes} bytes: too many other responses are waiting to be read");
 }

@@ -27,30 +27,30 @@ internal sealed class PipelineCall
 
     private readonly IOperator _server;
     private readonly CallMemory _memory;
-    private readonly CancellationTokenSource _ending;
+    private readonly CancellationTokenSource _lifetime;
     private readonly CancellationToken _cancellation;
-    private readonly BatchWriter<Answered> _replies;
+    private readonly BatchWriter<QueuedReply> _replies;
 
     // Signaled when requests complete.
     private readonly Channel<bool> _progress = Channel.CreateBounded<bool>(1);
-    private int _busy;
-    private int _busyBytes;
+    private int _inFlight;
+    private int _inFlightBytes;
     private ErrorReply? _denial;
 
     /// <summary>Creates a call with no requests in flight.</summary>
     /// <param name="server">The server to query.</param>
     /// <param name="writer">Sends replies to the client.</param>
     /// <param name="memory">Limits the memory of all calls.</param>
-    /// <param name="ending">
+    /// <param name="lifetime">
     /// Cancelled when the call ends. This class also cancels it when replies can no longer be sent.
     /// </param>
     public PipelineCall(
-        IOperator server, IServerStreamWriter<ReplyBatch> writer, CallMemory memory, CancellationTokenSource ending)
+        IOperator server, IServerStreamWriter<ReplyBatch> writer, CallMemory memory, CancellationTokenSource lifetime)
     {
         _server = server;
         _memory = memory;
-        _ending = ending;
-        _cancellation = ending.Token;
+        _lifetime = lifetime;
+        _cancellation = lifetime.Token;
         _replies = new(replies => WriteAsync(writer, replies));
     }
 
@@ -58,7 +58,7 @@ internal sealed class PipelineCall
     /// Parses and starts the requests of a <see cref="RequestBatch"/>, in order, as the budget allows. Completes when the next
     /// batch may be read, with the reply to a request that was denied, if any.
     /// </summary>
-    public async Task<ErrorReply?> StartBatchAsync(byte[] batch, AccessRights rights)
+    public async Task<ErrorReply?> StartBatchAsync(byte[] batch, AclPermissions granted)
     {
         _denial = null;
         using CodedInputStream input = new(batch);
@@ -69,7 +69,7 @@ internal sealed class PipelineCall
             int bytes = (int)input.Position - start;
             if (_parser.ParseFrom(batch.AsSpan(start, bytes)).Requests is [Request request])
             {
-                await StartAsync(request, bytes + OverheadBytes, rights).ConfigureAwait(false);
+                await StartAsync(request, bytes + OverheadBytes, granted).ConfigureAwait(false);
             }
         }
 
@@ -77,9 +77,9 @@ internal sealed class PipelineCall
     }
 
     /// <summary>Completes when every request has finished: its reply was sent, or the call was cancelled.</summary>
-    public async Task WhenAnsweredAsync()
+    public async Task WhenDrainedAsync()
     {
-        while (Volatile.Read(ref _busy) > 0)
+        while (Volatile.Read(ref _inFlight) > 0)
         {
             await _progress.Reader.ReadAsync(CancellationToken.None).ConfigureAwait(false);
         }
@@ -87,35 +87,35 @@ internal sealed class PipelineCall
         await _replies.WhenIdleAsync().ConfigureAwait(false);
     }
 
-    private async ValueTask StartAsync(Request request, int bytes, AccessRights rights)
+    private async ValueTask StartAsync(Request request, int bytes, AclPermissions granted)
     {
         _cancellation.ThrowIfCancellationRequested();
-        bool isCounted;
-        while (!(isCounted = TryCount(bytes)) && Volatile.Read(ref _busy) > 0)
+        bool isReserved;
+        while (!(isReserved = TryReserve(bytes)) && Volatile.Read(ref _inFlight) > 0)
         {
             await _progress.Reader.ReadAsync(_cancellation).ConfigureAwait(false);
         }
 
-        isCounted = isCounted || TryCount(bytes);
-        Interlocked.Increment(ref _busy);
-        _ = AnswerAsync(request, rights, isCounted ? bytes : 0);
-        if (!isCounted)
+        isReserved = isReserved || TryReserve(bytes);
+        Interlocked.Increment(ref _inFlight);
+        _ = HandleAsync(request, granted, isReserved ? bytes : 0);
+        if (!isReserved)
         {
             // Other calls have exhausted the budget. This one continues one request at a time, covered by its batch's
             // reservation.
-            await WhenAnsweredAsync().ConfigureAwait(false);
+            await WhenDrainedAsync().ConfigureAwait(false);
         }
     }
 
-    private bool TryCount(int bytes)
+    private bool TryReserve(int bytes)
     {
-        bool fits = Volatile.Read(ref _busy) < RequestsMax && Volatile.Read(ref _busyBytes) + bytes <= RequestBytesMax
-            && _memory.Requests.TryTake(bytes);
-        Interlocked.Add(ref _busyBytes, fits ? bytes : 0);
+        bool fits = Volatile.Read(ref _inFlight) < RequestsMax && Volatile.Read(ref _inFlightBytes) + bytes <= RequestBytesMax
+            && _memory.Requests.TryReserve(bytes);
+        Interlocked.Add(ref _inFlightBytes, fits ? bytes : 0);
         return fits;
     }
 
-    private async Task AnswerAsync(Request message, AccessRights rights, int requestBytes)
+    private async Task HandleAsync(Request message, AclPermissions granted, int requestBytes)
     {
         ServerReply reply;
         try
@@ -123,8 +123,8 @@ internal sealed class PipelineCall
             reply = ProtocolMap.FromMessage(message) switch
             {
                 null => new ErrorReply(ServerErrorKind.Refused, "this release does not support the request"),
-                var request when CallGuard.Denial(request, rights) is { } denial => _denial = denial,
-                var request => await _server.RequestAsync(Traced(request, message), _cancellation).ConfigureAwait(false),
+                var request when CallGuard.Denial(request, granted) is { } denial => _denial = denial,
+                var request => await _server.RequestAsync(WithTraceParent(request, message), _cancellation).ConfigureAwait(false),
             };
         }
         catch (Exception) when (_cancellation.IsCancellationRequested)
@@ -137,52 +137,52 @@ internal sealed class PipelineCall
             reply = new ErrorReply(ServerErrorKind.OutcomeUnknown, e.Message);
         }
 
-        Reply answer = ProtocolMap.ToMessage(message, reply);
-        int bytes = answer.CalculateSize();
+        Reply response = ProtocolMap.ToMessage(message, reply);
+        int bytes = response.CalculateSize();
         int replyBytes = bytes > OverheadBytes ? bytes : 0;
-        if (bytes > ReplyBytesMax || !_memory.Replies.TryTake(replyBytes))
+        if (bytes > ReplyBytesMax || !_memory.Replies.TryReserve(replyBytes))
         {
             bool isWrite = message.KindCase == Request.KindOneofCase.Apply;
-            ErrorReply error = bytes <= ReplyBytesMax ? CallMemory.NoRoomFor(bytes, isWrite) : new(
+            ErrorReply error = bytes <= ReplyBytesMax ? CallMemory.OverBudget(bytes, isWrite) : new(
                 isWrite ? ServerErrorKind.OutcomeUnknown : ServerErrorKind.Refused,
                 $"a response of {bytes} bytes: at most {ReplyBytesMax} can be sent");
-            answer = ProtocolMap.ToMessage(message, error);
+            response = ProtocolMap.ToMessage(message, error);
             (bytes, replyBytes) = (0, 0);
         }
 
-        _replies.Add(new(answer, requestBytes, replyBytes), bytes);
+        _replies.Add(new(response, requestBytes, replyBytes), bytes);
     }
 
-    private static ServerRequest Traced(ServerRequest request, Request message) =>
+    private static ServerRequest WithTraceParent(ServerRequest request, Request message) =>
         message.TraceParent.Length == 0 ? request : request with { TraceParent = message.TraceParent };
 
-    private async Task WriteAsync(IServerStreamWriter<ReplyBatch> writer, IReadOnlyList<Answered> replies)
+    private async Task WriteAsync(IServerStreamWriter<ReplyBatch> writer, IReadOnlyList<QueuedReply> replies)
     {
         try
         {
-            await writer.WriteAsync(new() { Replies = { replies.Select(static one => one.Reply) } }, _cancellation)
+            await writer.WriteAsync(new() { Replies = { replies.Select(static item => item.Reply) } }, _cancellation)
                 .ConfigureAwait(false);
         }
         catch (Exception)
         {
             // The client has disconnected, so no response can be sent.
-            await _ending.CancelAsync().ConfigureAwait(false);
+            await _lifetime.CancelAsync().ConfigureAwait(false);
         }
         finally
         {
-            Finish(replies.Count, replies.Sum(static one => one.RequestBytes), replies.Sum(static one => one.ReplyBytes));
+            Finish(replies.Count, replies.Sum(static item => item.RequestBytes), replies.Sum(static item => item.ReplyBytes));
         }
     }
 
     private void Finish(int requests, int requestBytes, int replyBytes)
     {
-        _memory.Requests.Return(requestBytes);
-        _memory.Replies.Return(replyBytes);
-        Interlocked.Add(ref _busyBytes, -requestBytes);
-        Interlocked.Add(ref _busy, -requests);
+        _memory.Requests.Release(requestBytes);
+        _memory.Replies.Release(replyBytes);
+        Interlocked.Add(ref _inFlightBytes, -requestBytes);
+        Interlocked.Add(ref _inFlight, -requests);
         _progress.Writer.TryWrite(true);
     }
 
     // A reply, with the bytes reserved for it and for its request.
-    private readonly record struct Answered(Reply Reply, int RequestBytes, int ReplyBytes);
+    private readonly record struct QueuedReply(Reply Reply, int RequestBytes, int ReplyBytes);
 }

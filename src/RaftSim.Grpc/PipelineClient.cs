@@ -10,12 +10,12 @@ internal sealed class PipelineClient : IAsyncDisposable
 {
     private readonly AsyncDuplexStreamingCall<RequestBatch, ReplyBatch> _call;
     private readonly string _server;
-    private readonly BatchWriter<Question> _requests;
+    private readonly BatchWriter<PendingRpc> _requests;
     private readonly Lock _gate = new();
-    private readonly Dictionary<ulong, Question> _waiting = [];
+    private readonly Dictionary<ulong, PendingRpc> _pending = [];
     private readonly Task _reading;
     private ulong _lastId;
-    private ErrorReply? _end;
+    private ErrorReply? _closedError;
 
     public PipelineClient(AsyncDuplexStreamingCall<RequestBatch, ReplyBatch> call, string server)
     {
@@ -32,37 +32,37 @@ internal sealed class PipelineClient : IAsyncDisposable
         {
             lock (_gate)
             {
-                return _end is not null;
+                return _closedError is not null;
             }
         }
     }
 
     /// <summary>Sends a request. The reply is an <see cref="ErrorReply"/> if the connection is lost.</summary>
-    public Task<ServerReply> AskAsync(ServerRequest request)
+    public Task<ServerReply> SendAsync(ServerRequest request)
     {
-        Question question;
+        PendingRpc pending;
         lock (_gate)
         {
-            question = new(ProtocolMap.ToMessage(++_lastId, request), request.IsWrite);
-            question.Message.TraceParent = request.TraceParent ?? Activity.Current?.Id ?? "";
-            if (_end is { } end)
+            pending = new(ProtocolMap.ToMessage(++_lastId, request), request.IsWrite);
+            pending.Message.TraceParent = request.TraceParent ?? Activity.Current?.Id ?? "";
+            if (_closedError is { } error)
             {
-                return Task.FromResult<ServerReply>(end);
+                return Task.FromResult<ServerReply>(error);
             }
 
             // Without a leader, outstanding requests would grow without bound.
-            if (_waiting.Count >= Limits.PendingRequestsMax)
+            if (_pending.Count >= Limits.PendingRequestsMax)
             {
                 return Task.FromResult<ServerReply>(new ErrorReply(
                     ServerErrorKind.Busy,
                         $"{Limits.PendingRequestsMax} requests are already waiting for a response from {_server}"));
             }
 
-            _waiting.Add(question.Message.Id, question);
+            _pending.Add(pending.Message.Id, pending);
         }
 
-        _requests.Add(question, question.Message.CalculateSize());
-        return question.Answered.Task;
+        _requests.Add(pending, pending.Message.CalculateSize());
+        return pending.Completion.Task;
     }
 
     public async ValueTask DisposeAsync()
@@ -71,7 +71,7 @@ internal sealed class PipelineClient : IAsyncDisposable
         await _reading.ConfigureAwait(false);
     }
 
-    private async Task WriteAsync(IReadOnlyList<Question> questions)
+    private async Task WriteAsync(IReadOnlyList<PendingRpc> requests)
     {
         try
         {
@@ -85,17 +85,17 @@ internal sealed class PipelineClient : IAsyncDisposable
             RequestBatch batch = new();
 
             // Skip requests that were already failed as not executed when the call ended.
-            foreach (Question question in questions.Where(static question => !question.Answered.Task.IsCompleted))
+            foreach (PendingRpc pending in requests.Where(static pending => !pending.Completion.Task.IsCompleted))
             {
-                question.IsSent = true;
-                batch.Requests.Add(question.Message);
+                pending.IsSent = true;
+                batch.Requests.Add(pending.Message);
             }
 
             await _call.RequestStream.WriteAsync(batch).ConfigureAwait(false);
         }
         catch (Exception e)
         {
-            End(TextOf(e));
+            End(MessageOf(e));
         }
     }
 
@@ -110,13 +110,13 @@ internal sealed class PipelineClient : IAsyncDisposable
             {
                 foreach (Reply reply in replies.Current.Replies)
                 {
-                    Question? question;
+                    PendingRpc? pending;
                     lock (_gate)
                     {
-                        _waiting.Remove(reply.Id, out question);
+                        _pending.Remove(reply.Id, out pending);
                     }
 
-                    question?.Answered.TrySetResult(ProtocolMap.FromMessage(reply));
+                    pending?.Completion.TrySetResult(ProtocolMap.FromMessage(reply));
                 }
             }
 
@@ -128,7 +128,7 @@ internal sealed class PipelineClient : IAsyncDisposable
         }
         catch (Exception e)
         {
-            End(TextOf(e));
+            End(MessageOf(e));
         }
     }
 
@@ -140,29 +140,29 @@ internal sealed class PipelineClient : IAsyncDisposable
     {
         // Nothing can be sent after this point, so unsent requests were definitely not executed.
         _call.Dispose();
-        Question[] left;
+        PendingRpc[] remaining;
         lock (_gate)
         {
-            _end ??= refusal ?? new(ServerErrorKind.Refused, $"{_server} cannot be reached: {reason}")
+            _closedError ??= refusal ?? new(ServerErrorKind.Refused, $"{_server} cannot be reached: {reason}")
             {
                 Reason = ReasonCode.Unavailable,
             };
-            left = [.. _waiting.Values];
-            _waiting.Clear();
+            remaining = [.. _pending.Values];
+            _pending.Clear();
         }
 
-        foreach (Question question in left)
+        foreach (PendingRpc pending in remaining)
         {
-            question.Answered.TrySetResult(question is { IsSent: true, IsWrite: true }
+            pending.Completion.TrySetResult(pending is { IsSent: true, IsWrite: true }
                 ? new ErrorReply(ServerErrorKind.OutcomeUnknown, $"the connection to {_server} was lost: {reason}")
-                : _end);
+                : _closedError);
         }
     }
 
-    private static string TextOf(Exception e) =>
+    private static string MessageOf(Exception e) =>
         e is RpcException { Status: { } status } ? status.DebugException?.GetBaseException().Message ?? status.Detail : e.Message;
 
-    private sealed class Question(Request message, bool isWrite)
+    private sealed class PendingRpc(Request message, bool isWrite)
     {
         public Request Message { get; } = message;
 
@@ -171,6 +171,6 @@ internal sealed class PipelineClient : IAsyncDisposable
         // Written before the first byte is sent.
         public volatile bool IsSent;
 
-        public TaskCompletionSource<ServerReply> Answered { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public TaskCompletionSource<ServerReply> Completion { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 }

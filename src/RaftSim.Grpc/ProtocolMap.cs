@@ -85,7 +85,7 @@ internal static class ProtocolMap
     public static Reply ToMessage(Request request, ServerReply reply) => reply switch
     {
         CommandReply applied => new() { Id = request.Id, Apply = ToMessage(applied) },
-        Server.QueryReply answer => new() { Id = request.Id, Query = ToMessage(answer) },
+        Server.QueryReply queried => new() { Id = request.Id, Query = ToMessage(queried) },
         SessionReply opened => new() { Id = request.Id, OpenSession = ToMessage(opened) },
         DoneReply when request.KindCase == Request.KindOneofCase.KeepSession => new() { Id = request.Id, KeepSession = new() },
         DoneReply => new() { Id = request.Id, CloseSession = new() },
@@ -138,8 +138,8 @@ internal static class ProtocolMap
         error.Text));
 
     /// <summary>The status of a call with a message that cannot be parsed.</summary>
-    public static RpcException ToException(InvalidProtocolBufferException fault) =>
-        new(new Status(StatusCode.InvalidArgument, $"a message cannot be read: {fault.Message}"));
+    public static RpcException ToException(InvalidProtocolBufferException exception) =>
+        new(new Status(StatusCode.InvalidArgument, $"a message cannot be read: {exception.Message}"));
 
     /// <summary>Returns the reply to all requests of a call that was rejected based on its headers.</summary>
     public static ErrorReply FromRefusal(Status status) => status.StatusCode switch

@@ -83,7 +83,7 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
             return new ErrorReply(ServerErrorKind.Refused, problem);
         }
 
-        return await Current().AskAsync(request).WaitAsync(cancellationToken).ConfigureAwait(false);
+        return await GetPipeline().SendAsync(request).WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Closes the connection. In-flight requests fail as after a lost connection.</summary>
@@ -139,11 +139,11 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
     private async Task<ServerReply> WaitAsync(WaitRequest request, CancellationToken cancellationToken)
     {
         ObjectDisposedException.ThrowIf(_closed.Task.IsCompleted, this);
-        using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        Task<ServerReply> reply = CallAsync(request, new CallOptions(Headers(), cancellationToken: ending.Token));
+        using CancellationTokenSource lifetime = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        Task<ServerReply> reply = CallAsync(request, new CallOptions(Headers(), cancellationToken: lifetime.Token));
         if (await Task.WhenAny(reply, _closed.Task).ConfigureAwait(false) != reply)
         {
-            await ending.CancelAsync().ConfigureAwait(false);
+            await lifetime.CancelAsync().ConfigureAwait(false);
         }
 
         ServerReply result = await reply.ConfigureAwait(false);
@@ -177,7 +177,7 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
 
     private Metadata Headers() => Token is { Length: > 0 } token ? new() { { "x-nomad-token", token } } : [];
 
-    private PipelineClient Current()
+    private PipelineClient GetPipeline()
     {
         lock (_gate)
         {

@@ -51,7 +51,7 @@ public static class StateMachineEndpoints
         calls.Add(call =>
         {
             // The other endpoints only handle unimplemented methods, and read no request body.
-            if (call.Metadata.FirstOrDefault(static item => item is AccessRights) is AccessRights needed
+            if (call.Metadata.FirstOrDefault(static item => item is AclPermissions) is AclPermissions needed
                 && call.RequestDelegate is { } grpc)
             {
                 call.RequestDelegate = context => guard.ServeAsync(context, needed, grpc);

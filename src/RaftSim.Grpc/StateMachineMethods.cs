@@ -15,8 +15,8 @@ internal sealed class StateMachineMethods : IServiceMethodProvider<StateMachineS
 {
     private const string Service = "raftsim.v1.StateMachine";
     private const string Watches = "raftsim.v1.Watches";
-    private const AccessRights Read = AccessRights.OperatorRead;
-    private const AccessRights Write = AccessRights.OperatorWrite;
+    private const AclPermissions Read = AclPermissions.OperatorRead;
+    private const AclPermissions Write = AclPermissions.OperatorWrite;
 
     /// <inheritdoc/>
     public void OnServiceMethodDiscovery(ServiceMethodProviderContext<StateMachineService> context)
@@ -34,28 +34,28 @@ internal sealed class StateMachineMethods : IServiceMethodProvider<StateMachineS
         // Each request in a pipeline is also authorized individually.
         context.AddDuplexStreamingMethod(
             new Method<byte[], ReplyBatch>(
-                MethodType.DuplexStreaming, Service, "Pipeline", Reading(static bytes => bytes.ToArray()), Writing<ReplyBatch>()),
+                MethodType.DuplexStreaming, Service, "Pipeline", Reader(static bytes => bytes.ToArray()), Writer<ReplyBatch>()),
             [Read],
             static (service, batches, replies, call) => service.PipelineAsync(batches, replies, call));
 
         void Add<TRequest, TReply>(
             string name,
-            AccessRights needed,
+            AclPermissions needed,
             MessageParser<TRequest> parser,
-            UnaryServerMethod<StateMachineService, TRequest, TReply> answer,
+            UnaryServerMethod<StateMachineService, TRequest, TReply> handler,
             string serviceName = Service)
             where TRequest : class, IMessage<TRequest>
             where TReply : class, IMessage
         {
             MessageParser<TRequest> lean = parser.WithDiscardUnknownFields(true);
             context.AddUnaryMethod(
-                new Method<TRequest, TReply>(MethodType.Unary, serviceName, name, Reading(lean.ParseFrom), Writing<TReply>()),
+                new Method<TRequest, TReply>(MethodType.Unary, serviceName, name, Reader(lean.ParseFrom), Writer<TReply>()),
                 [needed],
-                answer);
+                handler);
         }
     }
 
-    private static Marshaller<T> Reading<T>(Func<ReadOnlySequence<byte>, T> parse) => new(
+    private static Marshaller<T> Reader<T>(Func<ReadOnlySequence<byte>, T> parse) => new(
         static (T _, SerializationContext _) => throw new NotSupportedException("a server does not write requests"),
         message =>
         {
@@ -69,7 +69,7 @@ internal sealed class StateMachineMethods : IServiceMethodProvider<StateMachineS
             }
         });
 
-    private static Marshaller<T> Writing<T>()
+    private static Marshaller<T> Writer<T>()
         where T : IMessage => new(
         static (T reply, SerializationContext output) =>
         {

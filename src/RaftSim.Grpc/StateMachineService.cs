@@ -17,10 +17,10 @@ namespace RaftSim.Grpc;
 internal sealed class StateMachineService(IOperator server, CallGuard guard, IHostApplicationLifetime host)
 {
     public Task<ApplyReply> ApplyAsync(ApplyRequest request, ServerCallContext context) =>
-        AskAsync(ProtocolMap.FromMessage(request), static (CommandReply reply) => ProtocolMap.ToMessage(reply), context);
+        HandleAsync(ProtocolMap.FromMessage(request), static (CommandReply reply) => ProtocolMap.ToMessage(reply), context);
 
     public Task<Protocol.QueryReply> QueryAsync(Protocol.QueryRequest request, ServerCallContext context) =>
-        AskAsync(ProtocolMap.FromMessage(request), static (Server.QueryReply reply) => ProtocolMap.ToMessage(reply), context);
+        HandleAsync(ProtocolMap.FromMessage(request), static (Server.QueryReply reply) => ProtocolMap.ToMessage(reply), context);
 
     public Task<Protocol.WatchReply> WatchAsync(Protocol.WatchRequest request, ServerCallContext context) =>
         WaitAsync(new Server.WatchRequest(new(request.After)) { NeedsLeader = true }, WaitMap.ToMessage, context);
@@ -32,36 +32,36 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, IHo
             context);
 
     public Task<OpenSessionReply> OpenAsync(Protocol.OpenSessionRequest request, ServerCallContext context) =>
-        AskAsync(ProtocolMap.FromMessage(request), static (SessionReply reply) => ProtocolMap.ToMessage(reply), context);
+        HandleAsync(ProtocolMap.FromMessage(request), static (SessionReply reply) => ProtocolMap.ToMessage(reply), context);
 
     public Task<KeepSessionReply> KeepAsync(Protocol.KeepSessionRequest request, ServerCallContext context) =>
-        AskAsync(ProtocolMap.FromMessage(request), static (DoneReply _) => new KeepSessionReply(), context);
+        HandleAsync(ProtocolMap.FromMessage(request), static (DoneReply _) => new KeepSessionReply(), context);
 
     public Task<CloseSessionReply> CloseAsync(Protocol.CloseSessionRequest request, ServerCallContext context) =>
-        AskAsync(ProtocolMap.FromMessage(request), static (DoneReply _) => new CloseSessionReply(), context);
+        HandleAsync(ProtocolMap.FromMessage(request), static (DoneReply _) => new CloseSessionReply(), context);
 
     public async Task PipelineAsync(
         IAsyncStreamReader<byte[]> batches, IServerStreamWriter<ReplyBatch> replies, ServerCallContext context)
     {
         // The client waits for the headers, so that it knows whether its first requests can have been received.
         await context.WriteResponseHeadersAsync(Metadata.Empty).ConfigureAwait(false);
-        using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
+        using CancellationTokenSource lifetime = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
         using CancellationTokenSource reading =
-            CancellationTokenSource.CreateLinkedTokenSource(ending.Token, host.ApplicationStopping);
+            CancellationTokenSource.CreateLinkedTokenSource(lifetime.Token, host.ApplicationStopping);
         CallMemory memory = context.GetHttpContext().Features.GetRequiredFeature<CallBody>().Memory;
-        PipelineCall call = new(server, replies, memory, ending);
+        PipelineCall call = new(server, replies, memory, lifetime);
         try
         {
             RpcException? refusal =
                 await ReadBatchesAsync(batches, call, context.GetHttpContext(), reading.Token).ConfigureAwait(false);
-            await call.WhenAnsweredAsync().ConfigureAwait(false);
+            await call.WhenDrainedAsync().ConfigureAwait(false);
             context.Status = refusal?.Status ?? Status.DefaultSuccess;
         }
         catch (Exception e) when (e is OperationCanceledException or IOException)
         {
             // The client has disconnected, so no response can be sent.
-            await ending.CancelAsync().ConfigureAwait(false);
-            await call.WhenAnsweredAsync().ConfigureAwait(false);
+            await lifetime.CancelAsync().ConfigureAwait(false);
+            await call.WhenDrainedAsync().ConfigureAwait(false);
         }
     }
 
@@ -74,11 +74,11 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, IHo
         {
             while (await HasNextAsync(batches, reading).ConfigureAwait(false))
             {
-                body.Settle(batches.Current.Length);
+                body.AdjustToActualSize(batches.Current.Length);
 
                 // Tokens expire, so permissions are re-evaluated for each batch.
-                AccessRights rights = await guard.RightsOfAsync(http, server).ConfigureAwait(false);
-                guard.LogDenial(http, await call.StartBatchAsync(batches.Current, rights).ConfigureAwait(false));
+                AclPermissions granted = await guard.GetPermissionsAsync(http, server).ConfigureAwait(false);
+                guard.LogDenial(http, await call.StartBatchAsync(batches.Current, granted).ConfigureAwait(false));
                 body.Release();
             }
 
@@ -112,11 +112,11 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, IHo
         WaitRequest request, Func<Server.WatchReply, TMessage> toMessage, ServerCallContext context)
         where TMessage : IMessage
     {
-        using CancellationTokenSource ending =
+        using CancellationTokenSource lifetime =
             CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, host.ApplicationStopping);
         try
         {
-            return await AskAsync(request, toMessage, context, ending.Token).ConfigureAwait(false);
+            return await HandleAsync(request, toMessage, context, lifetime.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (host.ApplicationStopping.IsCancellationRequested)
         {
@@ -124,19 +124,19 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, IHo
         }
     }
 
-    private async Task<TMessage> AskAsync<TReply, TMessage>(
-        ServerRequest request, Func<TReply, TMessage> toMessage, ServerCallContext context, CancellationToken? ending = null)
+    private async Task<TMessage> HandleAsync<TReply, TMessage>(
+        ServerRequest request, Func<TReply, TMessage> toMessage, ServerCallContext context, CancellationToken? lifetime = null)
         where TReply : ServerReply
         where TMessage : IMessage
     {
         CallBody body = context.GetHttpContext().Features.GetRequiredFeature<CallBody>();
-        body.Settle(request switch
+        body.AdjustToActualSize(request switch
         {
             ProposeRequest command => command.Payload.Length,
             Server.QueryRequest query => query.Query.Length,
             _ => 0,
         });
-        TMessage message = await server.RequestAsync(request, ending ?? context.CancellationToken).ConfigureAwait(false) switch
+        TMessage message = await server.RequestAsync(request, lifetime ?? context.CancellationToken).ConfigureAwait(false) switch
         {
             TReply reply => toMessage(reply),
             ErrorReply error => throw ProtocolMap.ToException(error),
@@ -144,6 +144,6 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, IHo
                 throw new InvariantException($"{request.GetType().Name} has an unexpected reply type: {other.GetType().Name}"),
         };
         int bytes = message.CalculateSize();
-        return body.TryHoldReply(bytes) ? message : throw ProtocolMap.ToException(CallMemory.NoRoomFor(bytes, request.IsWrite));
+        return body.TryHoldReply(bytes) ? message : throw ProtocolMap.ToException(CallMemory.OverBudget(bytes, request.IsWrite));
     }
 }

@@ -9,7 +9,7 @@ namespace RaftSim.Http;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AccessOptions
 {
-    private volatile AccessSettings? _replaced;
+    private volatile AccessSettings? _reloaded;
 
     /// <summary>Whether requests require an ACL token. Default: false.</summary>
     public bool Enabled { get; set; }
@@ -27,12 +27,12 @@ public sealed class AccessOptions
     public IReadOnlyList<string> Problems() => new AccessSettings(this).Problems;
 
     /// <summary>The settings last passed to <see cref="Replace"/>; <see langword="null"/> before its first call.</summary>
-    internal AccessSettings? Replaced => _replaced;
+    internal AccessSettings? Reloaded => _reloaded;
 
     /// <summary>
     /// Hot-reloads the tokens and policies of running servers from other settings, which must be valid. Thread-safe.
     /// </summary>
-    internal void Replace(AccessOptions other) => _replaced = new(other);
+    internal void Replace(AccessOptions other) => _reloaded = new(other);
 }
 
 /// <summary>A token and its permissions.</summary>

@@ -39,7 +39,7 @@ public sealed class OperatorApiOptions
     ];
 
     /// <summary>Returns these options; throws <see cref="OptionsValidationException"/> if they are invalid.</summary>
-    internal OperatorApiOptions Checked() => Problems() is { Count: > 0 } problems
+    internal OperatorApiOptions Validated() => Problems() is { Count: > 0 } problems
         ? throw new OptionsValidationException(Options.DefaultName, typeof(OperatorApiOptions), problems)
         : this;
 

@@ -31,20 +31,20 @@ public static class OperatorEndpoints
     {
         ArgumentNullException.ThrowIfNull(endpoints);
         OperatorApiOptions options = OptionsOf(endpoints);
-        ApiCalls calls = CallsOf(endpoints, server, nameof(MapOperatorApi));
+        ApiPipeline api = CreatePipeline(endpoints, server, nameof(MapOperatorApi));
         BodyReader bodies = new(options.Limits);
-        AccessCalls access = new(calls, bodies, TimeProvider.System);
-        MetricsApi metrics = new(calls, options);
+        AccessPipeline access = new(api, bodies, TimeProvider.System);
+        MetricsApi metrics = new(api, options);
         endpoints.ServiceProvider.GetService<IHostApplicationLifetime>()?.ApplicationStopped.Register(metrics.Dispose);
         RouteGroupBuilder group = endpoints.MapGroup("");
-        new OperatorApi(calls, bodies).MapTo(group);
-        new SnapshotApi(calls).MapTo(group);
-        new AgentApi(calls).MapTo(group);
-        new MembershipApi(calls).MapTo(group);
+        new OperatorApi(api, bodies).MapTo(group);
+        new SnapshotApi(api).MapTo(group);
+        new AgentApi(api).MapTo(group);
+        new MembershipApi(api).MapTo(group);
         new TokenApi(access).MapTo(group);
         new PolicyApi(access).MapTo(group);
         metrics.MapTo(group);
-        new ApiDescription(calls).MapTo(group);
+        new ApiDescription(api).MapTo(group);
         return group;
     }
 
@@ -68,32 +68,33 @@ public static class OperatorEndpoints
     {
         ArgumentNullException.ThrowIfNull(endpoints);
         ArgumentNullException.ThrowIfNull(paths);
-        OwnPaths own = new(CallsOf(endpoints, server, nameof(MapApiPaths)), new BodyReader(OptionsOf(endpoints).Limits));
+        CustomEndpointHandler custom =
+            new(CreatePipeline(endpoints, server, nameof(MapApiPaths)), new BodyReader(OptionsOf(endpoints).Limits));
         RouteGroupBuilder group = endpoints.MapGroup("");
         foreach ((string path, Func<ApiCall, Task<IResult>> handler) in paths)
         {
-            own.MapTo(group, path, handler);
+            custom.MapTo(group, path, handler);
         }
 
         return group;
     }
 
     /// <summary>Creates the pipeline shared by all endpoints of one mapping. Throws if no server is available.</summary>
-    internal static ApiCalls CallsOf(IEndpointRouteBuilder endpoints, IOperator? server, string caller)
+    internal static ApiPipeline CreatePipeline(IEndpointRouteBuilder endpoints, IOperator? server, string methodName)
     {
         if (server is null
             && endpoints.ServiceProvider.GetService<IServiceProviderIsService>()?.IsService(typeof(IOperator)) == false)
         {
             throw new InvalidOperationException(
-                $"No {nameof(IOperator)} is registered: add a server to the services, or give one to {caller}.");
+                $"No {nameof(IOperator)} is registered: add a server to the services, or give one to {methodName}.");
         }
 
         OperatorApiOptions options = OptionsOf(endpoints);
-        return new(server, new PageGuard(options), new AccessControl(options.Access, TimeProvider.System));
+        return new(server, new OriginCheck(options), new AccessControl(options.Access, TimeProvider.System));
     }
 
     private static OperatorApiOptions OptionsOf(IEndpointRouteBuilder endpoints) =>
-        endpoints.ServiceProvider.GetService<IOptions<OperatorApiOptions>>()?.Value.Checked() ?? new OperatorApiOptions();
+        endpoints.ServiceProvider.GetService<IOptions<OperatorApiOptions>>()?.Value.Validated() ?? new OperatorApiOptions();
 
     /// <summary>
     /// Applies Nomad's conventions to all paths of an application that serves nothing else. <c>/</c> redirects to <c>/ui/</c>,
@@ -109,7 +110,7 @@ public static class OperatorEndpoints
     }
 
     // The target is relative, because a proxy may serve all of this below a prefix.
-    private static Answer Unmapped(HttpRequest request) => request.Path.Value is "/"
-        ? Answer.Redirect("ui/" + (request.QueryString.Value is { Length: > 1 } query ? query : ""))
-        : Answer.Empty(StatusCodes.Status404NotFound);
+    private static ApiResult Unmapped(HttpRequest request) => request.Path.Value is "/"
+        ? ApiResult.Redirect("ui/" + (request.QueryString.Value is { Length: > 1 } query ? query : ""))
+        : ApiResult.Empty(StatusCodes.Status404NotFound);
 }

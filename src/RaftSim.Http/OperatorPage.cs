@@ -29,20 +29,21 @@ public static class OperatorPage
     {
         ArgumentNullException.ThrowIfNull(endpoints);
         IServiceProvider services = endpoints.ServiceProvider;
-        ApiCalls calls = OperatorEndpoints.CallsOf(endpoints, server, nameof(MapOperatorPage));
+        ApiPipeline api = OperatorEndpoints.CreatePipeline(endpoints, server, nameof(MapOperatorPage));
         IHostApplicationLifetime lifetime = services.GetRequiredService<IHostApplicationLifetime>();
 
         // The server is not created here, so that a problem with its settings is reported when the application starts.
-        Lazy<IOperator> found = new(() => server ?? services.GetRequiredService<IOperator>());
-        ClusterWatch watch = new(found, services.GetService<TimeProvider>() ?? TimeProvider.System);
+        Lazy<IOperator> lazyServer = new(() => server ?? services.GetRequiredService<IOperator>());
+        ClusterPoller watch = new(lazyServer, services.GetService<TimeProvider>() ?? TimeProvider.System);
         lifetime.ApplicationStarted.Register(() => _ = watch.RunAsync(lifetime.ApplicationStopping));
         RouteGroupBuilder group = endpoints.MapGroup("");
-        group.Serve("/ui/state", new PageState(calls, watch, lifetime.ApplicationStopping).StateAsync, AccessRights.OperatorRead);
-        group.Serve("/ui/rights", new PageVariables(calls).RightsAsync, AccessRights.OperatorRead);
+        group.Serve(
+            "/ui/state", new UiStateEndpoint(api, watch, lifetime.ApplicationStopping).StateAsync, AclPermissions.OperatorRead);
+        group.Serve("/ui/rights", new UiVariables(api).PermissionsAsync, AclPermissions.OperatorRead);
         RoutePattern files = RoutePatternFactory.Parse(
             "/ui/{**name}", defaults: null, new RouteValueDictionary { ["name"] = new ExactPath("/ui", isPrefix: true) });
-        group.Map(files, FailureGuard.Around(new PageFiles(calls).FileAsync))
-            .WithDisplayName("/ui/*").WithMetadata(new EndpointAccess(AccessRights.None, AccessRights.None));
+        group.Map(files, FailureGuard.Around(new UiAssets(api).FileAsync))
+            .WithDisplayName("/ui/*").WithMetadata(new EndpointAccess(AclPermissions.None, AclPermissions.None));
         return group;
     }
 }

@@ -3,9 +3,9 @@ namespace RaftSim.Simulation;
 /// <summary>Argument validation. The exception for an invalid argument contains the name, the value and the rule.</summary>
 internal static class Rule
 {
-    public static void Require(bool holds, string name, object value, string rule)
+    public static void Require(bool condition, string name, object value, string rule)
     {
-        if (!holds)
+        if (!condition)
         {
             throw new ArgumentOutOfRangeException(name, value, $"{name} {value}: {rule}");
         }

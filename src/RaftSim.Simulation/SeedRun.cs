@@ -9,7 +9,7 @@ namespace RaftSim.Simulation;
 /// <summary>The phases of a simulation run for one seed; see <see cref="Run"/> for their order.</summary>
 internal sealed class SeedRun(SimWorld world)
 {
-    private const int LullPerMille = 800;
+    private const int QuietPeriodPerMille = 800;
 
     private static readonly Duration _catchUpMax = Duration.Seconds(5);
 
@@ -27,7 +27,7 @@ internal sealed class SeedRun(SimWorld world)
     public Duration? Planned { get; private set; }
 
     /// <summary>The adapter through which a scenario drives this world; null if there is no scenario.</summary>
-    public WorldStage? Stage { get; private set; }
+    public WorldBackend? Stage { get; private set; }
 
     /// <summary>Injects the faults; <see langword="null"/> before the run.</summary>
     public FaultInjector? Injector { get; private set; }
@@ -42,9 +42,9 @@ internal sealed class SeedRun(SimWorld world)
     public bool IsRecoverable { get; private set; } = true;
 
     /// <summary>The kinds of faults that can be injected in this world.</summary>
-    public IReadOnlyList<FaultKind> AskedKinds => world.Membership.IsShaped || !Plan.IsSwarm
+    public IReadOnlyList<FaultKind> RequestedKinds => world.Membership.IsHeterogeneous || !Plan.IsSwarm
         ? Plan.KindsOf(world.Seed)
-        : [.. Plan.KindsOf(world.Seed).Where(kind => !FaultPlan.IsAboutPolicy(kind))];
+        : [.. Plan.KindsOf(world.Seed).Where(kind => !FaultPlan.IsPolicyFault(kind))];
 
     /// <inheritdoc cref="SimWorld.WithFaults"/>
     public SimWorld WithFaults(FaultPlan plan)
@@ -86,16 +86,16 @@ internal sealed class SeedRun(SimWorld world)
             RunWithFaults();
             Settle();
             IsRecoverable = Injector!.IsRecoverable();
-            bool recovers = IsRecoverable && world.Checkers.Checksums is not { IsPlanted: true };
+            bool recovers = IsRecoverable && world.Checkers.Checksums is not { HasDivergence: true };
             if (recovers)
             {
                 RequireRecovery();
             }
 
             CompareResults();
-            if (recovers && world.Has(Profile.Explored) && !world.HasUserMachine)
+            if (recovers && world.Has(Profile.Swarm) && !world.HasUserMachine)
             {
-                UseCalmCluster();
+                RunFaultFreeChecks();
             }
         }
         catch (SimulationFailedException)
@@ -107,31 +107,31 @@ internal sealed class SeedRun(SimWorld world)
     }
 
     /// <summary>Returns per-checker coverage: whether each checker had anything to check.</summary>
-    public SortedDictionary<string, bool> Judged()
+    public SortedDictionary<string, bool> Coverage()
     {
-        SortedDictionary<string, bool> judged = new(StringComparer.Ordinal)
+        SortedDictionary<string, bool> coverage = new(StringComparer.Ordinal)
         {
             ["liveness"] = _liveness is not null,
-            ["upgrade-ends"] = _liveness is { HasJudgedUpgrade: true },
-            [FalseAlarms.Name] = _liveness is { HasJudgedAlarms: true },
-            ["one-voter-per-zone"] = _liveness is { HasJudgedZones: true },
-            ["liveness-under-faults"] = _duringFaults is { HasJudged: true },
-            ["all-follow"] = _duringFaults is { HasJudgedFollowers: true },
-            ["leaders-stay"] = _duringFaults is { HasJudgedLeaders: true },
+            ["upgrade-ends"] = _liveness is { HasCheckedUpgrade: true },
+            [FalseAlarms.Name] = _liveness is { HasCheckedAlarms: true },
+            ["one-voter-per-zone"] = _liveness is { HasCheckedZones: true },
+            ["liveness-under-faults"] = _duringFaults is { HasChecked: true },
+            ["all-follow"] = _duringFaults is { HasCheckedFollowers: true },
+            ["leaders-stay"] = _duringFaults is { HasCheckedLeaders: true },
             ["same-state"] = world.Observer.HasComparedStates,
-            [SessionsLast.Name] = world.Callers.HasUsedSession,
+            [SessionExpiry.Name] = world.Callers.HasUsedSession,
         };
-        if (world.Checkers.Answers is { } answers && world.Commands.HasOwnCommands)
+        if (world.Checkers.Results is { } results && world.Commands.HasCustomCommands)
         {
-            judged[SameAnswers.Name] = answers.HasJudged;
+            coverage[ResultDeterminism.Name] = results.HasChecked;
         }
 
         foreach (IChecker checker in world.Checkers.All.Where(static checker => checker.HasJudged is not null))
         {
-            judged[checker.Name] = checker.HasJudged is true || judged.GetValueOrDefault(checker.Name);
+            coverage[checker.Name] = checker.HasJudged is true || coverage.GetValueOrDefault(checker.Name);
         }
 
-        return judged;
+        return coverage;
     }
 
     /// <inheritdoc cref="SimWorld.Settle"/>
@@ -139,9 +139,9 @@ internal sealed class SeedRun(SimWorld world)
     {
         Injector?.Stop();
         Driver?.Stop();
-        world.Checkers.Jobs?.Quiet();
+        world.Checkers.Jobs?.StopCommands();
         world.Copies.EndCopies();
-        world.Record?.Settled();
+        world.Record?.RecordSettled();
         world.Network.Options = LinkOptions.Calm;
         world.Network.Rule = null;
         world.Heal();
@@ -149,12 +149,12 @@ internal sealed class SeedRun(SimWorld world)
         world.Versions.FinishRelease();
         if (Injector is not null)
         {
-            world.Membership.FinishHandover();
+            world.Membership.FinishPendingJoins();
         }
 
         foreach (SimServer server in world.Servers)
         {
-            world.Disks.Mend(server);
+            world.Disks.Heal(server);
             world.Processes.Unpause(server);
             world.Restart(server.Number);
         }
@@ -184,12 +184,12 @@ internal sealed class SeedRun(SimWorld world)
     /// <summary>Applies everything in a scenario except the world's topology and setup.</summary>
     public SimWorld WithScenario(SimScenario scenario)
     {
-        Stage = new WorldStage(world, scenario);
+        Stage = new WorldBackend(world, scenario);
         return world;
     }
 
     /// <summary>The same as <see cref="Run"/> up to the end of the faults. The cluster need not recover.</summary>
-    public SimulationResult Play(Duration duration)
+    public SimulationResult RunWithoutRecovery(Duration duration)
     {
         try
         {
@@ -197,7 +197,7 @@ internal sealed class SeedRun(SimWorld world)
             Duration end = world.Now + duration;
             if (!world.Has(Profile.Checked))
             {
-                new FinalRest(world, Stage!.Scenario).Await();
+                new QuiescenceDetector(world, Stage!.Scenario).RunUntilQuiescent();
             }
 
             world.RunFor(end - world.Now);
@@ -212,14 +212,14 @@ internal sealed class SeedRun(SimWorld world)
     }
 
     /// <summary>Schedules an action of a scenario.</summary>
-    public void Later(Duration span, Action action) => Injector!.Later(span, action);
+    public void Schedule(Duration span, Action action) => Injector!.Later(span, action);
 
     // Starts fault injection and the workload.
     private void Begin(Duration duration)
     {
         if (Stage is { Scenario.StartsSettled: true })
         {
-            new WorldStart(Stage).Prepare();
+            new WorldWarmUp(Stage).Prepare();
         }
 
         Length = duration;
@@ -229,10 +229,10 @@ internal sealed class SeedRun(SimWorld world)
         Injector.Begin();
         if (Stage?.Scenario.Cluster.Added is null or 0)
         {
-            new Handover(world, Injector, planned).Begin();
+            new UpgradeMigrationDriver(world, Injector, planned).Begin();
         }
 
-        new MachineUpgrade(world, Injector, planned).Begin();
+        new StateMachineUpgrade(world, Injector, planned).Begin();
         Driver.Begin();
         Stage?.Script.Begin(duration);
     }
@@ -240,16 +240,16 @@ internal sealed class SeedRun(SimWorld world)
     private void RunWithFaults()
     {
         // A fatal command stops a cluster until all of its servers are back.
-        bool isLive = Work.Writes && world.Filter.HasEveryRequest
-            && (world.Options.FatalCommand is null || !world.Commands.HasOwnCommands);
+        bool isLive = Work.HasSteadyWrites && world.Filter.HasEveryRequest
+            && (world.Options.FatalCommand is null || !world.Commands.HasCustomCommands);
         UnderFaults = _duringFaults = isLive && world.Has(Profile.Checked) ? new LivenessUnderFaults(world) : null;
         world.RunFor(Length);
         world.Checkers.Times.End();
-        if (LullOf() is { Nanos: > 0 } lull)
+        if (QuietPeriod() is { Nanos: > 0 } quiet)
         {
-            Injector!.Rest();
-            Driver!.Ease();
-            world.RunUntil(() => UnderFaults is null or { HasJudgedAll: true }, lull);
+            Injector!.BeginQuietPeriod();
+            Driver!.ReduceLoad();
+            world.RunUntil(() => UnderFaults is null or { HasCheckedAll: true }, quiet);
         }
 
         UnderFaults = null;
@@ -260,7 +260,7 @@ internal sealed class SeedRun(SimWorld world)
     {
         _liveness = new Liveness(world);
         _liveness.Check();
-        Wakes.Require(world);
+        WakeUpCheck.Require(world);
         world.Checkers.Jobs?.RequireRun();
         Driver!.Finish();
         if (world.Options.OldRelease is not null)
@@ -270,50 +270,50 @@ internal sealed class SeedRun(SimWorld world)
 
         if (!world.HasUserMachine)
         {
-            new OperatorsServed(world).Require();
+            new OperatorRequestCheck(world).Require();
         }
 
-        if (world.Has(Profile.Explored))
+        if (world.Has(Profile.Swarm))
         {
-            world.Checkers.Find<DamageCheck>()!.Run();
+            world.Checkers.Find<CorruptionCheck>()!.Run();
         }
     }
 
     private void CompareResults()
     {
         world.RequireLogs();
-        RequireSameAnswers();
+        RequireSameResults();
         if (IsRecoverable)
         {
             world.Checkers.Find<FinalChecksums>()?.Run();
         }
 
-        RequireStrikes();
-        RequireTimes();
+        RequireInjectedFaults();
+        RequireLatencies();
     }
 
     // No faults are active now, so any late or wrong outcome is a violation. These steps stop servers, and the last one leaves
     // the cluster unhealthy. A world has only the checks for the services that it has drawn.
-    private void UseCalmCluster()
+    private void RunFaultFreeChecks()
     {
-        world.Checkers.Find<CalmAnswers>()!.Check();
+        world.Checkers.Find<FaultFreeRequestCheck>()!.Check();
         world.Checkers.Find<AlarmCheck>()?.Run();
-        world.Checkers.Find<FloodCheck>()?.Run();
+        world.Checkers.Find<EventBufferCheck>()?.Run();
         world.Checkers.Find<SkipCheck>()?.Run();
         world.Checkers.Find<DivergenceCheck>()?.Run();
     }
 
     // A period without new faults, because faults seldom leave a majority undisturbed for as long as the liveness-under-faults
     // checkers need. The 12 s allow for an election, and for an upgrade to transfer leadership.
-    private Duration LullOf() =>
-        Plan.IsSwarm && SwarmWorlds.DrawOf(world.Seed).PerMille(SwarmKey.HasLull, LullPerMille)
+    private Duration QuietPeriod() =>
+        Plan.IsSwarm && SwarmWorlds.DrawOf(world.Seed).PerMille(SwarmKey.HasQuietPeriod, QuietPeriodPerMille)
             ? (world.Servers[0].Options.ElectionTimeout * LivenessUnderFaults.ElectionTimeouts) + Duration.Seconds(12)
             : Duration.Zero;
 
     // A fault that was requested by name but never injected would make the run pass vacuously.
-    private void RequireStrikes()
+    private void RequireInjectedFaults()
     {
-        foreach (FaultKind kind in Plan.IsSwarm || world.Filter.IsSelective ? [] : Plan.Kinds)
+        foreach (FaultKind kind in Plan.IsSwarm || world.Filter.IsFiltering ? [] : Plan.Kinds)
         {
             if (world.Faults[kind] == 0)
             {
@@ -323,25 +323,25 @@ internal sealed class SeedRun(SimWorld world)
     }
 
     // Servers are compared when they have applied everything. One that takes too long to catch up is excluded.
-    private void RequireSameAnswers()
+    private void RequireSameResults()
     {
-        if (world.Checkers.Answers is not null && world.Commands.HasOwnCommands)
+        if (world.Checkers.Results is not null && world.Commands.HasCustomCommands)
         {
             world.RunUntil(() => Array.TrueForAll(
-                world.Servers, server => !(server.Apply?.LastApplied < world.Checkers.Answers.Last)), _catchUpMax);
-            world.Watched(world.Checkers.Answers.Examine);
+                world.Servers, server => !(server.Apply?.LastApplied < world.Checkers.Results.Last)), _catchUpMax);
+            world.RunChecked(world.Checkers.Results.RunFinalCheck);
         }
     }
 
     // A run with only some of its decisions may have nothing to measure. That alone is not a failure.
-    private void RequireTimes()
+    private void RequireLatencies()
     {
         foreach (Requirement requirement in Requirements)
         {
-            bool isJudged = !world.Filter.IsSelective || requirement.HasMeasured(world.Checkers.Times.Times);
-            if (isJudged && requirement.Breach(world.Checkers.Times.Times) is { } breach)
+            bool shouldCheck = !world.Filter.IsFiltering || requirement.HasSamples(world.Checkers.Times.Times);
+            if (shouldCheck && requirement.Breach(world.Checkers.Times.Times) is { } violation)
             {
-                world.Fail("required", breach);
+                world.Fail("required", violation);
             }
         }
     }

@@ -25,7 +25,7 @@ public sealed class SimWorld
     public static readonly Duration DurationMax = Duration.Seconds(86_400 * 365);
 
     /// <summary>The status of a server before its first observation.</summary>
-    internal static readonly RaftStatus Unknown = new()
+    internal static readonly RaftStatus UnknownStatus = new()
     {
         Self = default,
         Role = RaftRole.Follower,
@@ -59,7 +59,7 @@ public sealed class SimWorld
         Rule.Require(Options.Newcomers < servers, nameof(Options.Newcomers), Options.Newcomers, $"must be 0 to {servers - 1}");
         Timeline = new Timeline();
         Servers = new SimServer[servers];
-        Course = new(this);
+        Runner = new(this);
         Checkers = new(this);
         Loop = new(this);
         Observer = new(this);
@@ -68,7 +68,7 @@ public sealed class SimWorld
         Processes = new(this);
         Clocks = new(this);
         Disks = new(this);
-        StateFolders = new(this);
+        StateDirectories = new(this);
         Links = new(this);
         Addresses = new(this);
         Copies = new(this);
@@ -79,7 +79,7 @@ public sealed class SimWorld
         Description = new(this);
         Network = NewNetwork([.. Addresses.Peers.Select(static peer => peer.Address)]);
         Checkers.Create();
-        Membership.Found();
+        Membership.CreateServers();
     }
 
     /// <summary>The seed.</summary>
@@ -141,21 +141,21 @@ public sealed class SimWorld
         Committed = Checkers.History.Last,
         Requests = Requests.Count,
         Times = Checkers.Times.Times,
-        Answered = Calls.Answered,
+        Answered = Calls.ReplyCount,
         Acknowledged = Calls.Acknowledged,
         Faults = Faults,
-        IsRecoverable = Course.IsRecoverable,
-        Asked = Course.AskedKinds,
+        IsRecoverable = Runner.IsRecoverable,
+        Asked = Runner.RequestedKinds,
         Traits = Description.DescribeTraits(),
         Reached = Checkers.States.Reached,
         Sometimes = [.. _sometimes],
-        Judged = Course.Judged(),
+        Judged = Runner.Coverage(),
         Violation = Loop.Violation,
         ReplayCommand = Description.ReplayCommand,
     };
 
     /// <summary>How often an operator has replaced the state with an archive, as far as any server has applied that.</summary>
-    public int Restores => Checkers.Answers?.Restores ?? 0;
+    public int Restores => Checkers.Results?.Restores ?? 0;
 
     /// <summary>The number of events so far.</summary>
     public long Events => Loop.Events;
@@ -204,12 +204,12 @@ public sealed class SimWorld
     internal bool HasUserMachine => Versions.Validator is not (TallyMachine or DiskTallyMachine);
 
     /// <summary>The clock and the timers of simulated clients.</summary>
-    internal SimCallers Callers => field ??= new SimCallers(Timeline);
+    internal SimClients Callers => field ??= new SimClients(Timeline);
 
     /// <summary>The number of server slots: the cluster's servers, then the disk copies, including removed ones.</summary>
-    internal int PlaceCount => Servers.Length + Copies.Made.Count;
+    internal int SlotCount => Servers.Length + Copies.All.Count;
 
-    internal SeedRun Course { get; }
+    internal SeedRun Runner { get; }
 
     internal WorldCheckers Checkers { get; }
 
@@ -227,7 +227,7 @@ public sealed class SimWorld
 
     internal Disks Disks { get; }
 
-    internal StateFolders StateFolders { get; }
+    internal StateDirectories StateDirectories { get; }
 
     internal Links Links { get; }
 
@@ -239,7 +239,7 @@ public sealed class SimWorld
 
     internal Versions Versions { get; }
 
-    internal Calls Calls { get; }
+    internal RequestDispatcher Calls { get; }
 
     internal UserCommands Commands { get; }
 
@@ -309,15 +309,15 @@ public sealed class SimWorld
     }
 
     /// <summary>Chooses the faults of <see cref="Run"/>. Default: none.</summary>
-    public SimWorld WithFaults(FaultPlan plan) => Course.WithFaults(plan);
+    public SimWorld WithFaults(FaultPlan plan) => Runner.WithFaults(plan);
 
     /// <summary>Chooses the workload of <see cref="Run"/>. Default: about 20 requests a second.</summary>
-    public SimWorld WithWorkload(Workload workload) => Course.WithWorkload(workload);
+    public SimWorld WithWorkload(Workload workload) => Runner.WithWorkload(workload);
 
     /// <summary>
     /// Sets latency requirements for <see cref="Run"/>: if one is not met, the run fails (<c>required</c>). Default: none.
     /// </summary>
-    public SimWorld WithRequirements(params IEnumerable<Requirement> requirements) => Course.WithRequirements(requirements);
+    public SimWorld WithRequirements(params IEnumerable<Requirement> requirements) => Runner.WithRequirements(requirements);
 
     /// <summary>
     /// Injects faults and runs the workload for the given duration, then ends all faults and requires the cluster to
@@ -325,13 +325,13 @@ public sealed class SimWorld
     /// <see cref="InvalidOperationException"/> on a second call.
     /// </summary>
     /// <param name="duration">How long. Above 0 and at most <see cref="DurationMax"/>.</param>
-    public SimulationResult Run(Duration duration) => Course.Run(duration);
+    public SimulationResult Run(Duration duration) => Runner.Run(duration);
 
     /// <summary>
     /// Ends all faults, including random ones: the network heals, disks work at normal speed and no longer fail, and every
     /// server is up.
     /// </summary>
-    public void Settle() => Course.Settle();
+    public void Settle() => Runner.Settle();
 
     /// <summary>
     /// Sets the length of the run for which the seed plans the arrival of joining servers and the faults. A shorter
@@ -339,7 +339,7 @@ public sealed class SimWorld
     /// of the run itself.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public SimWorld WithPlanned(Duration length) => Course.WithPlanned(length);
+    public SimWorld WithPlanned(Duration length) => Runner.WithPlanned(length);
 
     /// <summary>
     /// Runs the world for a period of time; throws <see cref="SimulationFailedException"/> if an invariant is violated.
@@ -467,7 +467,7 @@ public sealed class SimWorld
     /// Disposes every <see cref="IDiskStateMachine"/> of the world, and deletes their temporary directories. The world must
     /// not run after that. Without this call, the directories are deleted when the program ends.
     /// </summary>
-    public void CloseStateMachines() => StateFolders.CloseStateMachines();
+    public void CloseStateMachines() => StateDirectories.CloseStateMachines();
 
     /// <summary>Sets the latency multiplier for messages on a link.</summary>
     /// <param name="from">The number of the sending server.</param>
@@ -513,7 +513,7 @@ public sealed class SimWorld
     /// <param name="other">
     /// The number of the other server. If it is the same, <see cref="ArgumentException"/> is thrown.
     /// </param>
-    public void MendLink(int one, int other) => Links.MendLink(one, other);
+    public void MendLink(int one, int other) => Links.HealLink(one, other);
 
     /// <summary>Resets the connection between two servers. In-flight messages in both directions are lost.</summary>
     /// <param name="one">The number of one server.</param>
@@ -609,7 +609,7 @@ public sealed class SimWorld
     internal bool Has(Profile profile) => Options.Profile >= profile;
 
     /// <summary>Returns a server or a copy, by its number.</summary>
-    internal SimServer At(int number) => number < Servers.Length ? Servers[number] : Copies.Made[number - Servers.Length];
+    internal SimServer At(int number) => number < Servers.Length ? Servers[number] : Copies.All[number - Servers.Length];
 
     /// <summary>Returns whether a number is that of a copy.</summary>
     internal bool IsCopy(int number) => number >= Servers.Length;
@@ -617,18 +617,18 @@ public sealed class SimWorld
     /// <summary>
     /// Returns whether a server is part of the world, up or down. One that joins later or was removed permanently is not.
     /// </summary>
-    internal bool IsHere(int server) => At(server).Presence == Presence.Here;
+    internal bool IsPresent(int server) => At(server).Presence == Presence.Present;
 
     /// <summary>Returns the address of a server, up or down.</summary>
     internal ServerAddress AddressOf(int server) => Servers[server].Options.Address;
 
     internal void Fail(string checker, string explanation) =>
-        Watched(() => throw new ViolationException(checker, explanation));
+        RunChecked(() => throw new ViolationException(checker, explanation));
 
     internal void Count(FaultKind kind) => Faults.Fired(kind);
 
     /// <summary>Returns an action that counts a fault kind on its first call only.</summary>
-    internal Action Once(FaultKind kind)
+    internal Action CountOnce(FaultKind kind)
     {
         bool hasFired = false;
         return () =>
@@ -648,17 +648,17 @@ public sealed class SimWorld
         return this;
     }
 
-    internal void Watched(Action action) => Loop.Watched(action);
+    internal void RunChecked(Action action) => Loop.RunChecked(action);
 
-    internal void Say(string what) => Tracer.Say(what);
+    internal void Log(string message) => Tracer.Report(message);
 
-    internal void Say(SimServer server, string what) => Tracer.Say(server, what);
+    internal void Log(SimServer server, string message) => Tracer.Report(server, message);
 
     internal SimRequest Call(int server, ServerRequest request) => Calls.Call(server, request);
 
     internal SimServer ServerOf(int server, string name = "server")
     {
-        Rule.RequireServer(server, Servers.Length + Copies.Made.Count, name);
+        Rule.RequireServer(server, Servers.Length + Copies.All.Count, name);
         return At(server);
     }
 
@@ -666,11 +666,11 @@ public sealed class SimWorld
     {
         Options = Options.Network,
         EncodesMessages = Options.EncodesMessages,
-        Offered = Has(Profile.Checked) ? Tracer.NoteSent : null,
-        Rerouted = (from, address) => Tracer.Mix(OutputDigest.Of(address.ToString(), (ulong)from)),
-        Watched = Observer.Observe,
-        Decided = Filter.Affects,
-        Reporting = Has(Profile.Checked) ? from => Observer.NoteReport(At(from)) : null,
-        Hears = number => At(number).IsUp,
+        OnSendAttempt = Has(Profile.Checked) ? Tracer.RecordSent : null,
+        OnReroute = (from, address) => Tracer.Mix(OutputDigest.Of(address.ToString(), (ulong)from)),
+        OnSent = Observer.Observe,
+        FaultFilter = Filter.Affects,
+        OnStatsSent = Has(Profile.Checked) ? from => Observer.RecordStats(At(from)) : null,
+        IsUp = number => At(number).IsUp,
     };
 }

@@ -16,7 +16,7 @@ internal sealed class ListFilter(ListRule[]? rules)
     ];
 
     /// <summary>Whether a path is visible.</summary>
-    public bool Shows(string path)
+    public bool IsVisible(string path)
     {
         foreach ((string pattern, _, bool isShown) in _rules)
         {
@@ -46,15 +46,15 @@ internal sealed class ListFilter(ListRule[]? rules)
 
             if (isWithin && pattern.AsSpan(start.Length) is "*")
             {
-                return Lower(next, start + char.MaxValue);
+                return Min(next, start + char.MaxValue);
             }
 
-            next = isShown && string.CompareOrdinal(start, hidden) > 0 ? Lower(next, start) : next;
+            next = isShown && string.CompareOrdinal(start, hidden) > 0 ? Min(next, start) : next;
         }
 
         return next;
     }
 
-    private static string Lower(string? one, string other) =>
+    private static string Min(string? one, string other) =>
         one is not null && string.CompareOrdinal(one, other) < 0 ? one : other;
 }

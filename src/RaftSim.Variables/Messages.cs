@@ -64,7 +64,7 @@ internal enum Outcome
 /// <summary>The result of a command.</summary>
 /// <param name="Outcome">The outcome.</param>
 /// <param name="Variable">After a success the variable without its items, and after a conflict all of it, if it exists.</param>
-internal sealed record VariableAnswer(Outcome Outcome, Variable? Variable = null);
+internal sealed record VariableResult(Outcome Outcome, Variable? Variable = null);
 
 /// <summary>A query for variables.</summary>
 [JsonDerivedType(typeof(ReadVariable), "read"), JsonDerivedType(typeof(ListVariables), "list")]
@@ -101,7 +101,7 @@ internal sealed record FoundVariables(IReadOnlyList<Variable> Variables, ulong I
 [JsonSourceGenerationOptions(
     UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow, AllowDuplicateProperties = false,
     RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
-[JsonSerializable(typeof(VariableCommand)), JsonSerializable(typeof(VariableAnswer))]
+[JsonSerializable(typeof(VariableCommand)), JsonSerializable(typeof(VariableResult))]
 [JsonSerializable(typeof(VariableQuery)), JsonSerializable(typeof(FoundVariables)), JsonSerializable(typeof(SnapshotHeader))]
 internal sealed partial class VariableJson : JsonSerializerContext
 {

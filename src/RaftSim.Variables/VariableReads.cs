@@ -3,7 +3,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using RaftSim.Http;
-using static RaftSim.Variables.NomadForm;
+using static RaftSim.Variables.NomadFormat;
 
 namespace RaftSim.Variables;
 
@@ -13,28 +13,28 @@ namespace RaftSim.Variables;
 internal static class VariableReads
 {
     // A next_token is the namespace and the path of the next page's first variable.
-    private const string TokenStart = Default + ".";
+    private const string TokenPrefix = Default + ".";
 
     // Lists up to ShortListMax are served with unlimited concurrency. Longer ones are queued, and read in chunks.
-    private const int ShortMax = 100;
-    private const int PartMax = 1_000;
+    private const int ShortListMax = 100;
+    private const int ChunkMax = 1_000;
 
     /// <summary><c>GET /v1/var/PATH</c>.</summary>
     public static Task<IResult> ReadAsync(ApiCall call)
     {
-        string space = NamespaceOf(call);
+        string ns = NamespaceOf(call);
         byte[] path = Encoding.UTF8.GetBytes(call.Name);
         return call.ReadAsync(
-            isAllowed: caller => caller.May(PathCapabilities.Read, space, call.Name),
-            read: async caller =>
+            isAllowed: client => client.May(PathCapabilities.Read, ns, call.Name),
+            read: async client =>
             {
-                byte[] query = ReplyQuery.Read(space is Default ? path : [], withLocks: caller.IsManagement);
-                var (index, _, body) = ReplyQuery.Parse(await call.QueryAsync(query).ConfigureAwait(false));
+                byte[] query = RenderedQuery.Read(ns is Default ? path : [], withLocks: client.IsManagement);
+                var (index, _, body) = RenderedQuery.Parse(await call.QueryAsync(query).ConfigureAwait(false));
                 return body.IsEmpty
                     ? (ApiCall.Error(StatusCodes.Status404NotFound, "variable not found"), index)
                     : (call.WrittenJson(body), index);
             },
-            isRelevant: changed => space is Default && changed.Span.SequenceEqual(path));
+            isRelevant: changed => ns is Default && changed.Span.SequenceEqual(path));
     }
 
     /// <summary><c>GET /v1/vars</c>. Any client may call it, and gets the variables that it may list.</summary>
@@ -50,7 +50,7 @@ internal static class VariableReads
         ApiCaller? reader = null;
         return call.ReadAsync(
             isAllowed: static _ => true,
-            read: caller => PageAsync(call, reader = caller, prefix, from),
+            read: client => PageAsync(call, reader = client, prefix, from),
             isRelevant: changed => from is not null && Encoding.UTF8.GetString(changed.Span) is var path
                 && path.StartsWith(prefix, StringComparison.Ordinal) && reader!.May(PathCapabilities.List, Default, path));
     }
@@ -58,23 +58,23 @@ internal static class VariableReads
     // Returns null for a token that sorts after the whole namespace.
     private static string? FirstPath(string token) => token switch
     {
-        _ when token.StartsWith(TokenStart, StringComparison.Ordinal) => token[TokenStart.Length..],
-        _ => string.CompareOrdinal(token, TokenStart) < 0 ? "" : null,
+        _ when token.StartsWith(TokenPrefix, StringComparison.Ordinal) => token[TokenPrefix.Length..],
+        _ => string.CompareOrdinal(token, TokenPrefix) < 0 ? "" : null,
     };
 
     private static async Task<(IResult Reply, LogIndex Index)> PageAsync(
-        ApiCall call, ApiCaller caller, string prefix, string? from)
+        ApiCall call, ApiCaller client, string prefix, string? from)
     {
-        int perPage = int.TryParse(call.Parameter("per_page"), CultureInfo.InvariantCulture, out int given) ? given : 0;
+        int perPage = int.TryParse(call.Parameter("per_page"), CultureInfo.InvariantCulture, out int parsed) ? parsed : 0;
         int size = perPage == 0 ? int.MaxValue : Math.Max(perPage, 0);
-        ListRule[]? rules = caller.IsManagement
+        ListRule[]? rules = client.IsManagement
             ? null
-            : [.. caller.RulesFor(PathCapabilities.List, Default).Select(static one => new ListRule(one.Pattern, one.IsAllowed))];
-        ListVariables query = new(prefix, from ?? "", Math.Min(size, ShortMax), Rules: from is null ? [] : rules);
-        var (index, next, body) = ReplyQuery.Parse(await call.QueryAsync(ReplyQuery.Page(query)).ConfigureAwait(false));
-        if (size > ShortMax && next is not null)
+            : [.. client.RulesFor(PathCapabilities.List, Default).Select(static one => new ListRule(one.Pattern, one.IsAllowed))];
+        ListVariables query = new(prefix, from ?? "", Math.Min(size, ShortListMax), Rules: from is null ? [] : rules);
+        var (index, next, body) = RenderedQuery.Parse(await call.QueryAsync(RenderedQuery.Page(query)).ConfigureAwait(false));
+        if (size > ShortListMax && next is not null)
         {
-            return (call.JsonInParts(PartsAsync(call, caller, query, size)), index);
+            return (call.JsonInParts(ChunksAsync(call, client, query, size)), index);
         }
 
         SetNext(call, next);
@@ -83,12 +83,12 @@ internal static class VariableReads
 
     // Each chunk is consistent on its own. The header has the first chunk's index, so a blocking query from there misses no
     // change.
-    private static async IAsyncEnumerable<IEnumerable<JsonNode>> PartsAsync(
-        ApiCall call, ApiCaller caller, ListVariables query, int size)
+    private static async IAsyncEnumerable<IEnumerable<JsonNode>> ChunksAsync(
+        ApiCall call, ApiCaller client, ListVariables query, int size)
     {
-        int length = Math.Min(size, PartMax);
+        int length = Math.Min(size, ChunkMax);
         FoundVariables found = await QueryAsync(call, query = query with { Limit = length + 1 }).ConfigureAwait(false);
-        Variable? end = size is > PartMax and < int.MaxValue && found.Variables.Count > length
+        Variable? end = size is > ChunkMax and < int.MaxValue && found.Variables.Count > length
             ? (await QueryAsync(call, query with { Skip = size, Limit = 1 }).ConfigureAwait(false))
                 .Variables.ElementAtOrDefault(0)
             : found.Variables.ElementAtOrDefault(size);
@@ -96,7 +96,7 @@ internal static class VariableReads
         SetNext(call, end?.Path);
         while (true)
         {
-            yield return found.Variables.Take(length).TakeWhile(IsOnPage).Select(variable => ShownTo(caller, variable));
+            yield return found.Variables.Take(length).TakeWhile(IsOnPage).Select(variable => JsonFor(client, variable));
             if (found.Variables.ElementAtOrDefault(length) is not { } next || !IsOnPage(next))
             {
                 yield break;
@@ -109,10 +109,10 @@ internal static class VariableReads
     }
 
     private static void SetNext(ApiCall call, string? next) =>
-        call.Context.Response.Headers["X-Nomad-NextToken"] = next is null ? null : TokenStart + next;
+        call.Context.Response.Headers["X-Nomad-NextToken"] = next is null ? null : TokenPrefix + next;
 
-    private static JsonNode ShownTo(ApiCaller caller, Variable variable) =>
-        JsonNode.Parse(JsonOf(caller.IsManagement ? variable : variable with { Lock = null }).Span)!;
+    private static JsonNode JsonFor(ApiCaller client, Variable variable) =>
+        JsonNode.Parse(JsonOf(client.IsManagement ? variable : variable with { Lock = null }).Span)!;
 
     private static async Task<FoundVariables> QueryAsync(ApiCall call, VariableQuery query) => VariableJson.Serializer
         .Read<FoundVariables>(await call.QueryAsync(VariableJson.Serializer.ToBytes(query)).ConfigureAwait(false));

@@ -17,15 +17,15 @@ internal static class VariableRules
     public static LockTerms DefaultTerms(string id) => new(id, Ttl: Duration.Seconds(15), Delay: Duration.Seconds(15));
 
     /// <summary>Returns why a command is invalid in every state, or <see langword="null"/> if it is valid.</summary>
-    public static string? ProblemOf(VariableCommand? command) => command switch
+    public static string? Validate(VariableCommand? command) => command switch
     {
         SetVariable { Items.Count: 0 } => "variable missing required Items object",
         SetVariable { LockId: "" } or AcquireLock { Terms.Id: "" } or ReleaseLock { LockId: "" } => "missing lock information",
         SetVariable { LockId.Length: > LockIdLengthMax } or AcquireLock { Terms.Id.Length: > LockIdLengthMax } =>
             $"the ID of a lock is limited to {LockIdLengthMax} characters",
-        SetVariable set => ProblemOf(set.Items) ?? ProblemOfPath(set.Path),
-        AcquireLock acquire => ProblemOf(acquire.Items) ?? ProblemOfPath(acquire.Path) ?? ProblemOf(acquire.Terms),
-        ReleaseLock release => ProblemOfPath(release.Path),
+        SetVariable set => Validate(set.Items) ?? ValidatePath(set.Path),
+        AcquireLock acquire => Validate(acquire.Items) ?? ValidatePath(acquire.Path) ?? Validate(acquire.Terms),
+        ReleaseLock release => ValidatePath(release.Path),
         DeleteVariable or RenewLock => null,
         _ => "the command is unknown",
     };
@@ -33,18 +33,18 @@ internal static class VariableRules
     /// <summary>
     /// Returns why no valid commands could have produced this variable, or <see langword="null"/> if it is valid.
     /// </summary>
-    public static string? ProblemOf(Variable? variable) => variable switch
+    public static string? Validate(Variable? variable) => variable switch
     {
         null or { Items: null } => "a variable has no items",
         { Lock.ExpiresAt.Ticks: < 0 or > long.MaxValue / 2 } => "the end of a lock is out of range",
-        _ => ProblemOf(variable.Items) ?? ProblemOfPath(variable.Path) ?? ProblemOf(variable.Lock?.Terms),
+        _ => Validate(variable.Items) ?? ValidatePath(variable.Path) ?? Validate(variable.Lock?.Terms),
     };
 
     /// <summary>Quotes a string for an error message.</summary>
     public static string Quoted(string text) =>
         $"\"{text.Replace(@"\", @"\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
 
-    private static string? ProblemOf(IReadOnlyDictionary<string, string> items)
+    private static string? Validate(IReadOnlyDictionary<string, string> items)
     {
         if (items.Values.Any(static value => value is null))
         {
@@ -55,7 +55,7 @@ internal static class VariableRules
         return bytes > ItemBytesMax ? "variables are limited to 64KiB in total size" : null;
     }
 
-    private static string? ProblemOf(LockTerms? terms) => terms switch
+    private static string? Validate(LockTerms? terms) => terms switch
     {
         null => null,
         { Ttl.Nanos: < 0 } or { Delay.Nanos: < 0 } => "Lock delay and TTL must be positive",
@@ -64,7 +64,7 @@ internal static class VariableRules
         _ => null,
     };
 
-    private static string? ProblemOfPath(string path) => path.Split('/') switch
+    private static string? ValidatePath(string path) => path.Split('/') switch
     {
         _ when path.Length is 0 or > PathLengthMax || !path.All(IsAllowedInPath) => $"invalid path {Quoted(path)}",
         [not "nomad", ..] or [_, "jobs" or "sentinel", ..] or [_, "job-templates", _] => null,

@@ -28,18 +28,18 @@ internal static class VariableSnapshot
 
     private sealed class Source(IEnumerator<byte[]> lines) : ISnapshotSource
     {
-        private ReadOnlyMemory<byte> _rest;
+        private ReadOnlyMemory<byte> _remaining;
 
         public int Read(Span<byte> buffer)
         {
-            if (_rest.IsEmpty && lines.MoveNext())
+            if (_remaining.IsEmpty && lines.MoveNext())
             {
-                _rest = lines.Current;
+                _remaining = lines.Current;
             }
 
-            int length = Math.Min(buffer.Length, _rest.Length);
-            _rest.Span[..length].CopyTo(buffer);
-            _rest = _rest[length..];
+            int length = Math.Min(buffer.Length, _remaining.Length);
+            _remaining.Span[..length].CopyTo(buffer);
+            _remaining = _remaining[length..];
             return length;
         }
 
@@ -87,8 +87,8 @@ internal static class VariableSnapshot
             }
 
             Variable variable = VariableJson.Serializer.Read<Variable>(line);
-            _table = VariableRules.ProblemOf(variable) is { } problem
-                ? throw new InvalidDataException($"the saved variables are corrupt: {problem}")
+            _table = VariableRules.Validate(variable) is { } error
+                ? throw new InvalidDataException($"the saved variables are corrupt: {error}")
                 : _table.With(variable.Path, variable);
         }
     }

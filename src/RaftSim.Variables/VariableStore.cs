@@ -29,9 +29,9 @@ public sealed class VariableStore : IStateMachine
 
     void IStateMachine.ValidateCommand(ReadOnlyMemory<byte> command)
     {
-        if (VariableRules.ProblemOf(Json.Read<VariableCommand>(command)) is { } problem)
+        if (VariableRules.Validate(Json.Read<VariableCommand>(command)) is { } error)
         {
-            throw new FormatException(problem);
+            throw new FormatException(error);
         }
     }
 
@@ -46,14 +46,14 @@ public sealed class VariableStore : IStateMachine
         }
     }
 
-    void IStateMachine.Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) => Answer(_table, query, result);
+    void IStateMachine.Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) => Execute(_table, query, result);
 
     // A list may be long, so it is written concurrently with commands.
     Action<IBufferWriter<byte>>? IStateMachine.BeginQuery(ReadOnlyMemory<byte> query)
     {
         VariableTable table = _table;
-        bool isSlow = ReplyQuery.Is(query) ? ReplyQuery.IsSlow(query) : Json.Read<VariableQuery>(query) is ListVariables;
-        return isSlow ? result => Answer(table, query, result) : null;
+        bool isSlow = RenderedQuery.Is(query) ? RenderedQuery.IsSlow(query) : Json.Read<VariableQuery>(query) is ListVariables;
+        return isSlow ? result => Execute(table, query, result) : null;
     }
 
     ulong? IStateMachine.GetStateChecksum() => unchecked(_table.Checksum + _table.Index);
@@ -62,11 +62,11 @@ public sealed class VariableStore : IStateMachine
 
     ISnapshotSink IStateMachine.BeginRestore() => VariableSnapshot.Load(table => _table = table);
 
-    private static void Answer(VariableTable table, ReadOnlyMemory<byte> query, IBufferWriter<byte> result)
+    private static void Execute(VariableTable table, ReadOnlyMemory<byte> query, IBufferWriter<byte> result)
     {
-        if (ReplyQuery.Is(query))
+        if (RenderedQuery.Is(query))
         {
-            ReplyQuery.Answer(table, query, result);
+            RenderedQuery.Execute(table, query, result);
         }
         else
         {
@@ -86,7 +86,7 @@ public sealed class VariableStore : IStateMachine
     private static Variable WithoutItems(Variable variable) => variable with { Items = null };
 
     // Returns why a command cannot be applied to the variable as it is now.
-    private static VariableAnswer? Refusal(VariableCommand command, Variable? old, TimeSpan now)
+    private static VariableResult? CheckPreconditions(VariableCommand command, Variable? old, TimeSpan now)
     {
         (ulong? cas, string? lockId) = command switch
         {
@@ -106,13 +106,13 @@ public sealed class VariableStore : IStateMachine
         };
     }
 
-    private VariableAnswer Apply(VariableCommand command, in AppliedEntry entry)
+    private VariableResult Apply(VariableCommand command, in AppliedEntry entry)
     {
         Variable? old = _table.Find(command.Path);
         TimeSpan now = entry.ClusterTime;
-        if (Refusal(command, old, now) is { } refusal)
+        if (CheckPreconditions(command, old, now) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
         Stamp stamp = new(entry.Index.Value, entry.Time.UnixNanos);

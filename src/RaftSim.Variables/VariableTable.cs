@@ -22,22 +22,22 @@ internal sealed record VariableTable(
         Checksum: 0);
 
     /// <summary>Returns the variable with this path, if there is one.</summary>
-    public Variable? Find(string path) => Search(path) is >= 0 and int place ? All[place] : null;
+    public Variable? Find(string path) => Search(path) is >= 0 and int pos ? All[pos] : null;
 
     /// <summary>Returns the variables whose paths start with a prefix, from a path on, unless the rules hide them.</summary>
     public IEnumerable<Variable> List(string prefix, string from, ListRule[]? rules = null)
     {
         ListFilter filter = new(rules);
-        int place = PlaceOf(string.CompareOrdinal(from, prefix) > 0 ? from : prefix);
-        while (place < All.Count && All[place++] is var variable && variable.Path.StartsWith(prefix, StringComparison.Ordinal))
+        int pos = LowerBound(string.CompareOrdinal(from, prefix) > 0 ? from : prefix);
+        while (pos < All.Count && All[pos++] is var variable && variable.Path.StartsWith(prefix, StringComparison.Ordinal))
         {
-            if (filter.Shows(variable.Path))
+            if (filter.IsVisible(variable.Path))
             {
                 yield return variable;
             }
             else if (filter.NextAfter(variable.Path) is var next && !ReferenceEquals(next, variable.Path))
             {
-                place = next is null ? All.Count : PlaceOf(next);
+                pos = next is null ? All.Count : LowerBound(next);
             }
         }
     }
@@ -45,17 +45,17 @@ internal sealed record VariableTable(
     /// <summary>Returns a copy in which the variable at a path is set, or removed if the new one is null.</summary>
     public VariableTable With(string path, Variable? next)
     {
-        int place = Search(path);
-        Variable? old = place < 0 ? null : All[place];
+        int pos = Search(path);
+        Variable? old = pos < 0 ? null : All[pos];
         ImmutableSortedSet<Variable> locked = old?.Lock is null ? Locked : Locked.Remove(old);
         return this with
         {
             All = (old, next) switch
             {
                 (null, null) => All,
-                (null, _) => All.Insert(~place, next),
-                (_, null) => All.RemoveAt(place),
-                _ => All.SetItem(place, next),
+                (null, _) => All.Insert(~pos, next),
+                (_, null) => All.RemoveAt(pos),
+                _ => All.SetItem(pos, next),
             },
             Locked = next?.Lock is null ? locked : locked.Add(next),
             Checksum = unchecked(Checksum - HashOf(old) + HashOf(next)),
@@ -64,7 +64,7 @@ internal sealed record VariableTable(
 
     private int Search(string path) => All.BinarySearch(Variable.Named(path), _byPath);
 
-    private int PlaceOf(string path) => Search(path) is var place && place < 0 ? ~place : place;
+    private int LowerBound(string path) => Search(path) is var pos && pos < 0 ? ~pos : pos;
 
     private static int ByPath(Variable a, Variable b) => string.CompareOrdinal(a.Path, b.Path);
 

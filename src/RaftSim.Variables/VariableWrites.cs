@@ -5,7 +5,7 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using RaftSim.Http;
 using RaftSim.Server;
-using static RaftSim.Variables.NomadForm;
+using static RaftSim.Variables.NomadFormat;
 
 namespace RaftSim.Variables;
 
@@ -27,17 +27,17 @@ internal static class VariableWrites
             [_] => throw new FormatException("CAS can't be used with lock operations"),
             _ => throw new FormatException("multiple lock operations"),
         };
-        ApiCaller caller = await AuthorizeAsync(call, PathCapabilities.Write).ConfigureAwait(false);
-        (string space, VariableCommand command) = await ReadCommandAsync(call, operation).ConfigureAwait(false);
-        return await ApplyAsync(call, caller, space, command).ConfigureAwait(false);
+        ApiCaller client = await AuthorizeAsync(call, PathCapabilities.Write).ConfigureAwait(false);
+        (string ns, VariableCommand command) = await ReadCommandAsync(call, operation).ConfigureAwait(false);
+        return await ApplyAsync(call, client, ns, command).ConfigureAwait(false);
     }
 
     /// <summary><c>DELETE /v1/var/PATH</c>.</summary>
     public static async Task<IResult> DeleteAsync(ApiCall call)
     {
         DeleteVariable command = new(call.Name, CasOf(call));
-        ApiCaller caller = await AuthorizeAsync(call, PathCapabilities.Destroy).ConfigureAwait(false);
-        return await ApplyAsync(call, caller, NamespaceOf(call), command).ConfigureAwait(false);
+        ApiCaller client = await AuthorizeAsync(call, PathCapabilities.Destroy).ConfigureAwait(false);
+        return await ApplyAsync(call, client, NamespaceOf(call), command).ConfigureAwait(false);
     }
 
     // The body is not read yet, and may name the default namespace instead of the one in the query string.
@@ -45,8 +45,8 @@ internal static class VariableWrites
     {
         try
         {
-            return await call.AuthorizeAsync(caller =>
-                caller.May(needed, Default, call.Name) && caller.May(needed, NamespaceOf(call), call.Name)).ConfigureAwait(false);
+            return await call.AuthorizeAsync(client =>
+                client.May(needed, Default, call.Name) && client.May(needed, NamespaceOf(call), call.Name)).ConfigureAwait(false);
         }
         catch (BadHttpRequestException) when (call.Parameter(Renew) is null)
         {
@@ -59,8 +59,8 @@ internal static class VariableWrites
     private static async Task<(string Space, VariableCommand Command)> ReadCommandAsync(ApiCall call, string? operation)
     {
         RequestFields body = await call.ReadBodyAsync("VariableDecrypted").ConfigureAwait(false);
-        string space = operation is not Renew && body.Text("Namespace") is { Length: > 0 } named ? named : NamespaceOf(call);
-        return (space, CommandOf(call, operation, body));
+        string ns = operation is not Renew && body.Text("Namespace") is { Length: > 0 } named ? named : NamespaceOf(call);
+        return (ns, CommandOf(call, operation, body));
     }
 
     private static VariableCommand CommandOf(ApiCall call, string? operation, RequestFields body)
@@ -71,16 +71,16 @@ internal static class VariableWrites
         Array.ForEach(["CreateTime", "ModifyTime"], name => CheckNumber<long>(body, name, "int64"));
 
         IReadOnlyDictionary<string, string>? items = body.Map("Items", VariableRules.ItemBytesMax);
-        RequestFields? given = body.Fields("Lock");
+        RequestFields? lockJson = body.Fields("Lock");
         (string id, Duration ttl, Duration delay) =
-            given is null ? ("", default, default) : (given.Text("ID"), given.Span("TTL"), given.Span("LockDelay"));
-        LockTerms usual = VariableRules.DefaultTerms(id.Length > 0 ? id : NewLockId());
+            lockJson is null ? ("", default, default) : (lockJson.Text("ID"), lockJson.Span("TTL"), lockJson.Span("LockDelay"));
+        LockTerms defaults = VariableRules.DefaultTerms(id.Length > 0 ? id : NewLockId());
         return operation switch
         {
             Acquire => new AcquireLock(
                 call.Name,
                 items ?? new Dictionary<string, string>(StringComparer.Ordinal),
-                usual with { Ttl = ttl == default ? usual.Ttl : ttl, Delay = delay == default ? usual.Delay : delay }),
+                defaults with { Ttl = ttl == default ? defaults.Ttl : ttl, Delay = delay == default ? defaults.Delay : delay }),
             Renew => id.Length > 0
                 ? new RenewLock(call.Name, id)
                 : throw new BadHttpRequestException("missing lock ID", StatusCodes.Status500InternalServerError),
@@ -89,7 +89,7 @@ internal static class VariableWrites
             Release => new ReleaseLock(call.Name, id),
             _ when items is not { Count: > 0 } => throw new FormatException("variable missing required Items object"),
             _ when ttl != default || delay != default => throw Invalid(call, "variable should not contain lock definition"),
-            _ => new SetVariable(call.Name, items, CasOf(call), given is null ? null : usual.Id),
+            _ => new SetVariable(call.Name, items, CasOf(call), lockJson is null ? null : defaults.Id),
         };
     }
 
@@ -113,40 +113,40 @@ internal static class VariableWrites
     };
 
     // Nomad puts the status before the message of these errors.
-    private static FormatException Invalid(ApiCall call, string problem)
+    private static FormatException Invalid(ApiCall call, string error)
     {
         call.SetIndex(LogIndex.Zero);
-        return new("RPC Error:: 400," + problem);
+        return new("RPC Error:: 400," + error);
     }
 
-    private static async Task<IResult> ApplyAsync(ApiCall call, ApiCaller caller, string space, VariableCommand command)
+    private static async Task<IResult> ApplyAsync(ApiCall call, ApiCaller client, string ns, VariableCommand command)
     {
-        if (VariableRules.ProblemOf(command) is { } problem)
+        if (VariableRules.Validate(command) is { } error)
         {
-            throw Invalid(call, problem);
+            throw Invalid(call, error);
         }
 
-        if (space is not Default)
+        if (ns is not Default)
         {
-            return ReplyTo(call, caller, space, command, AnswerOfOtherNamespace(call, space, command), LogIndex.Zero);
+            return ToResponse(call, client, ns, command, ResultInOtherNamespace(call, ns, command), LogIndex.Zero);
         }
 
-        (VariableAnswer answer, LogIndex index) = command is AcquireLock acquire && call.Parameter(KeepItems) is not null
+        (VariableResult result, LogIndex index) = command is AcquireLock acquire && call.Parameter(KeepItems) is not null
             ? await AcquireKeepingItemsAsync(call, acquire).ConfigureAwait(false)
             : await ProposeAsync(call, command).ConfigureAwait(false);
-        return ReplyTo(call, caller, space, command, answer, index);
+        return ToResponse(call, client, ns, command, result, index);
     }
 
-    private static async Task<(VariableAnswer Answer, LogIndex Index)> ProposeAsync(ApiCall call, VariableCommand command)
+    private static async Task<(VariableResult Result, LogIndex Index)> ProposeAsync(ApiCall call, VariableCommand command)
     {
         CommandReply reply = await call.ApplyAsync(VariableJson.Serializer.ToBytes(command)).ConfigureAwait(false);
-        return (VariableJson.Serializer.Read<VariableAnswer>(reply.Result), reply.Index);
+        return (VariableJson.Serializer.Read<VariableResult>(reply.Result), reply.Index);
     }
 
     // AcquireLock has no check-and-set, and would undo a write since the items were read. A write with a lock ID has one, and
     // also locks. A conflict returns the current variable. The response has only the request's items, so it needs no read
     // permission.
-    private static async Task<(VariableAnswer Answer, LogIndex Index)> AcquireKeepingItemsAsync(ApiCall call, AcquireLock acquire)
+    private static async Task<(VariableResult Result, LogIndex Index)> AcquireKeepingItemsAsync(ApiCall call, AcquireLock acquire)
     {
         byte[] query = VariableJson.Serializer.ToBytes<VariableQuery>(new ReadVariable(acquire.Path));
         FoundVariables found = VariableJson.Serializer.Read<FoundVariables>(await call.QueryAsync(query).ConfigureAwait(false));
@@ -154,8 +154,8 @@ internal static class VariableWrites
         while (current is { Lock: null, Items.Count: > 0 })
         {
             SetVariable locking = new(acquire.Path, current.Items, current.Modified.Index, acquire.Terms.Id);
-            (VariableAnswer answer, _) = await ProposeAsync(call, locking).ConfigureAwait(false);
-            current = answer.Outcome is Outcome.Done ? answer.Variable! with { Items = current.Items } : answer.Variable;
+            (VariableResult result, _) = await ProposeAsync(call, locking).ConfigureAwait(false);
+            current = result.Outcome is Outcome.Done ? result.Variable! with { Items = current.Items } : result.Variable;
         }
 
         acquire = acquire with { Items = current?.Items ?? new Dictionary<string, string>(StringComparer.Ordinal) };
@@ -173,32 +173,32 @@ internal static class VariableWrites
     }
 
     // Every other namespace is empty, and stays so.
-    private static VariableAnswer AnswerOfOtherNamespace(ApiCall call, string space, VariableCommand command) => command switch
+    private static VariableResult ResultInOtherNamespace(ApiCall call, string ns, VariableCommand command) => command switch
     {
         DeleteVariable delete => new(delete.Cas > 0 ? Outcome.Conflict : Outcome.Done),
         RenewLock or ReleaseLock => new(Outcome.NotFound),
-        _ when space is "*" => throw Invalid(call, "can not target wildcard (\"*\")namespace"),
-        _ => throw new FormatException($"namespace {VariableRules.Quoted(space)} does not exist: only \"{Default}\" does"),
+        _ when ns is "*" => throw Invalid(call, "can not target wildcard (\"*\")namespace"),
+        _ => throw new FormatException($"namespace {VariableRules.Quoted(ns)} does not exist: only \"{Default}\" does"),
     };
 
-    private static IResult ReplyTo(
-        ApiCall call, ApiCaller caller, string space, VariableCommand command, VariableAnswer answer, LogIndex index)
+    private static IResult ToResponse(
+        ApiCall call, ApiCaller client, string ns, VariableCommand command, VariableResult result, LogIndex index)
     {
-        if (command is not RenewLock && (command, answer.Outcome) is not (AcquireLock or ReleaseLock, Outcome.Locked))
+        if (command is not RenewLock && (command, result.Outcome) is not (AcquireLock or ReleaseLock, Outcome.Locked))
         {
-            call.SetIndex(answer.Outcome is Outcome.Done ? index : new(answer.Variable?.Modified.Index ?? 0));
+            call.SetIndex(result.Outcome is Outcome.Done ? index : new(result.Variable?.Modified.Index ?? 0));
         }
 
-        return (answer.Outcome, command) switch
+        return (result.Outcome, command) switch
         {
             (Outcome.Done, DeleteVariable) => Results.NoContent(),
-            (Outcome.Done, SetVariable set) => call.WrittenJson(JsonOf(answer.Variable! with { Items = set.Items })),
-            (Outcome.Done, AcquireLock acquire) => call.WrittenJson(JsonOf(answer.Variable! with { Items = acquire.Items })),
-            (Outcome.Done, _) => call.WrittenJson(JsonOf(answer.Variable!)),
+            (Outcome.Done, SetVariable set) => call.WrittenJson(JsonOf(result.Variable! with { Items = set.Items })),
+            (Outcome.Done, AcquireLock acquire) => call.WrittenJson(JsonOf(result.Variable! with { Items = acquire.Items })),
+            (Outcome.Done, _) => call.WrittenJson(JsonOf(result.Variable!)),
             (Outcome.NotFound, _) => Failure(StatusCodes.Status404NotFound, "variable doesn't exist"),
             (Outcome.NotLocked, _) => Failure(StatusCodes.Status409Conflict, "variable doesn't hold a lock"),
             (_, RenewLock) => Failure(StatusCodes.Status409Conflict, "attempting to modify locked variable"),
-            _ => Conflict(call, caller, space, answer.Variable ?? Variable.Named(call.Name)),
+            _ => Conflict(call, client, ns, result.Variable ?? Variable.Named(call.Name)),
         };
 
         // Nomad gives these errors their status only for a renewal.
@@ -207,15 +207,15 @@ internal static class VariableWrites
     }
 
     // The lock ID is redacted, because it would let the client act as the holder. Nomad sends this JSON as text/plain.
-    private static IResult Conflict(ApiCall call, ApiCaller caller, string space, Variable current)
+    private static IResult Conflict(ApiCall call, ApiCaller client, string ns, Variable current)
     {
-        Variable shown = current with
+        Variable redacted = current with
         {
-            Items = caller.May(PathCapabilities.Read, space, current.Path) ? current.Items : null,
-            Lock = current.Lock is { } held && !caller.IsManagement
+            Items = client.May(PathCapabilities.Read, ns, current.Path) ? current.Items : null,
+            Lock = current.Lock is { } held && !client.IsManagement
                 ? held with { Terms = held.Terms with { Id = "" } }
                 : current.Lock,
         };
-        return call.Json(JsonNode.Parse(JsonOf(shown, space).Span)!, StatusCodes.Status409Conflict, "text/plain; charset=utf-8");
+        return call.Json(JsonNode.Parse(JsonOf(redacted, ns).Span)!, StatusCodes.Status409Conflict, "text/plain; charset=utf-8");
     }
 }

@@ -15,31 +15,31 @@ public sealed class DrawKeyTests
     [
         // The first gap matters only to the first strike of a kind that was requested by name. In such a run, the time of
         // that strike and its strength are correlated.
-        "AmbushKey.Occasion = StrikeKey.FirstGap",
-        "ConfigureKey.LastContact = StrikeKey.FirstGap",
-        "CopyKey.IsInPlace = StrikeKey.FirstGap",
-        "DegreeKey.Degree = StrikeKey.FirstGap",
-        "JumpKey.Jump = StrikeKey.FirstGap",
-        "MidUpgradeKey.IsPatient = StrikeKey.FirstGap",
-        "MoveKey.Moved = StrikeKey.FirstGap",
-        "RestoreKey.Pause = StrikeKey.FirstGap",
-        "StrikeKey.FirstGap = TransferKey.HasNoTarget",
-        "StrikeKey.FirstGap = UpgradeKey.Minor",
+        "EventFaultKey.Occasion = InjectionKey.FirstGap",
+        "ConfigureKey.LastContact = InjectionKey.FirstGap",
+        "CopyKey.IsInPlace = InjectionKey.FirstGap",
+        "DegreeKey.Degree = InjectionKey.FirstGap",
+        "InjectionKey.FirstGap = JumpKey.Jump",
+        "InjectionKey.FirstGap = MidUpgradeKey.IsPatient",
+        "InjectionKey.FirstGap = MoveKey.Moved",
+        "InjectionKey.FirstGap = RestoreKey.Pause",
+        "InjectionKey.FirstGap = TransferKey.HasNoTarget",
+        "InjectionKey.FirstGap = UpgradeKey.Minor",
 
         // When several servers are removed, few of them are mostly removed by their ids, and many by their addresses.
-        "RemoveKey.Count = RemoveKey.IsById = StrikeKey.FirstGap",
+        "InjectionKey.FirstGap = RemoveKey.Count = RemoveKey.IsById",
 
         // The more servers move, the longer are the pauses between the restarts of the others.
         "MoveKey.Count = OneByOneKey.Step",
 
         // These faults need no other server.
-        "ConfigureKey.RemovesDead = StrikeKey.Other",
-        "RestoreKey.IsStale = StrikeKey.Other",
-        "SideKey.Size = StrikeKey.Other",
-        "SlowKey.Times = StrikeKey.Other",
+        "ConfigureKey.RemovesDead = InjectionKey.Other",
+        "InjectionKey.Other = RestoreKey.IsStale",
+        "InjectionKey.Other = SideKey.Size",
+        "InjectionKey.Other = SlowKey.Times",
 
         // An ambush strikes where its occasion is, and never prefers the leader.
-        "AmbushKey.HasSecond = StrikeKey.PrefersLeader",
+        "EventFaultKey.HasSecond = InjectionKey.PrefersLeader",
     ];
 
     private static readonly Type[] _groups =
@@ -53,7 +53,7 @@ public sealed class DrawKeyTests
     // The random order of all servers has all keys from its first one on.
     [Fact]
     public void No_decision_of_a_strike_has_a_key_of_the_order() =>
-        Assert.Empty(_groups.Where(typeof(StrikeKey).IsAssignableFrom).SelectMany(KeysAfterOrder));
+        Assert.Empty(_groups.Where(typeof(InjectionKey).IsAssignableFrom).SelectMany(KeysAfterOrder));
 
     [Fact]
     public void A_shared_key_is_detected()
@@ -73,7 +73,7 @@ public sealed class DrawKeyTests
         .Select(same => string.Join(" = ", same.Select(NameOf).Order(StringComparer.Ordinal)));
 
     private static IEnumerable<string> KeysAfterOrder(Type group) => KeysOf(group)
-        .Where(key => key.DeclaringType == group && ValueOf(key) > StrikeKey.Order)
+        .Where(key => key.DeclaringType == group && ValueOf(key) > InjectionKey.Order)
         .Select(NameOf);
 
     private static FieldInfo[] KeysOf(Type group) =>
@@ -96,7 +96,7 @@ public sealed class DrawKeyTests
         public const ushort Span = 3;
     }
 
-    private abstract class LateKey : StrikeKey
+    private abstract class LateKey : InjectionKey
     {
         public const ushort Place = 17;
     }

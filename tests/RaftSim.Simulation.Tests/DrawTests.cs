@@ -6,11 +6,11 @@ public sealed class DrawTests
     [Fact]
     public void A_draw_is_a_function_of_its_key()
     {
-        Draw draw = Draw.Of(42, Concern.Network).At(3).At(9);
+        Draw draw = Draw.Of(42, RandomStream.Network).At(3).At(9);
         ulong before = draw.Bits(1);
         _ = draw.Bits(2);
-        _ = Draw.Of(42, Concern.Network).At(3).At(8).Bits(1);
-        Assert.Equal(before, Draw.Of(42, Concern.Network).At(3).At(9).Bits(1));
+        _ = Draw.Of(42, RandomStream.Network).At(3).At(8).Bits(1);
+        Assert.Equal(before, Draw.Of(42, RandomStream.Network).At(3).At(9).Bits(1));
     }
 
     [Fact]
@@ -21,9 +21,9 @@ public sealed class DrawTests
         {
             for (ushort number = 0; number < 20; number++)
             {
-                Assert.True(seen.Add(Draw.Of(1, Concern.Network).At(part).Bits(number)));
-                Assert.True(seen.Add(Draw.Of(1, Concern.Disk).At(part).Bits(number)));
-                Assert.True(seen.Add(Draw.Of(2, Concern.Disk).At(part).Bits(number)));
+                Assert.True(seen.Add(Draw.Of(1, RandomStream.Network).At(part).Bits(number)));
+                Assert.True(seen.Add(Draw.Of(1, RandomStream.Disk).At(part).Bits(number)));
+                Assert.True(seen.Add(Draw.Of(2, RandomStream.Disk).At(part).Bits(number)));
             }
         }
     }
@@ -36,7 +36,7 @@ public sealed class DrawTests
         const int Count = 100_000;
         for (int i = 0; i < Count; i++)
         {
-            long value = Draw.Of(5, Concern.Fault).At(i).Around(1, Duration.Milliseconds(100)).Nanos;
+            long value = Draw.Of(5, RandomStream.Fault).At(i).Around(1, Duration.Milliseconds(100)).Nanos;
             Assert.True(value >= 0);
             sum += value;
             longest = Math.Max(longest, value);
@@ -56,7 +56,7 @@ public sealed class DrawTests
         int hits = 0;
         for (int i = 0; i < 100_000; i++)
         {
-            hits += Draw.Of(6, Concern.Fault).At(i).PerMille(1, perMille) ? 1 : 0;
+            hits += Draw.Of(6, RandomStream.Fault).At(i).PerMille(1, perMille) ? 1 : 0;
         }
 
         Assert.InRange(hits, (perMille * 100) - (perMille * 10), (perMille * 100) + (perMille * 10));

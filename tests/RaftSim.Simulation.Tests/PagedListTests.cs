@@ -14,7 +14,7 @@ public sealed class PagedListTests
             if (draws.Chance(1, 300))
             {
                 int kept = (int)draws.Below((ulong)list.Count + 1);
-                pages.Keep(kept);
+                pages.Truncate(kept);
                 list.RemoveRange(kept, list.Count - kept);
             }
 

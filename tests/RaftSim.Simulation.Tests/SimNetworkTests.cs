@@ -108,7 +108,7 @@ public sealed class SimNetworkTests
     {
         SimNetwork network = New(seed: 10);
         network.Cut(0, 1, 2);
-        Assert.True(network.IsSilenced(0) && network.IsSilenced(1) && !network.IsSilenced(2));
+        Assert.True(network.IsPartitioned(0) && network.IsPartitioned(1) && !network.IsPartitioned(2));
         network.Cut(0, 1, -1);
         SendMany(network, 10);
         Assert.Empty(Receive(network));
@@ -151,13 +151,13 @@ public sealed class SimNetworkTests
     public void Low_bandwidth_delays_messages_and_bounds_the_queue()
     {
         SimNetwork network = New(seed: 12);
-        network.Limit(0, 1, 1_000);
+        network.LimitBandwidth(0, 1, 1_000);
         long start = _timeline.Now;
         SendMany(network, 100);
         List<(int Number, long Time)> arrivals = ReceiveTimes(network, start);
         Assert.InRange(arrivals.Count, 15, 25);
         Assert.All(arrivals, arrival => Assert.True(arrival.Time >= (arrival.Number + 1) * Duration.Milliseconds(100).Nanos));
-        network.Limit(0, 1, null);
+        network.LimitBandwidth(0, 1, null);
         SendMany(network, 100);
         Assert.Equal(100, Receive(network).Count);
     }
@@ -200,8 +200,8 @@ public sealed class SimNetworkTests
     public void A_slow_network_delays_messages()
     {
         SimNetwork network = New(seed: 16);
-        network.Slow(0, 1, 100);
-        network.Slow(10);
+        network.SetSlowdown(0, 1, 100);
+        network.SetSlowdown(10);
         long start = _timeline.Now;
         SendMany(network, 50);
         Assert.All(ReceiveTimes(network, start), arrival => Assert.True(arrival.Time >= Duration.Milliseconds(10).Nanos));

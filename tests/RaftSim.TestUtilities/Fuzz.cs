@@ -9,7 +9,7 @@ internal sealed record Fuzz(long BytesPerByte, long FixedBytes)
 {
     // Smaller than any stack in the product, so that recursion without a limit overflows it.
     private const int StackBytes = 512 << 10;
-    private const int ShownMax = 2_000;
+    private const int PrintedMax = 2_000;
 
     /// <summary>The number of mutated inputs.</summary>
     public int Count { get; init; } = 5_000;
@@ -18,7 +18,7 @@ internal sealed record Fuzz(long BytesPerByte, long FixedBytes)
     public ulong Seed { get; init; } = 1;
 
     /// <summary>The maximum length of an error message.</summary>
-    public int LineMax { get; init; } = 1_000;
+    public int ErrorLengthMax { get; init; } = 1_000;
 
     /// <summary>Checks a parser of bytes.</summary>
     /// <param name="samples">Inputs that it accepts.</param>
@@ -31,22 +31,22 @@ internal sealed record Fuzz(long BytesPerByte, long FixedBytes)
 
     /// <summary>Checks a parser of text, as <see cref="Bytes"/> does.</summary>
     public void Texts(IReadOnlyList<string> samples, Func<string, string?> parse) => Run(
-        samples, new Mutator(Seed).Texts(samples).Take(Count), parse, static input => input.Length, Visible);
+        samples, new Mutator(Seed).Texts(samples).Take(Count), parse, static input => input.Length, Escape);
 
     /// <summary>
     /// Checks a parser of JSON, as <see cref="Texts"/> does and with each value of a sample replaced by others.
     /// </summary>
     public void Json(IReadOnlyList<string> samples, Func<string, string?> parse)
     {
-        Run(samples, Mutator.JsonValues(samples.MaxBy(static one => one.Length)!), parse, static input => input.Length, Visible);
+        Run(samples, Mutator.JsonValues(samples.MaxBy(static one => one.Length)!), parse, static input => input.Length, Escape);
         Texts(samples, parse);
     }
 
-    private static string Visible(string text) => text
+    private static string Escape(string text) => text
         .Aggregate(new StringBuilder(), static (all, c) => c is < ' ' or > '~' ? all.Append($"\\u{(int)c:x4}") : all.Append(c))
         .ToString();
 
-    private static string Cut(string text) => text.Length > ShownMax ? text[..ShownMax] + "..." : text;
+    private static string Truncate(string text) => text.Length > PrintedMax ? text[..PrintedMax] + "..." : text;
 
     private void Run<T>(
         IReadOnlyList<T> samples, IEnumerable<T> inputs, Func<T, string?> parse, Func<T, int> lengthOf, Func<T, string> show)
@@ -61,13 +61,13 @@ internal sealed record Fuzz(long BytesPerByte, long FixedBytes)
                 {
                     // This also fills the parser's caches, which are not counted.
                     Assert.All(samples, sample => Assert.Null(parse(sample)));
-                    int refused = inputs.Count(input =>
+                    int rejected = inputs.Count(input =>
                     {
                         current = input;
                         Interlocked.Increment(ref started);
                         return Check(input, parse, lengthOf(input));
                     });
-                    Assert.True(refused > 0, "no input was rejected");
+                    Assert.True(rejected > 0, "no input was rejected");
                 }
                 catch (Exception e)
                 {
@@ -87,7 +87,7 @@ internal sealed record Fuzz(long BytesPerByte, long FixedBytes)
         string? problem = hangs ? "the parser hangs" : failure?.ToString();
         if (problem is not null)
         {
-            Assert.Fail($"seed {Seed}, input of length {lengthOf(current)}: {Cut(show(current))}\n{problem}");
+            Assert.Fail($"seed {Seed}, input of length {lengthOf(current)}: {Truncate(show(current))}\n{problem}");
         }
     }
 
@@ -103,9 +103,9 @@ internal sealed record Fuzz(long BytesPerByte, long FixedBytes)
         }
 
         Assert.True(allocated <= bound, $"{allocated} bytes were allocated, but at most {bound} are allowed");
-        if (line is not null && (line.Length == 0 || line.Length > LineMax || line.Any(char.IsControl)))
+        if (line is not null && (line.Length == 0 || line.Length > ErrorLengthMax || line.Any(char.IsControl)))
         {
-            Assert.Fail($"the error message of {line.Length} characters is not one clear line: {Cut(Visible(line))}");
+            Assert.Fail($"the error message of {line.Length} characters is not one clear line: {Truncate(Escape(line))}");
         }
 
         return line is not null;

@@ -29,9 +29,9 @@ internal static class Golden
     public static string Read(string name) => File.ReadAllText(Path.Combine(SourceTree.Root, name), Utf8);
 
     /// <summary>Returns the files below a directory, without build output, as sorted paths relative to it.</summary>
-    public static IReadOnlyList<string> Find(string folder, string pattern)
+    public static IReadOnlyList<string> Find(string directory, string pattern)
     {
-        string root = Path.GetFullPath(Path.Combine(SourceTree.Root, folder));
+        string root = Path.GetFullPath(Path.Combine(SourceTree.Root, directory));
         return
         [
             .. Directory.EnumerateFiles(root, pattern, SearchOption.AllDirectories)

@@ -16,7 +16,7 @@ internal static class SignatureRules
         | BindingFlags.Instance | BindingFlags.DeclaredOnly;
 
     // Nondeterministic types: hash order, randomness, the wall clock, rounding.
-    private static readonly Type[] _undetermined =
+    private static readonly Type[] _nondeterministic =
     [
         typeof(Dictionary<,>), typeof(HashSet<>), typeof(Hashtable), typeof(ImmutableDictionary<,>),
         typeof(ImmutableHashSet<>), typeof(FrozenDictionary<,>), typeof(FrozenSet<>), typeof(HashCode), typeof(Random),
@@ -26,7 +26,7 @@ internal static class SignatureRules
     private static readonly string[] _shellNamespaces = ["System.Net", "System.Threading", "System.Diagnostics"];
 
     // Views and values that are read-only.
-    private static readonly Type[] _frozen =
+    private static readonly Type[] _immutable =
     [
         typeof(IReadOnlyList<>), typeof(IReadOnlyCollection<>), typeof(IReadOnlyDictionary<,>), typeof(ReadOnlyMemory<>),
         typeof(ReadOnlyDictionary<,>), typeof(ReadOnlyCollection<>), typeof(FrozenDictionary<,>), typeof(FrozenSet<>),
@@ -35,21 +35,21 @@ internal static class SignatureRules
 
     /// <summary>Returns the hand-written types, without those that a compiler or generator has created.</summary>
     public static IEnumerable<Type> HandWritten(Assembly assembly) =>
-        WithClosures(assembly).Where(type => !IsMade(type) && !IsMade(type.DeclaringType));
+        WithClosures(assembly).Where(type => !IsGenerated(type) && !IsGenerated(type.DeclaringType));
 
     /// <summary>Returns the hand-written types and the closure classes of their lambdas.</summary>
     public static IEnumerable<Type> WithClosures(Assembly assembly) => assembly.GetTypes().Where(type =>
         type.Namespace?.StartsWith("RaftSim", StringComparison.Ordinal) == true && type.Namespace != "RaftSim.Wire.Proto");
 
     /// <summary>Finds members that hold, accept, return or enumerate a nondeterministic type; sorted.</summary>
-    public static IReadOnlyList<string> Undetermined(IEnumerable<Type> types, bool mayUseFiles)
+    public static IReadOnlyList<string> Nondeterministic(IEnumerable<Type> types, bool mayUseFiles)
     {
         SortedSet<string> found = new(StringComparer.Ordinal);
         foreach (Type type in types)
         {
             foreach ((string member, Type used) in Uses(type))
             {
-                foreach (Type part in Parts(used).Where(part => IsUndetermined(part, mayUseFiles)))
+                foreach (Type part in Parts(used).Where(part => IsNondeterministic(part, mayUseFiles)))
                 {
                     found.Add($"{type.FullName}.{member}: {part.Name}");
                 }
@@ -60,7 +60,7 @@ internal static class SignatureRules
     }
 
     /// <summary>Finds static fields that can be assigned, or are mutable inside; sorted.</summary>
-    public static IReadOnlyList<string> ChangingStatics(IEnumerable<Type> types)
+    public static IReadOnlyList<string> MutableStatics(IEnumerable<Type> types)
     {
         SortedSet<string> found = new(StringComparer.Ordinal);
         foreach (Type type in types.Where(type => !type.ContainsGenericParameters))
@@ -71,7 +71,7 @@ internal static class SignatureRules
                 {
                     found.Add($"{type.FullName}.{field.Name} can be assigned");
                 }
-                else if (!IsFrozen(field, field.GetValue(null)?.GetType() ?? field.FieldType, []))
+                else if (!IsImmutable(field, field.GetValue(null)?.GetType() ?? field.FieldType, []))
                 {
                     found.Add($"{type.FullName}.{field.Name} can be changed inside");
                 }
@@ -85,15 +85,15 @@ internal static class SignatureRules
     /// Finds public classes that other assemblies can inherit from: neither sealed nor static, nor closed by a
     /// constructor that only their own assembly can call; sorted.
     /// </summary>
-    public static IReadOnlyList<string> OpenClasses(IEnumerable<Type> types) =>
+    public static IReadOnlyList<string> InheritableClasses(IEnumerable<Type> types) =>
     [
         .. types.Where(type => type is { IsClass: true, IsVisible: true, IsSealed: false }
-                && type.GetConstructors(Declared).Any(made => made.IsPublic || made.IsFamily || made.IsFamilyOrAssembly)
-                && !type.GetConstructors(Declared).Any(made => made.IsFamilyAndAssembly))
+                && type.GetConstructors(Declared).Any(ctor => ctor.IsPublic || ctor.IsFamily || ctor.IsFamilyOrAssembly)
+                && !type.GetConstructors(Declared).Any(ctor => ctor.IsFamilyAndAssembly))
             .Select(type => type.FullName!).Order(StringComparer.Ordinal),
     ];
 
-    private static bool IsMade(Type? type) => type?.Name.StartsWith('<') == true;
+    private static bool IsGenerated(Type? type) => type?.Name.StartsWith('<') == true;
 
     private static IEnumerable<(string Member, Type Used)> Uses(Type type)
     {
@@ -125,11 +125,11 @@ internal static class SignatureRules
     }
 
     // The enumerator of a dictionary is declared inside the dictionary.
-    private static bool IsUndetermined(Type type, bool mayUseFiles)
+    private static bool IsNondeterministic(Type type, bool mayUseFiles)
     {
         for (Type? outer = type; outer is not null; outer = outer.DeclaringType)
         {
-            if (_undetermined.Contains(outer.IsGenericType ? outer.GetGenericTypeDefinition() : outer))
+            if (_nondeterministic.Contains(outer.IsGenericType ? outer.GetGenericTypeDefinition() : outer))
             {
                 return true;
             }
@@ -138,15 +138,15 @@ internal static class SignatureRules
         return _shellNamespaces.Any(name => IsWithin(type, name)) || (!mayUseFiles && IsWithin(type, "System.IO"));
     }
 
-    private static bool IsWithin(Type type, string name) => type.Namespace is { } space
-        && (space == name || space.StartsWith($"{name}.", StringComparison.Ordinal));
+    private static bool IsWithin(Type type, string name) => type.Namespace is { } ns
+        && (ns == name || ns.StartsWith($"{name}.", StringComparison.Ordinal));
 
-    private static bool IsFrozen(FieldInfo field, Type type, HashSet<Type> seen)
+    private static bool IsImmutable(FieldInfo field, Type type, HashSet<Type> seen)
     {
         // A private array counts as a constant lookup table, because only the class that holds it could write to it.
         if (type.IsArray)
         {
-            return field.IsPrivate && IsFrozen(field, type.GetElementType()!, seen);
+            return field.IsPrivate && IsImmutable(field, type.GetElementType()!, seen);
         }
 
         if (type.IsPrimitive || type.IsEnum || type == typeof(string) || type.IsAssignableTo(typeof(Delegate))
@@ -156,14 +156,14 @@ internal static class SignatureRules
         }
 
         Type definition = type.IsGenericType ? type.GetGenericTypeDefinition() : type;
-        if (_frozen.Contains(definition) || definition == typeof(Nullable<>))
+        if (_immutable.Contains(definition) || definition == typeof(Nullable<>))
         {
-            return type.GetGenericArguments().All(argument => IsFrozen(field, argument, seen));
+            return type.GetGenericArguments().All(argument => IsImmutable(field, argument, seen));
         }
 
         return type.FullName?.StartsWith("RaftSim.", StringComparison.Ordinal) == true
             && type is { IsInterface: false, IsAbstract: false }
-            && InstanceFields(type).All(inner => inner.IsInitOnly && IsFrozen(inner, inner.FieldType, seen));
+            && InstanceFields(type).All(inner => inner.IsInitOnly && IsImmutable(inner, inner.FieldType, seen));
     }
 
     private static IEnumerable<FieldInfo> InstanceFields(Type type)

@@ -9,14 +9,14 @@ internal static class SourceTree
     /// <summary>
     /// Lists all hand-written C# files below the given directories of the root, by relative path in ordinal order.
     /// </summary>
-    public static IReadOnlyList<string> Files(params string[] folders) => Find("*.cs", folders);
+    public static IReadOnlyList<string> Files(params string[] directories) => Find("*.cs", directories);
 
     /// <summary>Lists all files below the given directories that match a pattern, without the output of builds.</summary>
-    public static IReadOnlyList<string> Find(string pattern, params string[] folders)
+    public static IReadOnlyList<string> Find(string pattern, params string[] directories)
     {
         string[] files =
         [
-            .. folders.SelectMany(folder => Golden.Find(folder, pattern).Select(file => $"{folder}/{file}"))
+            .. directories.SelectMany(directory => Golden.Find(directory, pattern).Select(file => $"{directory}/{file}"))
                 .Order(StringComparer.Ordinal),
         ];
         Assert.NotEmpty(files);
@@ -28,12 +28,12 @@ internal static class SourceTree
 
     private static string FindRoot()
     {
-        DirectoryInfo? folder = new(AppContext.BaseDirectory);
-        while (folder is not null && !File.Exists(Path.Combine(folder.FullName, "RaftSim.sln")))
+        DirectoryInfo? directory = new(AppContext.BaseDirectory);
+        while (directory is not null && !File.Exists(Path.Combine(directory.FullName, "RaftSim.sln")))
         {
-            folder = folder.Parent;
+            directory = directory.Parent;
         }
 
-        return folder?.FullName ?? throw new InvalidOperationException("RaftSim.sln was not found above the test's directory");
+        return directory?.FullName ?? throw new InvalidOperationException("RaftSim.sln was not found above the test's directory");
     }
 }

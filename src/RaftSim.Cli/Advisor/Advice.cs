@@ -18,17 +18,18 @@ internal sealed record Advice(
         { IsPartial: true } => ["Partial advice: the search was interrupted before all remedies were tried."],
         { Working.Count: 0, Tried.Count: 0 } => ["None of the usual remedies applies to this scenario.", LastResort],
         { Working.Count: 0 } =>
-            [$"None of these works with a margin, alone or in pairs: {StoryText.Join([.. Tried])}.", LastResort],
-        _ => [$"Each also holds if servers take up to {Adversity.StartMax} to start, and steps come somewhat early or late."],
+            [$"None of these works with a margin, alone or in pairs: {ReportText.Join([.. Tried])}.", LastResort],
+        _ => [$"Each also holds if servers take up to {TimingJitter.StartDelayMax} to start, and steps come somewhat "
+            + "early or late."],
     };
 
     /// <summary>Returns what an operator can do if no remedy works.</summary>
     public static string LastResortFor(WhatIfOutcome failed) => failed switch
     {
-        _ when failed.Answer.FromBest.Any(static story => story.LosesData) =>
+        _ when failed.Result.FromBest.Any(static report => report.HasDataLoss) =>
             "Data that no majority keeps can only be restored from a snapshot: save one regularly, on another machine.",
         { Survives: true } => "The cluster survives, but to meet the expectation the failure itself must be shorter or smaller.",
-        { Question.Product: Product.RaftSim } =>
+        { WhatIf.Product: Product.RaftSim } =>
             "Writes resume when a majority of the voters is back with its data. If that cannot happen, use 'raftsim storage "
                 + "recover': see \"A majority is lost for good\" in docs/OPERATIONS.md.",
         _ => "Writes resume when a majority of the voters is back with its data. If that cannot happen, restart the remaining "

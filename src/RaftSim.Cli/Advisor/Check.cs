@@ -15,7 +15,7 @@ internal sealed record Check(string Name, string Title)
     public WhatIfArguments? Arguments { get; init; }
 
     /// <summary>Why it is skipped; null if it is not.</summary>
-    public string? Reason { get; init; }
+    public string? SkipReason { get; init; }
 
     /// <summary>Whether the cluster may be lost without failing the check-up.</summary>
     public bool MayBeLost { get; init; }
@@ -26,8 +26,8 @@ internal sealed record Check(string Name, string Title)
     /// <summary>The status: passed, failed, expected, partial, skipped or not run.</summary>
     public string Result => Outcome switch
     {
-        null => Reason is null ? "not run" : "skipped",
-        _ when Outcome.Answer.Worst.Result.Violation is not null => Failed,
+        null => SkipReason is null ? "not run" : "skipped",
+        _ when Outcome.Result.Worst.Result.Violation is not null => Failed,
         { Passes: true } => Outcome.IsPartial ? "partial" : "passed",
         _ => MayBeLost ? "expected" : Failed,
     };
@@ -35,31 +35,31 @@ internal sealed record Check(string Name, string Title)
     /// <summary>Whether the cluster survives, and in how many runs.</summary>
     public string Verdict => Outcome switch
     {
-        null => Reason ?? "interrupted",
-        { Survives: false, Answer: var all } => $"lost in {all.Count - all.SurvivorCount} of {all.Count} runs",
-        { Passes: false, Answer: var all } => $"survives, after an outage in {all.BrokenCount} of {all.Count} runs",
-        { Answer: var all } => $"survives in {all.Count} of {all.Count} runs",
+        null => SkipReason ?? "interrupted",
+        { Survives: false, Result: var all } => $"lost in {all.Count - all.SurvivorCount} of {all.Count} runs",
+        { Passes: false, Result: var all } => $"survives, after an outage in {all.UnmetExpectationCount} of {all.Count} runs",
+        { Result: var all } => $"survives in {all.Count} of {all.Count} runs",
     };
 
     /// <summary>The verdict with its grade, for the table.</summary>
-    public string Graded => Outcome switch
+    public string GradedVerdict => Outcome switch
     {
         { IsUncertain: true } => "uncertain",
-        { Passes: true, Answer.Grade: { Level: GradeLevel.Weakened, After: var left } } =>
+        { Passes: true, Result.Grade: { Level: GradeLevel.Weakened, After: var left } } =>
             $"weakened: {left.Voters} {(left.Voters == 1 ? "voter" : "voters")}, tolerance {left.Tolerance}",
-        { Passes: true, Answer.Grade.Level: GradeLevel.Outage } => "survives with an outage",
-        { Passes: true, Answer.Grade: var grade } when grade.LowestTolerance < grade.After.Tolerance =>
+        { Passes: true, Result.Grade.Level: GradeLevel.Outage } => "survives with an outage",
+        { Passes: true, Result.Grade: var grade } when grade.LowestTolerance < grade.After.Tolerance =>
             $"recovers from tolerance {grade.LowestTolerance}",
         { Passes: true } => "unharmed",
         _ => Verdict,
     };
 
     /// <summary>The duration of write unavailability, from the best run to the worst.</summary>
-    public string WritesStop => Outcome switch
+    public string Downtime => Outcome switch
     {
         null => "-",
-        { Answer.Standstills: null } => "permanently",
-        { Survives: false, Answer.Standstills: { } times } => $"permanently, or {times}",
-        { Answer.Standstills: { } times } => times.ToString(),
+        { Result.Outages: null } => "permanently",
+        { Survives: false, Result.Outages: { } times } => $"permanently, or {times}",
+        { Result.Outages: { } times } => times.ToString(),
     };
 }

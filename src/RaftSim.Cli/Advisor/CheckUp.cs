@@ -9,7 +9,7 @@ namespace RaftSim.Cli.Advisor;
 /// <param name="Tolerance">The failure tolerance that the cluster reports when the scenarios begin.</param>
 /// <param name="Checks">The scenarios, in the order of the table.</param>
 /// <param name="IsPartial">Whether it was interrupted.</param>
-internal sealed record CheckUp(AskedQuestion Cluster, int Tolerance, IReadOnlyList<Check> Checks, bool IsPartial)
+internal sealed record CheckUp(WhatIfScenario Cluster, int Tolerance, IReadOnlyList<Check> Checks, bool IsPartial)
 {
     /// <summary>The titles of the table's columns.</summary>
     public static string[] Titles => ["Scenario", "Result", "Verdict", "Writes stop"];
@@ -21,17 +21,17 @@ internal sealed record CheckUp(AskedQuestion Cluster, int Tolerance, IReadOnlyLi
     public IReadOnlyList<string> Warnings { get; init; } = [];
 
     /// <summary>The titled sections after the table.</summary>
-    public IEnumerable<(string Heading, IReadOnlyList<string> Sentences)> Lists => new (string, IReadOnlyList<string>)[]
+    public IEnumerable<(string Heading, IReadOnlyList<string> Sentences)> Sections => new (string, IReadOnlyList<string>)[]
     {
         ("Uncertain", [.. Checks.Where(static one => one.Outcome?.Caveat is not null)
             .Select(static one => $"{one.Title}: {one.Outcome!.Caveat}")]),
         ("Warnings", Warnings),
-        ($"Runbook; the estimates are for servers that start within {Adversity.StartMax}",
+        ($"Runbook; the estimates are for servers that start within {TimingJitter.StartDelayMax}",
             [.. Waits.Select(static wait => wait.Text)]),
     }.Where(static list => list.Item2.Count > 0);
 
     /// <summary>A note on how the table's rolling plans were paced.</summary>
-    public static string Pace => "The rolling plans let autopilot finish each step, as the runbook does.";
+    public static string PacingNote => "The rolling plans let autopilot finish each step, as the runbook does.";
 
     /// <summary>The number of runs of each scenario.</summary>
     public int Runs => SeedList.Of(Cluster.Arguments).Length;
@@ -43,8 +43,8 @@ internal sealed record CheckUp(AskedQuestion Cluster, int Tolerance, IReadOnlyLi
     public bool Passes => !IsPartial && Failures.Count == 0;
 
     /// <summary>A one-line description of the check-up.</summary>
-    public string Title => $"Check-up of {Cluster.Founders} {Cluster.Product.Title()} "
-        + $"{(Cluster.Founders == 1 ? "server" : "servers")} with a failure tolerance of {Tolerance}, "
+    public string Title => $"Check-up of {Cluster.InitialSize} {Cluster.Product.Title()} "
+        + $"{(Cluster.InitialSize == 1 ? "server" : "servers")} with a failure tolerance of {Tolerance}, "
         + $"{(Runs == 1 ? "1 run" : $"{Runs} runs")} for each scenario";
 
     /// <summary>The line that describes the customizations from the file and the options; empty if there are none.</summary>
@@ -61,7 +61,7 @@ internal sealed record CheckUp(AskedQuestion Cluster, int Tolerance, IReadOnlyLi
     };
 
     /// <summary>Runs the scenarios, the remedies for those that fail, and the search for a runbook.</summary>
-    public static CheckUp Run(WhatIfSubject subject, AskedQuestion cluster, WhatIfRuns runs)
+    public static CheckUp Run(WhatIfSubject subject, WhatIfScenario cluster, WhatIfRunner runs)
     {
         ulong[] seed = SeedList.Of(cluster.Arguments)[..1];
         if (runs.Run(_ => cluster.Scenario with { Duration = WhatIfSubject.Start }, seed, "tolerance") is not [RunStory idle])
@@ -73,11 +73,12 @@ internal sealed record CheckUp(AskedQuestion Cluster, int Tolerance, IReadOnlyLi
         Check[] checks = [.. Plan(cluster, tolerance, idle.Voters.Count)];
 
         // Every scenario is parsed before the first one runs, so that errors are reported immediately.
-        AskedQuestion?[] questions = Array.ConvertAll(checks, check => check.Arguments is { } asked ? subject.Ask(asked) : null);
-        checks = [.. checks.Zip(questions, (check, question) =>
-            question is null ? check : check with { Outcome = WhatIfOutcome.Of(subject, question, runs, check.Title) })];
+        WhatIfScenario?[] scenarios =
+            Array.ConvertAll(checks, check => check.Arguments is { } arguments ? subject.BuildScenario(arguments) : null);
+        checks = [.. checks.Zip(scenarios, (check, whatIf) =>
+            whatIf is null ? check : check with { Outcome = WhatIfOutcome.Of(subject, whatIf, runs, check.Title) })];
         checks = Array.ConvertAll(checks, check =>
-            check.Result is Check.Failed ? check with { Outcome = check.Outcome!.Advised(subject, runs) } : check);
+            check.Result is Check.Failed ? check with { Outcome = check.Outcome!.WithAdvice(subject, runs) } : check);
         RunbookWait[] waits = cluster.Arguments.Has(WhatIfOptions.NoAdvice) ? [] : new Runbook(cluster, tolerance, runs).Search();
         return new(cluster, tolerance, checks, runs.IsInterrupted)
         {
@@ -86,18 +87,18 @@ internal sealed record CheckUp(AskedQuestion Cluster, int Tolerance, IReadOnlyLi
         };
     }
 
-    private static IEnumerable<Check> Plan(AskedQuestion cluster, int tolerance, int voters)
+    private static IEnumerable<Check> Plan(WhatIfScenario cluster, int tolerance, int voters)
     {
-        WhatIfArguments plain = cluster.Arguments;
-        yield return Kill("leader", "The leader dies", ScenarioWho.Leader);
+        WhatIfArguments baseArgs = cluster.Arguments;
+        yield return Kill("leader", "The leader dies", ServerResolver.Leader);
         yield return tolerance == 0
-            ? new("tolerance", "As many as the tolerance die") { Reason = "the tolerance is 0" }
+            ? new("tolerance", "As many as the tolerance die") { SkipReason = "the tolerance is 0" }
             : Kill("tolerance", $"{VotersDie(tolerance)}, as many as the tolerance", $"any {tolerance} voters");
         yield return Kill("one-more", $"{VotersDie(tolerance + 1)}, one more than the tolerance", $"any {tolerance + 1} voters")
             with { MayBeLost = true };
 
         foreach (Check check in cluster.Zones.Select(zone => Kill("zone", $"Zone {zone} is lost", zone))
-            .DefaultIfEmpty(new("zone", "A zone is lost") { Reason = "no server has a zone" }))
+            .DefaultIfEmpty(new("zone", "A zone is lost") { SkipReason = "no server has a zone" }))
         {
             yield return check;
         }
@@ -105,17 +106,18 @@ internal sealed record CheckUp(AskedQuestion Cluster, int Tolerance, IReadOnlyLi
         yield return Roll("rolling-reboot", "Rolling reboot", RollingPlan.Reboot);
         yield return Roll("replace-all", "Replace all servers", RollingPlan.Replace);
         yield return voters < 2
-            ? new("partition", "A partition") { Reason = "there is only one voter" }
+            ? new("partition", "A partition") { SkipReason = "there is only one voter" }
             : new("partition", $"A partition isolates {voters / 2} of {voters} voters")
             {
-                Arguments = plain.With(WhatIfOptions.Isolate, $"any {voters / 2} voters"),
+                Arguments = baseArgs.With(WhatIfOptions.Isolate, $"any {voters / 2} voters"),
                 MayBeLost = voters / 2 > tolerance,
             };
 
-        Check Roll(string name, string title, string how) =>
-            new(name, title) { Arguments = plain.With(WhatIfOptions.Rolling, how) };
+        Check Roll(string name, string title, string plan) =>
+            new(name, title) { Arguments = baseArgs.With(WhatIfOptions.Rolling, plan) };
 
-        Check Kill(string name, string title, string who) => new(name, title) { Arguments = plain.With(WhatIfOptions.Kill, who) };
+        Check Kill(string name, string title, string selector) =>
+            new(name, title) { Arguments = baseArgs.With(WhatIfOptions.Kill, selector) };
 
         static string VotersDie(int count) => count == 1 ? "1 voter dies" : $"{count} voters die";
     }

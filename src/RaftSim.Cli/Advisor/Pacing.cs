@@ -13,112 +13,112 @@ internal static class Pacing
     /// Postpones each outage until the given spacing after the previous action. All later lines and the end move with it, so no
     /// outage gets shorter and no expectation gets more time.
     /// </summary>
-    public static AskedQuestion Space(AskedQuestion question, Duration spacing, bool isSplit)
+    public static WhatIfScenario Space(WhatIfScenario whatIf, Duration spacing, bool isSplit)
     {
-        Moment[] moments = MomentsOf(question);
+        StepGroup[] stepGroups = GroupsOf(whatIf);
         List<TimedLine> lines = [];
         Duration now = Duration.Zero;
 
         // A server that is down or has no vote yet is the result of a previous action.
-        bool isInFlux = question.Scenario.Cluster.Servers.Any(static server => server.IsDead || server.Waiting is not null);
-        Duration? previous = isInFlux ? WhatIfSubject.Start : null;
-        foreach (Moment moment in isSplit ? Split(question, moments) : moments)
+        bool isUnstable = whatIf.Scenario.Cluster.Servers.Any(static server => server.IsDead || server.Waiting is not null);
+        Duration? previous = isUnstable ? WhatIfSubject.Start : null;
+        foreach (StepGroup group in isSplit ? Split(whatIf, stepGroups) : stepGroups)
         {
-            now += moment.Gap;
-            now = TimedLine.Bounded(moment.HasOutage && previous is { } last && last + spacing > now ? last + spacing : now);
-            previous = moment.HasAction ? now : previous;
-            lines.AddRange(moment.Lines.Select(line => line with { At = now }));
+            now += group.Gap;
+            now = TimedLine.Clamp(group.HasOutage && previous is { } last && last + spacing > now ? last + spacing : now);
+            previous = group.HasAction ? now : previous;
+            lines.AddRange(group.Lines.Select(line => line with { At = now }));
         }
 
-        Duration rest = question.Scenario.Duration - (moments.Length == 0 ? Duration.Zero : moments[^1].Lines[0].At);
+        Duration rest = whatIf.Scenario.Duration - (stepGroups.Length == 0 ? Duration.Zero : stepGroups[^1].Lines[0].At);
         string change = isSplit ? $"one server at a time, {spacing} apart" : $"at least {spacing} before each outage";
-        return question.Changed(WhatIfOptions.Spacing, change, question.Scenario with { Duration = now + rest }, lines);
+        return whatIf.Modify(WhatIfOptions.Spacing, change, whatIf.Scenario with { Duration = now + rest }, lines);
     }
 
     /// <summary>Removes the servers that are down shortly before each outage, if there can be any.</summary>
-    public static AskedQuestion RemoveDeadFirst(AskedQuestion question)
+    public static WhatIfScenario RemoveDeadFirst(WhatIfScenario whatIf)
     {
         List<TimedLine> lines = [];
-        bool mayBeDown = question.Scenario.Cluster.Servers.Any(static server => server.IsDead);
-        foreach (Moment moment in MomentsOf(question))
+        bool mayBeDown = whatIf.Scenario.Cluster.Servers.Any(static server => server.IsDead);
+        foreach (StepGroup group in GroupsOf(whatIf))
         {
-            if (moment.HasOutage && mayBeDown)
+            if (group.HasOutage && mayBeDown)
             {
-                Duration lead = moment.Gap / 2 < _removalLead ? moment.Gap / 2 : _removalLead;
-                lines.Add(new(moment.Lines[0].At - lead, "remove-dead"));
+                Duration lead = group.Gap / 2 < _removalLead ? group.Gap / 2 : _removalLead;
+                lines.Add(new(group.Lines[0].At - lead, "remove-dead"));
             }
 
-            mayBeDown |= Array.Exists(moment.Lines, static line => line.Verb is "stop" or "kill" or "crash");
-            lines.AddRange(moment.Lines);
+            mayBeDown |= Array.Exists(group.Lines, static line => line.Verb is "stop" or "kill" or "crash");
+            lines.AddRange(group.Lines);
         }
 
-        return question.Changed(WhatIfOptions.RemoveDead, "dead servers are removed first", question.Scenario, lines);
+        return whatIf.Modify(WhatIfOptions.RemoveDead, "dead servers are removed first", whatIf.Scenario, lines);
     }
 
-    private static Moment[] MomentsOf(AskedQuestion question)
+    private static StepGroup[] GroupsOf(WhatIfScenario whatIf)
     {
-        TimedLine[][] groups = [.. question.Lines.GroupBy(static line => line.At).Select(static lines => lines.ToArray())];
-        return [.. groups.Select((lines, i) => new Moment(lines[0].At - (i == 0 ? default : groups[i - 1][0].At), lines))];
+        TimedLine[][] groups = [.. whatIf.Lines.GroupBy(static line => line.At).Select(static lines => lines.ToArray())];
+        return [.. groups.Select((lines, i) => new StepGroup(lines[0].At - (i == 0 ? default : groups[i - 1][0].At), lines))];
     }
 
     // Splits simultaneous planned outages. If the next action restarts the servers, each one restarts before the next stops.
-    private static IEnumerable<Moment> Split(AskedQuestion question, Moment[] moments)
+    private static IEnumerable<StepGroup> Split(WhatIfScenario whatIf, StepGroup[] stepGroups)
     {
-        foreach ((int place, Moment moment) in moments.Index())
+        foreach ((int index, StepGroup group) in stepGroups.Index())
         {
-            TimedLine[] outages = [.. moment.Lines.Where(static line => line.IsOutage).SelectMany(line => Split(question, line))];
-            if (outages.Length < 2 || !Array.TrueForAll(outages, line => IsPlanned(question, line)))
+            TimedLine[] outages = [.. group.Lines.Where(static line => line.IsOutage).SelectMany(line => Split(whatIf, line))];
+            if (outages.Length < 2 || !Array.TrueForAll(outages, line => IsPlanned(whatIf, line)))
             {
-                yield return moment;
+                yield return group;
                 continue;
             }
 
-            TimedLine[] next = moments.Skip(place + 1).FirstOrDefault(static later => later.HasAction)?.Lines ?? [];
-            yield return moment with { Lines = [.. moment.Lines.Where(static line => line.IsAction && !line.IsOutage)] };
+            TimedLine[] next = stepGroups.Skip(index + 1).FirstOrDefault(static later => later.HasAction)?.Lines ?? [];
+            yield return group with { Lines = [.. group.Lines.Where(static line => line.IsAction && !line.IsOutage)] };
             foreach (TimedLine outage in outages[..^1])
             {
                 yield return new(Duration.Zero, [outage]);
-                string who = IsServer(question, outage.Words[1]) ? outage.Words[1] : "all";
-                if (Array.Find(next, line => Restarts(line, who)) is { } restart)
+                string selector = IsServer(whatIf, outage.Words[1]) ? outage.Words[1] : "all";
+                if (Array.Find(next, line => Restarts(line, selector)) is { } restart)
                 {
-                    yield return new(restart.At - outage.At, [restart with { Text = $"restart {who}" }]);
+                    yield return new(restart.At - outage.At, [restart with { Text = $"restart {selector}" }]);
                 }
             }
 
-            yield return new(Duration.Zero, [outages[^1], .. moment.Lines.Where(static line => !line.IsAction)]);
+            yield return new(Duration.Zero, [outages[^1], .. group.Lines.Where(static line => !line.IsAction)]);
         }
     }
 
-    private static IEnumerable<TimedLine> Split(AskedQuestion question, TimedLine line)
+    private static IEnumerable<TimedLine> Split(WhatIfScenario whatIf, TimedLine line)
     {
         IEnumerable<string>? servers = line.Words switch
         {
-            ["stop", "all"] when question.Scenario.Cluster.Added == 0 =>
-                Enumerable.Range(0, question.Founders).Select(question.Scenario.Cluster.NameOf),
+            ["stop", "all"] when whatIf.Scenario.Cluster.Added == 0 =>
+                Enumerable.Range(0, whatIf.InitialSize).Select(whatIf.Scenario.Cluster.NameOf),
             ["stop", "any", string count, .. ([] or ["voters"]) and var kind] => Enumerable.Repeat(
                 string.Join(' ', ["any", "1", .. kind]), int.Parse(count, CultureInfo.InvariantCulture)),
             ["stop" or "kill", .. var names] when !names.Contains("any", StringComparer.Ordinal) => names,
             _ => null,
         };
-        return servers?.Select(who => line with { Text = $"{line.Verb} {who}" }) ?? [line];
+        return servers?.Select(selector => line with { Text = $"{line.Verb} {selector}" }) ?? [line];
     }
 
     // An operator decides when a server stops or a named one is killed, but not when a crash or the loss of a zone happens.
-    private static bool IsPlanned(AskedQuestion question, TimedLine line) => line.Words switch
+    private static bool IsPlanned(WhatIfScenario whatIf, TimedLine line) => line.Words switch
     {
-        ["stop", "any", "1", ..] or ["stop", ScenarioWho.Leader or "follower"] => true,
-        ["stop" or "kill", string who] => IsServer(question, who),
+        ["stop", "any", "1", ..] or ["stop", ServerResolver.Leader or "follower"] => true,
+        ["stop" or "kill", string selector] => IsServer(whatIf, selector),
         _ => false,
     };
 
-    private static bool Restarts(TimedLine line, string who) => line.Verb is "restart"
-        && line.Words.Skip(1).Any(word => word is "all" || string.Equals(word, who, StringComparison.OrdinalIgnoreCase));
+    private static bool Restarts(TimedLine line, string selector) => line.Verb is "restart"
+        && line.Words.Skip(1).Any(word => word is "all" || string.Equals(word, selector, StringComparison.OrdinalIgnoreCase));
 
-    private static bool IsServer(AskedQuestion question, string word) => Enumerable.Range(0, question.Scenario.ServerCount)
-        .Select(question.Scenario.Cluster.NameOf).Contains(word, StringComparer.OrdinalIgnoreCase);
+    private static bool IsServer(WhatIfScenario whatIf, string word) => Enumerable.Range(0, whatIf.Scenario.ServerCount)
+        .Select(whatIf.Scenario.Cluster.NameOf).Contains(word, StringComparer.OrdinalIgnoreCase);
 
     // The lines with the same timestamp, and the gap since the previous group.
-    private sealed record Moment(Duration Gap, TimedLine[] Lines)
+    private sealed record StepGroup(Duration Gap, TimedLine[] Lines)
     {
         public bool HasAction => Array.Exists(Lines, static line => line.IsAction);
 

@@ -10,27 +10,28 @@ namespace RaftSim.Cli.Advisor;
 /// <summary>
 /// The obvious remedies for a scenario. None of them omits a failure, shortens one, or relaxes an expectation.
 /// </summary>
-/// <param name="question">The scenario that failed.</param>
-internal sealed class Remedies(AskedQuestion question)
+/// <param name="whatIf">The scenario that failed.</param>
+internal sealed class Remedies(WhatIfScenario whatIf)
 {
     /// <summary>The placeholder in a cost description for the time that a remedy adds.</summary>
-    public const string Time = "{time}";
+    public const string TimePlaceholder = "{time}";
 
     // Longer runs would keep the user waiting for advice that no operator follows.
     private static readonly Duration _spacingMax = Duration.Seconds(1800);
 
-    private readonly ScenarioCluster _cluster = question.Scenario.Cluster;
-    private readonly AutopilotConfig _config = question.Scenario.Cluster.Config;
+    private readonly ScenarioCluster _cluster = whatIf.Scenario.Cluster;
+    private readonly AutopilotConfig _config = whatIf.Scenario.Cluster.Config;
 
     /// <summary>The kinds of remedies that could matter here. Each has its variants, the mildest first.</summary>
-    public IEnumerable<RemedyKind> Kinds => ((RemedyKind[])[.. OfProcedure(), .. OfCluster(), .. OfAutopilot(), .. OfTiming()])
+    public IEnumerable<RemedyKind> Kinds =>
+        ((RemedyKind[])[.. ProcedureKinds(), .. ClusterKinds(), .. AutopilotKinds(), .. TimingKinds()])
         .Where(static kind => kind.Variants.Length > 0);
 
     // The servers that could vote. The community edition of Nomad has no read replicas.
-    private int Electors => Enumerable.Range(0, question.Founders)
-        .Count(server => question.Product == Product.Nomad || !_cluster.At(server).IsReplica);
+    private int EligibleVoters => Enumerable.Range(0, whatIf.InitialSize)
+        .Count(server => whatIf.Product == Product.Nomad || !_cluster.At(server).IsReplica);
 
-    private bool HasSlowness => Has("delay", "slow-link", "limit-link", "slow-disk", "stall-disk", "stall-bulk", "pause");
+    private bool HasSlowFault => Has("delay", "slow-link", "limit-link", "slow-disk", "stall-disk", "stall-bulk", "pause");
 
     private string Condition => (new WaitConditions(_cluster), Has("add", "restart", "upgrade", "wipe")) switch
     {
@@ -39,22 +40,22 @@ internal sealed class Remedies(AskedQuestion question)
         (var until, false) => until.Removed("the servers that are down"),
     };
 
-    private IEnumerable<RemedyKind> OfProcedure()
+    private IEnumerable<RemedyKind> ProcedureKinds()
     {
-        Duration usual = Duration.Seconds(question.Product == Product.RaftSim ? 30 : 60);
+        Duration baseWait = Duration.Seconds(whatIf.Product == Product.RaftSim ? 30 : 60);
         Duration needed = ((Duration[])[RollingPlan.TimeToRemove(_cluster), RollingPlan.TimeToPromote(_cluster)]).Max();
-        Duration[] times = [usual, usual * 2, usual * 4];
+        Duration[] times = [baseWait, baseWait * 2, baseWait * 4];
         times = needed > times[^1] && needed <= _spacingMax ? [.. times, needed] : times;
         string until = $"wait until {Condition}";
         yield return Kind("more time between the steps", times, time => new(
-            $"before each step that takes servers out, {until} (estimate: {time})", Time,
+            $"before each step that takes servers out, {until} (estimate: {time})", TimePlaceholder,
             arguments => arguments.With(WhatIfOptions.Spacing, time.ToString())));
         yield return Kind("one server at a time", times, time => new(
-            $"take the servers out one at a time; before each, {until} (estimate: {time})", Time,
+            $"take the servers out one at a time; before each, {until} (estimate: {time})", TimePlaceholder,
             arguments => arguments.With(WhatIfOptions.OneAtATime).With(WhatIfOptions.Spacing, time.ToString())));
 
         // Without force-leave, Nomad's leader can admit and promote a dead server again while gossip lists it as alive.
-        string commands = question.Product == Product.RaftSim
+        string commands = whatIf.Product == Product.RaftSim
             ? "'raftsim operator raft remove-peer'"
             : "'nomad server force-leave' and then 'nomad operator raft remove-peer'";
         yield return new("removing dead servers first", [new(
@@ -63,21 +64,22 @@ internal sealed class Remedies(AskedQuestion question)
             static arguments => arguments.With(WhatIfOptions.RemoveDead))]);
     }
 
-    private IEnumerable<RemedyKind> OfCluster()
+    private IEnumerable<RemedyKind> ClusterKinds()
     {
-        int before = int.Parse(question.Arguments.ValueOf(WhatIfOptions.MoreServers) ?? "0", CultureInfo.InvariantCulture);
-        bool isDescribed = question.Arguments.Question is not null || question.Arguments.ValueOf(WhatIfOptions.From) is not null;
-        bool addsZones = question.Zones.Length is > 0 and < Enlargement.ZonesMin;
+        int before = int.Parse(whatIf.Arguments.ValueOf(WhatIfOptions.MoreServers) ?? "0", CultureInfo.InvariantCulture);
+        bool isDescribed =
+            whatIf.Arguments.ScenarioSource is not null || whatIf.Arguments.ValueOf(WhatIfOptions.From) is not null;
+        bool addsZones = whatIf.Zones.Length is > 0 and < ScaleOut.ZonesMin;
 
         // An even number of voters tolerates no more failures than one less.
-        int[] counts = Electors % 2 == 0 ? [1, 3] : [2, 4];
-        yield return Kind("more servers", IsAboutAllServers() ? [] : counts, more => new(
-            $"run {more} more {(more == 1 ? "server" : "servers")}, {question.Founders + more} in all"
-                + (addsZones ? $", in {Math.Min(Enlargement.ZonesMin, question.Zones.Length + more)} zones" : ""),
+        int[] counts = EligibleVoters % 2 == 0 ? [1, 3] : [2, 4];
+        yield return Kind("more servers", TargetsAllServers() ? [] : counts, more => new(
+            $"run {more} more {(more == 1 ? "server" : "servers")}, {whatIf.InitialSize + more} in all"
+                + (addsZones ? $", in {Math.Min(ScaleOut.ZonesMin, whatIf.Zones.Length + more)} zones" : ""),
             $"{more} more {(more == 1 ? "machine" : "machines")}, to which every write is sent",
             arguments => isDescribed || before > 0 || addsZones
                 ? arguments.With(WhatIfOptions.MoreServers, $"{before + more}")
-                : arguments.With(WhatIfOptions.Servers, $"{question.Founders + more}")));
+                : arguments.With(WhatIfOptions.Servers, $"{whatIf.InitialSize + more}")));
         if (_cluster.Zones == 2)
         {
             yield return new("a third zone", [new(
@@ -86,32 +88,33 @@ internal sealed class Remedies(AskedQuestion question)
         }
     }
 
-    private IEnumerable<RemedyKind> OfAutopilot()
+    private IEnumerable<RemedyKind> AutopilotKinds()
     {
         Duration[] contacts = [Duration.Milliseconds(500), Duration.Seconds(1), Duration.Seconds(2), Duration.Seconds(5)];
         Duration stable = _config.ServerStabilizationTime;
         Duration[] shorter = [Duration.Seconds(10), Duration.Seconds(5), Duration.Seconds(1)];
         Duration[] longer = [Duration.Seconds(10), Duration.Seconds(30)];
         yield return Setting(nameof(_config.CleanupDeadServers), [Flag(!_config.CleanupDeadServers)]);
-        yield return Setting(nameof(_config.MinQuorum), ((ulong[])[3, (ulong)(Electors - 1 + (Electors % 2)), 0]).Distinct()
-            .Where(quorum => quorum != _config.MinQuorum && quorum <= (ulong)question.Founders));
         yield return Setting(
-            nameof(_config.LastContactThreshold), contacts.Where(time => HasSlowness && time > _config.LastContactThreshold));
+            nameof(_config.MinQuorum), ((ulong[])[3, (ulong)(EligibleVoters - 1 + (EligibleVoters % 2)), 0]).Distinct()
+            .Where(quorum => quorum != _config.MinQuorum && quorum <= (ulong)whatIf.InitialSize));
+        yield return Setting(
+            nameof(_config.LastContactThreshold), contacts.Where(time => HasSlowFault && time > _config.LastContactThreshold));
         yield return Setting(nameof(_config.MaxTrailingLogs),
-            ((ulong[])[1_000, 10_000]).Where(logs => HasSlowness && logs > _config.MaxTrailingLogs));
+            ((ulong[])[1_000, 10_000]).Where(logs => HasSlowFault && logs > _config.MaxTrailingLogs));
         yield return Setting(nameof(_config.ServerStabilizationTime),
             [.. shorter.Where(time => time < stable), .. longer.Where(time => time > stable)]);
-        if (question.Product == Product.Nomad)
+        if (whatIf.Product == Product.Nomad)
         {
             yield break;
         }
 
-        if (question.Zones.Length > 0)
+        if (whatIf.Zones.Length > 0)
         {
             yield return Setting(nameof(_config.EnableRedundancyZones), [Flag(!_config.EnableRedundancyZones)]);
         }
 
-        int versions = Enumerable.Range(0, question.Scenario.ServerCount).Select(_cluster.At)
+        int versions = Enumerable.Range(0, whatIf.Scenario.ServerCount).Select(_cluster.At)
             .DistinctBy(static server => (server.Version, server.UpgradeVersion)).Count();
         if (versions > 1 || Has("upgrade"))
         {
@@ -119,21 +122,21 @@ internal sealed class Remedies(AskedQuestion question)
         }
     }
 
-    private IEnumerable<RemedyKind> OfTiming()
+    private IEnumerable<RemedyKind> TimingKinds()
     {
         ScenarioTiming timing = _cluster.Timing;
-        if (question.Product == Product.RaftSim)
+        if (whatIf.Product == Product.RaftSim)
         {
             Duration election = timing.ElectionTimeout ?? Duration.Seconds(1);
             Duration[] times = [Duration.Seconds(1), Duration.Seconds(2), Duration.Seconds(5)];
             yield return Timing(
-                nameof(timing.ElectionTimeout), times.Where(time => time < election || (HasSlowness && time > election)));
+                nameof(timing.ElectionTimeout), times.Where(time => time < election || (HasSlowFault && time > election)));
             yield break;
         }
 
         int multiplier = timing.RaftMultiplier ?? 1;
         yield return Timing(
-            "raft_multiplier", ((int[])[1, 2, 5]).Where(factor => factor < multiplier || (HasSlowness && factor > multiplier)));
+            "raft_multiplier", ((int[])[1, 2, 5]).Where(factor => factor < multiplier || (HasSlowFault && factor > multiplier)));
         if (Has("stop", "upgrade"))
         {
             yield return Timing("leave_on_terminate", [Flag(timing.LeaveOnTerminate != true)]);
@@ -141,15 +144,15 @@ internal sealed class Remedies(AskedQuestion question)
     }
 
     // A scenario that replaces all servers by name, or stops them all simultaneously by name, would not affect added servers.
-    private bool IsAboutAllServers()
+    private bool TargetsAllServers()
     {
-        IEnumerable<IEnumerable<TimedLine>> outages = question.Lines.Where(static line => line.IsOutage)
+        IEnumerable<IEnumerable<TimedLine>> outages = whatIf.Lines.Where(static line => line.IsOutage)
             .GroupBy(line => _cluster.Added > 0 ? Duration.Zero : line.At);
-        return question.Founders > 1 && outages.Any(lines => !Enumerable.Range(0, question.Founders).Select(_cluster.NameOf)
+        return whatIf.InitialSize > 1 && outages.Any(lines => !Enumerable.Range(0, whatIf.InitialSize).Select(_cluster.NameOf)
             .Except(lines.SelectMany(static line => line.Words), StringComparer.OrdinalIgnoreCase).Any());
     }
 
-    private bool Has(params string[] verbs) => question.Lines.Any(line => verbs.Contains(line.Verb, StringComparer.Ordinal));
+    private bool Has(params string[] verbs) => whatIf.Lines.Any(line => verbs.Contains(line.Verb, StringComparer.Ordinal));
 
     private static string Flag(bool value) => value ? "true" : "false";
 

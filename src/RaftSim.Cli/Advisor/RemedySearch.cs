@@ -6,26 +6,26 @@ namespace RaftSim.Cli.Advisor;
 
 /// <summary>
 /// Finds the remedies that work, by running them. A remedy works if the cluster survives and meets all expectations under every
-/// seed of the scenario, and in 100 more runs with timing jitter (<see cref="Adversity"/>). The seeds that have failed run first,
-/// so a useless remedy usually costs one run.
+/// seed of the scenario, and in 100 more runs with timing jitter (<see cref="TimingJitter"/>). The seeds that have failed run
+/// first, so a useless remedy usually costs one run.
 /// </summary>
-internal sealed class RemedySearch(WhatIfSubject subject, WhatIfOutcome failed, WhatIfRuns runs)
+internal sealed class RemedySearch(WhatIfSubject subject, WhatIfOutcome failed, WhatIfRunner runs)
 {
     private const int PairsMax = 3;
 
-    private readonly List<ulong> _seeds = [.. failed.Answer.FromBest.Reverse().Select(static story => story.Seed)];
-    private readonly HashSet<string> _asked = new(StringComparer.Ordinal) { failed.Question.Scenario.ToString() };
+    private readonly List<ulong> _seeds = [.. failed.Result.FromBest.Reverse().Select(static report => report.Seed)];
+    private readonly HashSet<string> _attempted = new(StringComparer.Ordinal) { failed.WhatIf.Scenario.ToString() };
     private readonly List<(string, string, WhatIfOutcome Outcome)> _working = [];
 
     /// <summary>Tries the mildest variant of each kind that works. If none does, tries two kinds together.</summary>
     public Advice Run()
     {
         List<RemedyKind> tried = [];
-        foreach (RemedyKind kind in new Remedies(failed.Question).Kinds)
+        foreach (RemedyKind kind in new Remedies(failed.WhatIf).Kinds)
         {
-            int before = _asked.Count;
+            int before = _attempted.Count;
             _ = Array.Exists(kind.Variants, Works);
-            if (_asked.Count > before)
+            if (_attempted.Count > before)
             {
                 tried.Add(kind);
             }
@@ -34,8 +34,8 @@ internal sealed class RemedySearch(WhatIfSubject subject, WhatIfOutcome failed, 
         if (_working.Count == 0)
         {
             // A kind that changes nothing alone, such as the removal of dead servers, can matter after another.
-            Remedy[] typical = [.. new Remedies(failed.Question).Kinds.Select(static kind => kind.Typical)];
-            _ = typical.SelectMany((one, place) => typical.Skip(place + 1).Select(one.And)).Where(Works).Take(PairsMax).Count();
+            Remedy[] typical = [.. new Remedies(failed.WhatIf).Kinds.Select(static kind => kind.Typical)];
+            _ = typical.SelectMany((one, index) => typical.Skip(index + 1).Select(one.And)).Where(Works).Take(PairsMax).Count();
         }
 
         return new(_working, [.. tried.Select(static kind => kind.Name)], Advice.LastResortFor(failed), runs.IsInterrupted);
@@ -43,47 +43,48 @@ internal sealed class RemedySearch(WhatIfSubject subject, WhatIfOutcome failed, 
 
     private bool Works(Remedy remedy)
     {
-        if (runs.IsInterrupted || Ask(remedy) is not { } question || OnlyAddsEffort(question)
-            || !_asked.Add(question.Scenario.ToString()))
+        if (runs.IsInterrupted || TryBuild(remedy) is not { } whatIf || IsRedundant(whatIf)
+            || !_attempted.Add(whatIf.Scenario.ToString()))
         {
             return false;
         }
 
         string label = $"trying: {remedy.Text.Split(", wait until ")[0]}";
-        RunStory[] stories = runs.Run(_ => question.Scenario, _seeds, label, endsAtFailure: true);
-        if (Array.Find(stories, WhatIfOutcome.Fails) is { } failure)
+        RunStory[] reports = runs.Run(_ => whatIf.Scenario, _seeds, label, failFast: true);
+        if (Array.Find(reports, WhatIfOutcome.Fails) is { } failure)
         {
             _seeds.Remove(failure.Seed);
             _seeds.Insert(0, failure.Seed);
             return false;
         }
 
-        if (stories.Length < _seeds.Count || !runs.Passes(seed => Adversity.Vary(question.Scenario, seed), SeedList.Own(), label))
+        if (reports.Length < _seeds.Count
+            || !runs.Passes(seed => TimingJitter.Vary(whatIf.Scenario, seed), SeedList.Auxiliary(), label))
         {
             return false;
         }
 
-        Duration longer = question.Scenario.Duration - failed.Question.Scenario.Duration;
-        string cost = remedy.Cost.Replace(Remedies.Time, $"the work takes {longer} longer", StringComparison.Ordinal);
+        Duration longer = whatIf.Scenario.Duration - failed.WhatIf.Scenario.Duration;
+        string cost = remedy.Cost.Replace(Remedies.TimePlaceholder, $"the work takes {longer} longer", StringComparison.Ordinal);
         string text = $"{char.ToUpperInvariant(remedy.Text[0])}{remedy.Text[1..]}.";
-        _working.Add((text, cost, new(question, new(stories), _seeds.Count)));
+        _working.Add((text, cost, new(whatIf, new(reports), _seeds.Count)));
         return true;
     }
 
     // Whether this remedy's changes are a superset of those of a remedy that already works.
-    private bool OnlyAddsEffort(AskedQuestion question) =>
-        _working.Exists(known => ChangesOf(known.Outcome.Question).IsSubsetOf(ChangesOf(question)));
+    private bool IsRedundant(WhatIfScenario whatIf) =>
+        _working.Exists(known => ChangesOf(known.Outcome.WhatIf).IsSubsetOf(ChangesOf(whatIf)));
 
-    private HashSet<string> ChangesOf(AskedQuestion question) => question.Arguments.Given.Except(failed.Question.Arguments.Given)
-        .Select(static given => given.Value?.Split('=') is [string setting, _] ? setting : given.Option)
+    private HashSet<string> ChangesOf(WhatIfScenario whatIf) => whatIf.Arguments.Options.Except(failed.WhatIf.Arguments.Options)
+        .Select(static argument => argument.Value?.Split('=') is [string setting, _] ? setting : argument.Option)
         .ToHashSet(StringComparer.Ordinal);
 
     // Not every scenario allows every remedy: with swarm, for example, the seed defines the servers.
-    private AskedQuestion? Ask(Remedy remedy)
+    private WhatIfScenario? TryBuild(Remedy remedy)
     {
         try
         {
-            return subject.Ask(remedy.Apply(failed.Question.Arguments));
+            return subject.BuildScenario(remedy.Apply(failed.WhatIf.Arguments));
         }
         catch (UsageException)
         {

@@ -17,31 +17,31 @@ internal static class RollingPlan
     public const string Replace = "replace";
 
     /// <summary>Returns the scenario with the steps of the plan. It lasts at least until they are done.</summary>
-    /// <param name="question">The base scenario.</param>
+    /// <param name="whatIf">The base scenario.</param>
     /// <param name="plan">The value of the option.</param>
-    /// <param name="away">How long a reboot takes; by default so long that autopilot removes the server.</param>
-    public static AskedQuestion Apply(AskedQuestion question, string plan, Duration? away)
+    /// <param name="downtime">How long a reboot takes; by default so long that autopilot removes the server.</param>
+    public static WhatIfScenario Apply(WhatIfScenario whatIf, string plan, Duration? downtime)
     {
         if (plan is not (Reboot or Replace))
         {
             throw new UsageException($"--rolling {plan}: must be {Reboot} or {Replace}");
         }
 
-        ScenarioCluster cluster = question.Scenario.Cluster;
+        ScenarioCluster cluster = whatIf.Scenario.Cluster;
         (Duration removal, Duration promotion) = (TimeToRemove(cluster), TimeToPromote(cluster));
-        string version = question.Arguments.ValueOf(WhatIfOptions.NewVersion) is { } given ? $" version {given}" : "";
-        List<TimedLine> lines = [.. question.Lines];
+        string version = whatIf.Arguments.ValueOf(WhatIfOptions.NewVersion) is { } value ? $" version {value}" : "";
+        List<TimedLine> lines = [.. whatIf.Lines];
         Duration now = WhatIfSubject.Start;
-        foreach (int server in Enumerable.Range(0, question.Founders).Where(server => !cluster.At(server).IsDead))
+        foreach (int server in Enumerable.Range(0, whatIf.InitialSize).Where(server => !cluster.At(server).IsDead))
         {
             if (plan is Reboot)
             {
-                Step($"stop {cluster.NameOf(server)}", away ?? removal);
+                Step($"stop {cluster.NameOf(server)}", downtime ?? removal);
                 Step($"restart {cluster.NameOf(server)}", promotion);
             }
             else if (!cluster.At(server).IsReplica)
             {
-                string zone = cluster.ZoneOf(server, question.Founders);
+                string zone = cluster.ZoneOf(server, whatIf.InitialSize);
                 Step($"add 1{version}{(zone.Length > 0 ? $" zone {zone}" : "")}", promotion);
                 Step($"stop {cluster.NameOf(server)}", removal);
             }
@@ -49,20 +49,20 @@ internal static class RollingPlan
 
         // A cluster that only waits for the return of a server survives, but the plan is meant to avoid that outage.
         Duration outage = Duration.Seconds(removal.Nanos / Duration.Seconds(1).Nanos * 2 / 3);
-        SimScenario frame = question.Scenario with
+        SimScenario template = whatIf.Scenario with
         {
-            Duration = now > question.Scenario.Duration ? now : question.Scenario.Duration,
-            Nevers = [.. question.Scenario.Nevers, .. SimScenario.Parse($"never no-leader for {outage}").Nevers],
+            Duration = now > whatIf.Scenario.Duration ? now : whatIf.Scenario.Duration,
+            Forbidden = [.. whatIf.Scenario.Forbidden, .. SimScenario.Parse($"never no-leader for {outage}").Forbidden],
         };
         string change = plan is Reboot
-            ? $"reboot each server for {away ?? removal}, with {promotion} between two of them"
+            ? $"reboot each server for {downtime ?? removal}, with {promotion} between two of them"
             : $"replace each server: add a new one, stop the old one {promotion} later, and wait for {removal}";
-        return question.Changed(WhatIfOptions.Rolling, change, frame, lines);
+        return whatIf.Modify(WhatIfOptions.Rolling, change, template, lines);
 
         void Step(string text, Duration wait)
         {
             lines.Add(new(now, text));
-            now = TimedLine.Bounded(now + wait);
+            now = TimedLine.Clamp(now + wait);
         }
     }
 
@@ -77,7 +77,7 @@ internal static class RollingPlan
     /// <summary>
     /// An upper bound on the time that autopilot needs to promote a new server, if allowed: 30s for RaftSim's defaults.
     /// </summary>
-    public static Duration TimeToPromote(ScenarioCluster cluster) => TimedLine.Bounded(cluster.Config.ServerStabilizationTime)
+    public static Duration TimeToPromote(ScenarioCluster cluster) => TimedLine.Clamp(cluster.Config.ServerStabilizationTime)
         + (cluster.Product == Product.RaftSim ? TwoRounds(cluster) : Duration.Seconds(50));
 
     private static Duration TwoRounds(ScenarioCluster cluster)

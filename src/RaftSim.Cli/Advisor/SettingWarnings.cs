@@ -9,11 +9,11 @@ namespace RaftSim.Cli.Advisor;
 internal static class SettingWarnings
 {
     /// <summary>Returns a line for each such setting of a cluster with this number of voters.</summary>
-    public static IEnumerable<string> Of(AskedQuestion cluster, int voters)
+    public static IEnumerable<string> Of(WhatIfScenario cluster, int voters)
     {
         (AutopilotConfig config, ScenarioTiming timing) = (cluster.Scenario.Cluster.Config, cluster.Scenario.Cluster.Timing);
         Duration heartbeat = timing.HeartbeatInterval ?? Duration.Milliseconds(100) * (timing.RaftMultiplier ?? 1);
-        (bool IsSo, string Line)[] warnings =
+        (bool Applies, string Line)[] warnings =
         [
             (voters == 1, "A single voter tolerates no failure. Run 3."),
             (voters % 2 == 0,
@@ -34,6 +34,6 @@ internal static class SettingWarnings
                 "Redundancy zones and custom upgrades have no effect in the community edition."),
             (cluster.Zones.Length == 2, "One of 2 zones always has half of the voters or more. Use 3."),
         ];
-        return warnings.Where(static one => one.IsSo).Select(static one => one.Line);
+        return warnings.Where(static one => one.Applies).Select(static one => one.Line);
     }
 }

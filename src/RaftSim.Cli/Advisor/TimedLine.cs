@@ -22,7 +22,7 @@ internal sealed record TimedLine(Duration At, string Text)
         or "readdress" or "stall-disk" or "full-disk";
 
     /// <summary>Keeps sums of times from overflowing. A time that is too long for the parser stays too long.</summary>
-    public static Duration Bounded(Duration time) => new(Math.Clamp(time.Nanos, 0, SimWorld.DurationMax.Nanos * 2));
+    public static Duration Clamp(Duration time) => new(Math.Clamp(time.Nanos, 0, SimWorld.DurationMax.Nanos * 2));
 
     /// <summary>Tokenizes any line of the scenario language.</summary>
     public static string[] WordsOf(string text) => ScenarioLine.ReadAll(text).Single().Words;

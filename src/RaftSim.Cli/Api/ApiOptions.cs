@@ -13,46 +13,47 @@ internal static class ApiOptions
     /// <summary>The option whose value is a secret.</summary>
     public const string TokenOption = "--token";
 
-    private static readonly General _address = new(
-        "--address", NomadVariable.Address, "URL",
+    private static readonly EnvOption _address = new(
+        "--address", NomadEnvironment.Address, "URL",
         $"The HTTP address of any server, or several with commas. Default: {ApiAddress.Default}.");
 
-    private static readonly General _region = new(
-        "--region", NomadVariable.Region, "NAME", "The region to query, by default the server's own.");
+    private static readonly EnvOption _region = new(
+        "--region", NomadEnvironment.Region, "NAME", "The region to query, by default the server's own.");
 
-    private static readonly General _namespace = new(
-        "--namespace", NomadVariable.Namespace, "NAME",
+    private static readonly EnvOption _namespace = new(
+        "--namespace", NomadEnvironment.Namespace, "NAME",
             "The namespace to send with each request; servers and their settings are not namespaced.");
 
-    private static readonly General _token = new(
-        TokenOption, NomadVariable.Token, "TOKEN", "The ACL token, sent as X-Nomad-Token.");
+    private static readonly EnvOption _token = new(
+        TokenOption, NomadEnvironment.Token, "TOKEN", "The ACL token, sent as X-Nomad-Token.");
 
-    private static readonly General _caCert = new(
-        "--ca-cert", NomadVariable.CaCert, "FILE", "A PEM file with the certificate authorities that verify the server.");
+    private static readonly EnvOption _caCert = new(
+        "--ca-cert", NomadEnvironment.CaCert, "FILE", "A PEM file with the certificate authorities that verify the server.");
 
-    private static readonly General _caPath = new(
-        "--ca-path", NomadVariable.CaPath, "DIR",
+    private static readonly EnvOption _caPath = new(
+        "--ca-path", NomadEnvironment.CaPath, "DIR",
             "A directory of PEM files with certificate authorities, used if --ca-cert is not given.");
 
-    private static readonly General _clientCert = new(
-        "--client-cert", NomadVariable.ClientCert, "FILE", "A PEM file with the client certificate.");
+    private static readonly EnvOption _clientCert = new(
+        "--client-cert", NomadEnvironment.ClientCert, "FILE", "A PEM file with the client certificate.");
 
-    private static readonly General _clientKey = new("--client-key", NomadVariable.ClientKey, "FILE",
+    private static readonly EnvOption _clientKey = new("--client-key", NomadEnvironment.ClientKey, "FILE",
         "A PEM file with the client certificate's private key.");
 
-    private static readonly General _serverName = new(
-        "--tls-server-name", NomadVariable.ServerName, "NAME", "The name that the server's certificate must have.");
+    private static readonly EnvOption _serverName = new(
+        "--tls-server-name", NomadEnvironment.ServerName, "NAME", "The name that the server's certificate must have.");
 
-    private static readonly General _skipVerify = new(
-        "--tls-skip-verify", NomadVariable.SkipVerify, null,
+    private static readonly EnvOption _skipVerify = new(
+        "--tls-skip-verify", NomadEnvironment.SkipVerify, null,
         "Accepts every certificate, so any program can pose as the server.");
 
-    private static readonly General _noColor = new("--no-color", "NOMAD_CLI_NO_COLOR", null, "Prints plain text on a terminal.");
+    private static readonly EnvOption _noColor =
+        new("--no-color", "NOMAD_CLI_NO_COLOR", null, "Prints plain text on a terminal.");
 
-    private static readonly General _forceColor = new(
+    private static readonly EnvOption _forceColor = new(
         "--force-color", "NOMAD_CLI_FORCE_COLOR", null, "Uses colours even in a file or a pipe.");
 
-    private static readonly General[] _access =
+    private static readonly EnvOption[] _access =
         [_region, _namespace, _token, _caCert, _caPath, _clientCert, _clientKey, _serverName, _skipVerify, _noColor, _forceColor];
 
     /// <summary>Adds the options to a command, and returns the command.</summary>
@@ -71,7 +72,7 @@ internal static class ApiOptions
     /// </summary>
     public static Command AddAccessTo(Command command)
     {
-        Array.ForEach(_access, general => command.Add(general.Create()));
+        Array.ForEach(_access, entry => command.Add(entry.Create()));
         command.Options.Single(static option => option.Name is "--tls-skip-verify").Aliases.Add("--insecure");
         return command;
     }
@@ -88,46 +89,46 @@ internal static class ApiOptions
     /// </summary>
     public static OperatorClient ConnectToOne(ParseResult parsed, Terminal terminal, string action) =>
         _address.Read(parsed, terminal) is { } given && ApiAddress.ParseAll(given).Length > 1
-            ? throw (given with { Value = ApiAddress.Masked(given.Value) }).Broken($"must name only the server that {action}")
+            ? throw (given with { Value = ApiAddress.Masked(given.Value) }).Invalid($"must name only the server that {action}")
             : Connect(parsed, terminal);
 
     /// <summary>Returns the client's settings, perhaps with an address from another option.</summary>
-    public static ClusterClientOptions Read(ParseResult parsed, Terminal terminal, GivenValue? address = null)
+    public static ClusterClientOptions Read(ParseResult parsed, Terminal terminal, SourcedValue? address = null)
     {
         return new()
         {
             Defaults = variable => Find(variable) switch
             {
                 { } option => option.Read(parsed, terminal),
-                _ when variable is NomadVariable.Address => address ?? _address.Read(parsed, terminal),
+                _ when variable is NomadEnvironment.Address => address ?? _address.Read(parsed, terminal),
                 _ => terminal.Variable(variable) is { } value ? new(variable, value) : null,
             },
             NameOf = variable => Find(variable)?.Option[1..] ?? address?.Source ?? "-address",
-            PathOf = file => OptionFile.PathOf(file, terminal.Folder),
-            Log = line => terminal.Error.WriteLine(CommandLine.LineOf(line)),
+            PathOf = file => OptionFile.PathOf(file, terminal.CurrentDirectory),
+            Log = line => terminal.Error.WriteLine(CommandLine.FormatError(line)),
             Time = terminal.Time,
             IsInteractive = true,
         };
 
-        static General? Find(string variable) =>
+        static EnvOption? Find(string variable) =>
             Array.Find(_access, one => one.Variable.Equals(variable, StringComparison.Ordinal));
     }
 
     /// <summary>Whether an option or a variable about TLS is set.</summary>
-    public static bool MentionsTls(ParseResult parsed, Terminal terminal) =>
-        new[] { _caCert, _caPath, _clientCert, _serverName }.Any(general => general.Read(parsed, terminal) is not null)
+    public static bool HasTlsSettings(ParseResult parsed, Terminal terminal) =>
+        new[] { _caCert, _caPath, _clientCert, _serverName }.Any(entry => entry.Read(parsed, terminal) is not null)
         || _skipVerify.Read(parsed, terminal)?.ToFlag() == true;
 
     /// <summary>Reads a boolean environment variable in Go's syntax. Returns false if it is not set.</summary>
-    public static bool Switch(Terminal terminal, string variable) =>
-        terminal.Variable(variable) is { } value && new GivenValue(variable, value).ToFlag();
+    public static bool ReadBoolVariable(Terminal terminal, string variable) =>
+        terminal.Variable(variable) is { } value && new SourcedValue(variable, value).ToFlag();
 
     /// <summary>Returns the terminal for the command's output, with plain text if the user wants no colour.</summary>
-    public static Terminal Show(ParseResult parsed, Terminal terminal) =>
-        IsOn(_noColor, parsed, terminal) ? terminal with { Display = null, Screen = null } : terminal;
+    public static Terminal Output(ParseResult parsed, Terminal terminal) =>
+        IsOn(_noColor, parsed, terminal) ? terminal with { Display = null, ErrorDisplay = null } : terminal;
 
     /// <summary>Returns the terminal for coloured output, which the user can also force for a file or a pipe.</summary>
-    public static Terminal ShowInColour(ParseResult parsed, Terminal terminal) => Show(
+    public static Terminal ColourOutput(ParseResult parsed, Terminal terminal) => Output(
         parsed,
         terminal.Display is null && IsOn(_forceColor, parsed, terminal)
             ? terminal with { Display = PlainText.Colour(terminal.Out) }
@@ -147,11 +148,11 @@ internal static class ApiOptions
     };
 
     // As in Nomad, any value of a colour variable enables it.
-    private static bool IsOn(General colour, ParseResult parsed, Terminal terminal) =>
+    private static bool IsOn(EnvOption colour, ParseResult parsed, Terminal terminal) =>
         colour.Flag(parsed) ?? (terminal.Variable(colour.Variable) is not null);
 
     // An option with its environment variable. Without a value name, it is a flag.
-    private sealed record General(string Option, string Variable, string? ValueName, string Description)
+    private sealed record EnvOption(string Option, string Variable, string? ValueName, string Description)
     {
         public Option Create()
         {
@@ -160,7 +161,7 @@ internal static class ApiOptions
             return option;
         }
 
-        public GivenValue? Read(ParseResult parsed, Terminal terminal)
+        public SourcedValue? Read(ParseResult parsed, Terminal terminal)
         {
             if ((ValueName is null ? Flag(parsed)?.ToString() : parsed.GetValue<string?>(Option)) is { Length: > 0 } value)
             {

@@ -18,22 +18,22 @@ internal static class ClientWarmUp
         AppContext.SetSwitch("System.Net.Http.EnableActivityPropagation", isEnabled: false);
         if (Environment.ProcessorCount > 1)
         {
-            new Thread(static () => _ = RehearseAsync()) { IsBackground = true }.Start();
+            new Thread(static () => _ = WarmUpAsync()) { IsBackground = true }.Start();
         }
     }
 
-    private static async Task<string> RehearseAsync()
+    private static async Task<string> WarmUpAsync()
     {
         using HttpClient http = new(new SocketsHttpHandler
         {
-            UseProxy = false, UseCookies = false, ConnectCallback = static (_, _) => new(new Reply()),
+            UseProxy = false, UseCookies = false, ConnectCallback = static (_, _) => new(new CannedResponse()),
         });
         using Socket unused = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        using HttpResponseMessage reply = await http.GetAsync(new Uri(ApiAddress.Default));
-        return VarText.Json(VarClient.Found(new(200, "", """{"ModifyIndex":1,"Items":{"a":"b"}}""")), indent: " ");
+        using HttpResponseMessage response = await http.GetAsync(new Uri(ApiAddress.Default));
+        return VarFormatter.Json(VarClient.ParseVariable(new(200, "", """{"ModifyIndex":1,"Items":{"a":"b"}}""")), indent: " ");
     }
 
-    private sealed class Reply() : MemoryStream("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}"u8.ToArray())
+    private sealed class CannedResponse() : MemoryStream("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}"u8.ToArray())
     {
         public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
             default;

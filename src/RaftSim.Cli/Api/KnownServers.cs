@@ -5,7 +5,7 @@ using RaftSim.Server;
 namespace RaftSim.Cli.Api;
 
 /// <summary>
-/// Fetches the names, IDs and addresses of a running cluster's servers for a <see cref="ServerChoice"/>. Names are resolved on
+/// Fetches the names, IDs and addresses of a running cluster's servers for a <see cref="ServerSelector"/>. Names are resolved on
 /// the client side, so they also work with Nomad and with older servers.
 /// </summary>
 internal static class KnownServers
@@ -16,23 +16,23 @@ internal static class KnownServers
 
     /// <summary>Returns the servers of the Raft configuration.</summary>
     public static async Task<IEnumerable<ServerLabel>> InRaftAsync(
-        OperatorClient client, string failure, CancellationToken cancellation)
+        OperatorClient client, string errorPrefix, CancellationToken cancellation)
     {
         RaftConfiguration raft =
-            await client.CallAsync(failure, cluster => cluster.GetRaftConfigurationAsync(false, cancellation));
+            await client.CallAsync(errorPrefix, cluster => cluster.GetRaftConfigurationAsync(false, cancellation));
         return raft.Servers.Select(static server => new ServerLabel(server.Id, server.Name, server.Address));
     }
 
     /// <summary>Returns the members; none if the token may not list them.</summary>
     public static async Task<IReadOnlyList<ClusterMember>> MembersAsync(
-        OperatorClient client, string failure, CancellationToken cancellation) =>
-        (await client.PeekAsync(MemberList.Path, failure, cancellation)).TryRead(MemberList.Read)?.Members ?? [];
+        OperatorClient client, string errorPrefix, CancellationToken cancellation) =>
+        (await client.GetAsync(MemberList.Path, errorPrefix, cancellation)).TryRead(MemberList.Read)?.Members ?? [];
 
     /// <summary>Returns a member's ID, name, address and region.</summary>
     public static ServerLabel LabelOf(ClusterMember member) =>
         new(member.Tag("id"), member.Name, member.RaftAddress, member.Tag("region"));
 
     /// <summary>Returns the chosen server, or fails with the line that lists the servers.</summary>
-    public static ServerLabel Require(this ServerChoice choice, string failure) =>
-        choice.Server ?? throw UsageException.Whole(failure + choice.Problem);
+    public static ServerLabel Require(this ServerSelector choice, string errorPrefix) =>
+        choice.Server ?? throw UsageException.Verbatim(errorPrefix + choice.Problem);
 }

@@ -25,32 +25,33 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
     public string Address => Servers.Current.Address.Url;
 
     /// <summary>Whether a response consists of <see cref="SnapshotFrames"/>.</summary>
-    public static bool HasFrames(HttpResponseMessage reply) =>
-        reply.Content.Headers.ContentType?.MediaType is SnapshotFrames.MediaType;
+    public static bool HasFrames(HttpResponseMessage response) =>
+        response.Content.Headers.ContentType?.MediaType is SnapshotFrames.MediaType;
 
     /// <summary>Sends a GET request and returns the response, whatever its status.</summary>
-    public Task<ApiReply> PeekAsync(string path, string failure, CancellationToken cancellation) =>
-        SendAsync(HttpMethod.Get, path, null, failure, cancellation);
+    public Task<ApiResponse> GetAsync(string path, string errorPrefix, CancellationToken cancellation) =>
+        SendAsync(HttpMethod.Get, path, null, errorPrefix, cancellation);
 
     /// <summary>Sends a GET request and parses the response.</summary>
     /// <typeparam name="T">The type of the parsed body.</typeparam>
-    public Task<T> ReadAsync<T>(string path, Func<JsonFields, T> read, string failure, CancellationToken cancellation)
-        where T : class => ExplainAsync(failure, async () => (await PeekAsync(path, failure, cancellation)).Read(read));
+    public Task<T> ReadAsync<T>(string path, Func<JsonFields, T> read, string errorPrefix, CancellationToken cancellation)
+        where T : class => WrapErrorsAsync(errorPrefix, async () => (await GetAsync(path, errorPrefix, cancellation)).Read(read));
 
     /// <summary>
     /// Calls a method of <see cref="ClusterClient"/>, with the retry policy and the error messages of a command.
     /// </summary>
     /// <typeparam name="T">The result of the call.</typeparam>
-    public Task<T> CallAsync<T>(string failure, Func<ClusterClient, Task<T>> call) => ExplainAsync(failure, () => call(new(
+    public Task<T> CallAsync<T>(string errorPrefix, Func<ClusterClient, Task<T>> call) =>
+        WrapErrorsAsync(errorPrefix, () => call(new(
         Servers,
         async (method, path, body, cancellation) =>
-            await SendAsync(method, path, body, failure, cancellation) is var reply && reply.Status is 200
-                ? reply
-                : throw UsageException.Whole(failure + reply.Problem))));
+            await SendAsync(method, path, body, errorPrefix, cancellation) is var response && response.Status is 200
+                ? response
+                : throw UsageException.Verbatim(errorPrefix + response.ErrorMessage))));
 
     /// <summary>Runs a call, and prepends the command's error prefix to the message of a failure.</summary>
     /// <typeparam name="T">The result of the call.</typeparam>
-    public static async Task<T> ExplainAsync<T>(string failure, Func<Task<T>> call)
+    public static async Task<T> WrapErrorsAsync<T>(string errorPrefix, Func<Task<T>> call)
     {
         try
         {
@@ -58,56 +59,56 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
         }
         catch (ClusterException e)
         {
-            throw UsageException.Whole(failure + e.Message);
+            throw UsageException.Verbatim(errorPrefix + e.Message);
         }
     }
 
     /// <summary>Returns the body of a response with status 200.</summary>
-    public async Task<string> AskAsync(
-        HttpMethod method, string path, string? body, string failure, CancellationToken cancellation)
+    public async Task<string> RequestAsync(
+        HttpMethod method, string path, string? body, string errorPrefix, CancellationToken cancellation)
     {
-        ApiReply reply = await SendAsync(method, path, body, failure, cancellation);
-        return reply.Status is 200 ? reply.Body : throw UsageException.Whole(failure + reply.Problem);
+        ApiResponse response = await SendAsync(method, path, body, errorPrefix, cancellation);
+        return response.Status is 200 ? response.Body : throw UsageException.Verbatim(errorPrefix + response.ErrorMessage);
     }
 
     /// <summary>Returns the body as JSON, for a command that prints or changes the JSON as the server wrote it.</summary>
-    public async Task<JsonNode> AskJsonAsync(
-        HttpMethod method, string path, string? body, string failure, CancellationToken cancellation)
+    public async Task<JsonNode> RequestJsonAsync(
+        HttpMethod method, string path, string? body, string errorPrefix, CancellationToken cancellation)
     {
-        string answer = await AskAsync(method, path, body, failure, cancellation);
+        string content = await RequestAsync(method, path, body, errorPrefix, cancellation);
         try
         {
-            return JsonNode.Parse(answer, documentOptions: new() { AllowDuplicateProperties = false })
+            return JsonNode.Parse(content, documentOptions: new() { AllowDuplicateProperties = false })
                 ?? throw new JsonException("it is null");
         }
         catch (JsonException e)
         {
-            throw OtherAnswer(failure, e.Message);
+            throw BadResponse(errorPrefix, e.Message);
         }
     }
 
     /// <summary>Returns the body as a JSON object, and checks that the named properties are arrays of objects.</summary>
-    public async Task<JsonObject> AskObjectAsync(
-        HttpMethod method, string path, string failure, CancellationToken cancellation, params string[] lists)
+    public async Task<JsonObject> RequestObjectAsync(
+        HttpMethod method, string path, string errorPrefix, CancellationToken cancellation, params string[] lists)
     {
-        JsonObject answer = await AskJsonAsync(method, path, null, failure, cancellation) as JsonObject
-            ?? throw OtherAnswer(failure, "it is not an object");
-        string? wrong = Array.Find(
-            lists, name => answer[name] is not JsonArray items || items.Any(static item => item is not JsonObject));
-        return wrong is null ? answer : throw OtherAnswer(failure, $"it has no list of {wrong}");
+        JsonObject content = await RequestJsonAsync(method, path, null, errorPrefix, cancellation) as JsonObject
+            ?? throw BadResponse(errorPrefix, "it is not an object");
+        string? invalid = Array.Find(
+            lists, name => content[name] is not JsonArray items || items.Any(static item => item is not JsonObject));
+        return invalid is null ? content : throw BadResponse(errorPrefix, $"it has no list of {invalid}");
     }
 
     /// <summary>Downloads or uploads a snapshot archive, without a timeout.</summary>
     /// <param name="path">The path.</param>
     /// <param name="archive">The archive to send; <see langword="null"/> to download one.</param>
-    /// <param name="failure">The prefix of error messages.</param>
+    /// <param name="errorPrefix">The prefix of error messages.</param>
     /// <param name="read">Reads a response with status 200, and returns the failure that it reports, if any.</param>
     /// <param name="cancellation">Cancels the request.</param>
     public async Task TransferAsync(
-        string path, Stream? archive, string failure, Func<HttpResponseMessage, Task<string?>> read,
+        string path, Stream? archive, string errorPrefix, Func<HttpResponseMessage, Task<string?>> read,
         CancellationToken cancellation)
     {
-        ApiLink server = Servers.Current;
+        EndpointClient server = Servers.Current;
         using HttpRequestMessage request = server.RequestFor(archive is null ? HttpMethod.Get : HttpMethod.Put, path);
         request.Content = archive is null ? null : new StreamContent(archive, UploadBufferBytes);
         request.Headers.Accept.ParseAdd($"{SnapshotFrames.MediaType}, */*");
@@ -116,40 +117,42 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
         request.Headers.ExpectContinue = archive is { CanSeek: true, Length: > UploadBufferBytes };
         try
         {
-            using HttpResponseMessage reply = await server.OpenAsync(request, cancellation);
-            if (reply.StatusCode != HttpStatusCode.OK)
+            using HttpResponseMessage response = await server.OpenAsync(request, cancellation);
+            if (response.StatusCode != HttpStatusCode.OK)
             {
-                byte[] body = await reply.Content.ReadAsByteArrayAsync(cancellation);
-                throw UsageException.Whole(failure + server.ReplyOf(reply, body).Problem);
+                byte[] body = await response.Content.ReadAsByteArrayAsync(cancellation);
+                throw UsageException.Verbatim(errorPrefix + server.ToResponse(response, body).ErrorMessage);
             }
 
-            if (await read(reply) is { } reason)
+            if (await read(response) is { } reason)
             {
-                throw UsageException.Whole($"{failure}Unexpected response code: 500 ({server.Quote(reason)})");
+                throw UsageException.Verbatim($"{errorPrefix}Unexpected response code: 500 ({server.Redact(reason)})");
             }
         }
         catch (HttpRequestException e)
         {
-            throw UsageException.Whole(failure + server.ReplyOf(e).Problem);
+            throw UsageException.Verbatim(errorPrefix + server.ToResponse(e).ErrorMessage);
         }
         catch (Exception e) when (e is InvalidDataException or IOException)
         {
-            bool isCut = e is EndOfStreamException or HttpIOException or { InnerException: SocketException };
-            throw UsageException.Whole(failure + (archive is null ? "" : "outcome unknown: ")
-                + (isCut ? $"the response from {Address} was truncated" : e.Message));
+            bool isTruncated = e is EndOfStreamException or HttpIOException or { InnerException: SocketException };
+            throw UsageException.Verbatim(errorPrefix + (archive is null ? "" : "outcome unknown: ")
+                + (isTruncated ? $"the response from {Address} was truncated" : e.Message));
         }
     }
 
     /// <summary>
     /// Selects an address that responds and, if possible, has a leader. For operations that cannot fail over midway.
     /// </summary>
-    public async Task ChooseServerAsync(TimeSpan limit, CancellationToken cancellation)
+    public async Task ChooseServerAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         const string Path = "/v1/status/leader?stale";
-        Retries withLeader = Retries.Once(limit) with { When = static reply => !reply.IsAnswer || !reply.Says(":") };
-        if (Servers.Count > 1 && withLeader.When(await Servers.SendAsync(HttpMethod.Get, Path, null, withLeader, cancellation)))
+        RetryPolicy withLeader = RetryPolicy.Once(
+            timeout) with { ShouldRetry = static response => !response.HasResult || !response.BodyContains(":") };
+        if (Servers.Count > 1
+            && withLeader.ShouldRetry(await Servers.SendAsync(HttpMethod.Get, Path, null, withLeader, cancellation)))
         {
-            await Servers.SendAsync(HttpMethod.Get, Path, null, Retries.Once(limit), cancellation);
+            await Servers.SendAsync(HttpMethod.Get, Path, null, RetryPolicy.Once(timeout), cancellation);
         }
     }
 
@@ -159,16 +162,16 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
     /// <inheritdoc/>
     public void Dispose() => Servers.Dispose();
 
-    private async Task<ApiReply> SendAsync(
-        HttpMethod method, string path, string? body, string failure, CancellationToken cancellation)
+    private async Task<ApiResponse> SendAsync(
+        HttpMethod method, string path, string? body, string errorPrefix, CancellationToken cancellation)
     {
         // A write that gets no response cannot be retried safely, so it must not go to a server that hangs.
         await (method == HttpMethod.Get ? Task.CompletedTask : ChooseServerAsync(cancellation));
-        TimeSpan limit = Servers.Count > 1 && method == HttpMethod.Get ? Retries.AnswerLimit : TimeSpan.FromMinutes(1);
-        ApiReply reply = await Servers.SendAsync(method, path, body, Retries.Once(limit), cancellation);
-        return reply.Status > 0 ? reply : throw UsageException.Whole(failure + reply.Problem);
+        TimeSpan timeout = Servers.Count > 1 && method == HttpMethod.Get ? RetryPolicy.ResponseTimeout : TimeSpan.FromMinutes(1);
+        ApiResponse response = await Servers.SendAsync(method, path, body, RetryPolicy.Once(timeout), cancellation);
+        return response.Status > 0 ? response : throw UsageException.Verbatim(errorPrefix + response.ErrorMessage);
     }
 
-    private UsageException OtherAnswer(string failure, string reason) =>
-        UsageException.Whole($"{failure}{Address} did not respond like a RaftSim server: {reason}");
+    private UsageException BadResponse(string errorPrefix, string reason) =>
+        UsageException.Verbatim($"{errorPrefix}{Address} did not respond like a RaftSim server: {reason}");
 }

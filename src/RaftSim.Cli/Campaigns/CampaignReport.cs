@@ -15,7 +15,7 @@ internal static class CampaignReport
     {
         CampaignRecord record = new()
         {
-            Program = ThisProgram.Version,
+            Program = ProgramInfo.Version,
             Servers = request.Servers,
             Zones = request.Zones,
             Duration = request.Duration,
@@ -33,30 +33,31 @@ internal static class CampaignReport
         output.WriteLine(campaign.Times);
         output.WriteLine($"faults: {campaign.Faults.Describe(faults.Kinds)}");
         output.WriteLine($"reached {campaign.Reached}");
-        JudgedTable.Print(campaign, output);
-        CampaignEnd.TellLost(campaign, output);
+        CoverageTable.Print(campaign, output);
+        CampaignChecks.PrintUnrecoverable(campaign, output);
         output.WriteLine($"trace {campaign.TraceSum:x32}");
     }
 
     /// <summary>Prints the verdict on all worlds together, and returns the exit code.</summary>
-    public static int Judge(SimulationRequest request, CampaignRecord record, Terminal terminal)
+    public static int PrintVerdict(SimulationRequest request, CampaignRecord record, Terminal terminal)
     {
         SimCampaign campaign = record.Campaign;
         PrintFailures(campaign, terminal);
 
         // Seeds, states and faults that one shard lacks may be covered by another, so only the merged report checks them.
-        int rest = request.ShardOf is null
-            ? Math.Max(CampaignEnd.RequireSeeds(record, Tell), CampaignEnd.Conclude(request, campaign, Tell))
+        int checksExitCode = request.ShardOf is null
+            ? Math.Max(
+                CampaignChecks.RequireSeeds(record, PrintError), CampaignChecks.CheckCoverage(request, campaign, PrintError))
             : 0;
-        if (campaign.Failures.Count == 0 && rest == 0)
+        if (campaign.Failures.Count == 0 && checksExitCode == 0)
         {
             VerdictText.Print(terminal, string.Create(
                 CultureInfo.InvariantCulture, $"passed: no violations in {campaign.Worlds} worlds"));
         }
 
-        return campaign.Failures.Count > 0 ? 1 : rest;
+        return campaign.Failures.Count > 0 ? 1 : checksExitCode;
 
-        void Tell(string line) => VerdictText.PrintError(terminal, line);
+        void PrintError(string line) => VerdictText.PrintError(terminal, line);
     }
 
     /// <summary>Lists every seed that failed, with the command that replays it.</summary>
@@ -78,14 +79,14 @@ internal static class CampaignReport
     }
 
     /// <summary>Replaces the contents of the file with the record.</summary>
-    public static void Save(CampaignRecord record, string file, string folder)
+    public static void Save(CampaignRecord record, string file, string directory)
     {
-        OptionFile.Use("--results", file, folder, path =>
+        OptionFile.Use("--results", file, directory, path =>
         {
             // If the process is killed while it writes, the old file stays intact.
-            string next = path + ".new";
-            File.WriteAllText(next, record.ToJson());
-            File.Move(next, path, overwrite: true);
+            string temporary = path + ".new";
+            File.WriteAllText(temporary, record.ToJson());
+            File.Move(temporary, path, overwrite: true);
             return path;
         });
     }

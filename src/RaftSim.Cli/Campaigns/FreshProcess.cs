@@ -11,22 +11,22 @@ namespace RaftSim.Cli.Campaigns;
 /// </summary>
 internal static class FreshProcess
 {
-    private static readonly TimeSpan _lookEvery = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Returns a line that says whether the same failure occurred again.</summary>
     /// <param name="request">The request of the simulation.</param>
     /// <param name="failure">The result of the failed run.</param>
-    /// <param name="silence">
+    /// <param name="idleTimeout">
     /// A process that prints nothing for this long is considered hung, because a live run reports its progress regularly.
     /// </param>
     /// <param name="time">The source of time.</param>
-    public static string Confirm(SimulationRequest request, SimulationResult failure, TimeSpan silence, TimeProvider time)
+    public static string Confirm(SimulationRequest request, SimulationResult failure, TimeSpan idleTimeout, TimeProvider time)
     {
         try
         {
-            if (Run(request.Describe(failure.Seed).Split(' '), silence, time) is not (int exit, string last))
+            if (Run(request.CommandFor(failure.Seed).Split(' '), idleTimeout, time) is not (int exit, string last))
             {
-                return $"NOT REPRODUCED in a fresh process, which printed nothing for {silence.TotalSeconds:0}s: this is "
+                return $"NOT REPRODUCED in a fresh process, which printed nothing for {idleTimeout.TotalSeconds:0}s: this is "
                     + "also a bug in the simulator";
             }
 
@@ -42,9 +42,9 @@ internal static class FreshProcess
     }
 
     // Returns null if the process hangs.
-    private static (int Exit, string Last)? Run(string[] args, TimeSpan silence, TimeProvider time)
+    private static (int Exit, string Last)? Run(string[] args, TimeSpan idleTimeout, TimeProvider time)
     {
-        string[] command = [.. ThisProgram.Command, .. args];
+        string[] command = [.. ProgramInfo.Command, .. args];
         ProcessStartInfo start = new(command[0], command[1..])
         {
             RedirectStandardOutput = true,
@@ -54,24 +54,24 @@ internal static class FreshProcess
 
         using Process process = Process.Start(start) ?? throw new InvalidOperationException("no process");
         string last = "";
-        long heardAt = time.GetTimestamp();
-        long seenAt = heardAt;
-        long computed = 0;
-        process.OutputDataReceived += (_, told) => last = Hear(told.Data) ?? last;
-        process.ErrorDataReceived += (_, told) => Hear(told.Data);
+        long lastOutputAt = time.GetTimestamp();
+        long seenAt = lastOutputAt;
+        long cpuAtOutput = 0;
+        process.OutputDataReceived += (_, received) => last = OnOutput(received.Data) ?? last;
+        process.ErrorDataReceived += (_, received) => OnOutput(received.Data);
         process.BeginOutputReadLine();
         process.BeginErrorReadLine();
-        while (!process.WaitForExit(_lookEvery))
+        while (!process.WaitForExit(_pollInterval))
         {
-            long at = Interlocked.Read(ref heardAt);
-            long now = Computed(process);
+            long at = Interlocked.Read(ref lastOutputAt);
+            long cpuNow = CpuTicks(process);
             if (at != seenAt)
             {
                 seenAt = at;
-                computed = now;
+                cpuAtOutput = cpuNow;
             }
 
-            if (Patience.IsOver(silence, time.GetElapsedTime(at), new(now - computed)))
+            if (HangDetector.IsHung(idleTimeout, time.GetElapsedTime(at), new(cpuNow - cpuAtOutput)))
             {
                 process.Kill(entireProcessTree: true);
                 return null;
@@ -82,15 +82,15 @@ internal static class FreshProcess
         process.WaitForExit();
         return (process.ExitCode, last);
 
-        string? Hear(string? line)
+        string? OnOutput(string? line)
         {
-            Interlocked.Exchange(ref heardAt, time.GetTimestamp());
+            Interlocked.Exchange(ref lastOutputAt, time.GetTimestamp());
             return line;
         }
     }
 
     /// <summary>Returns a process's CPU time in ticks; 0 if it has exited.</summary>
-    internal static long Computed(Process process)
+    internal static long CpuTicks(Process process)
     {
         try
         {

@@ -12,13 +12,13 @@ internal sealed class SeedWorker(TimeProvider time)
     /// The time without progress after which a world is considered hung. No step of a server takes this long. A world that is
     /// stuck at one moment of virtual time detects that itself.
     /// </summary>
-    public static readonly TimeSpan HangsAfter = TimeSpan.FromMinutes(1);
+    public static readonly TimeSpan HangTimeout = TimeSpan.FromMinutes(1);
 
     private volatile SimWorld? _world;
     private SimWorld? _seen;
     private long _seenEvents;
     private long _seenAt;
-    private TimeSpan _computed;
+    private TimeSpan _seenCpuTime;
 
     /// <summary>The seed of the world in progress.</summary>
     public ulong Seed => _world?.Seed ?? 0;
@@ -29,7 +29,7 @@ internal sealed class SeedWorker(TimeProvider time)
     /// <summary>Runs the world of a seed.</summary>
     public SimulationResult Run(SimulationRequest request, ulong seed)
     {
-        SimWorld world = request.World(seed);
+        SimWorld world = request.CreateWorld(seed);
         return Run(world, () => request.Run(world, Watch));
     }
 
@@ -46,24 +46,24 @@ internal sealed class SeedWorker(TimeProvider time)
     public void Watch(SimWorld world) => _world = world;
 
     /// <summary>
-    /// Whether the world in progress has not advanced for <see cref="HangsAfter"/>. Only the monitoring thread calls this.
+    /// Whether the world in progress has not advanced for <see cref="HangTimeout"/>. Only the monitoring thread calls this.
     /// </summary>
-    public bool Hangs()
+    public bool IsHung()
     {
         SimWorld? world = _world;
         long events = world?.Events ?? 0;
         if (world != _seen || events != _seenEvents || world is null)
         {
             (_seen, _seenEvents, _seenAt) = (world, events, time.GetTimestamp());
-            _computed = Environment.CpuUsage.TotalTime;
+            _seenCpuTime = Environment.CpuUsage.TotalTime;
             return false;
         }
 
-        return Patience.IsOver(HangsAfter, time.GetElapsedTime(_seenAt), Environment.CpuUsage.TotalTime - _computed);
+        return HangDetector.IsHung(HangTimeout, time.GetElapsedTime(_seenAt), Environment.CpuUsage.TotalTime - _seenCpuTime);
     }
 
     /// <summary>Reports that the world in progress hangs.</summary>
-    public void TellHang(string replay, Terminal terminal) => VerdictText.Print(terminal, string.Create(
+    public void ReportHang(string replay, Terminal terminal) => VerdictText.Print(terminal, string.Create(
         CultureInfo.InvariantCulture,
-        $"FAILED after {Now.Rounded()}: hangs: a step has not finished within {HangsAfter.TotalSeconds:0}s\nreplay: {replay}"));
+        $"FAILED after {Now.Rounded()}: hangs: a step has not finished within {HangTimeout.TotalSeconds:0}s\nreplay: {replay}"));
 }

@@ -15,11 +15,11 @@ namespace RaftSim.Cli.Hosting;
 /// </summary>
 internal static class MetricsExport
 {
-    private const string General = "OTEL_EXPORTER_OTLP_";
-    private const string ForMetrics = General + "METRICS_";
+    private const string GeneralPrefix = "OTEL_EXPORTER_OTLP_";
+    private const string MetricsPrefix = GeneralPrefix + "METRICS_";
     private const string Endpoint = "ENDPOINT";
     private const string Exporter = "OTEL_METRICS_EXPORTER";
-    private const string Rule = "must be a URL such as http://collector:4317";
+    private const string UrlRule = "must be a URL such as http://collector:4317";
 
     /// <summary>
     /// Starts the export if <c>--otlp</c> or the OpenTelemetry environment variables enable it. Disposing the result stops it.
@@ -31,27 +31,27 @@ internal static class MetricsExport
         Dictionary<string, string?> variables = terminal.Environment
             .Where(static one => one.Key.StartsWith("OTEL_", StringComparison.Ordinal) && one.Value.Length > 0)
             .ToDictionary(static one => one.Key, static string? (one) => one.Value, StringComparer.Ordinal);
-        if (values.TextOrNull(KnownSettings.Otlp) is { } given)
+        if (values.TextOrNull(KnownSettings.Otlp) is { } endpoint)
         {
-            variables[General + Endpoint] = IsUrl(given) ? given : throw values.Wrong(KnownSettings.Otlp, Rule);
-            variables.Remove(ForMetrics + Endpoint);
+            variables[GeneralPrefix + Endpoint] = IsUrl(endpoint) ? endpoint : throw values.Invalid(KnownSettings.Otlp, UrlRule);
+            variables.Remove(MetricsPrefix + Endpoint);
         }
-        else if (!IsAskedFor(variables, terminal))
+        else if (!IsEnabled(variables, terminal))
         {
             return null;
         }
 
-        string name = variables.ContainsKey(ForMetrics + Endpoint) ? ForMetrics + Endpoint : General + Endpoint;
+        string name = variables.ContainsKey(MetricsPrefix + Endpoint) ? MetricsPrefix + Endpoint : GeneralPrefix + Endpoint;
         return variables.GetValueOrDefault(name) is { } url && !IsUrl(url)
-            ? throw new UsageException($"{name} {GoText.Quote(url)}: {Rule}")
+            ? throw new UsageException($"{name} {GoText.Quote(url)}: {UrlRule}")
             : Export(variables, terminal);
     }
 
-    private static bool IsAskedFor(Dictionary<string, string?> variables, Terminal terminal)
+    private static bool IsEnabled(Dictionary<string, string?> variables, Terminal terminal)
     {
         if (variables.GetValueOrDefault(Exporter) is not { } list)
         {
-            return variables.ContainsKey(General + Endpoint) || variables.ContainsKey(ForMetrics + Endpoint);
+            return variables.ContainsKey(GeneralPrefix + Endpoint) || variables.ContainsKey(MetricsPrefix + Endpoint);
         }
 
         string[] exporters = list.ToLowerInvariant().Split(',', StringSplitOptions.TrimEntries);
@@ -66,19 +66,20 @@ internal static class MetricsExport
     private static MeterProvider Export(Dictionary<string, string?> variables, Terminal terminal)
     {
         // The SDK reads only the general variables, so copy the metrics-specific ones over them.
-        foreach (string name in variables.Keys.Where(static key => key.StartsWith(ForMetrics, StringComparison.Ordinal)).ToList())
+        foreach (string name in variables.Keys.Where(static key => key.StartsWith(MetricsPrefix, StringComparison.Ordinal))
+            .ToList())
         {
-            variables[General + name[ForMetrics.Length..]] = variables[name];
+            variables[GeneralPrefix + name[MetricsPrefix.Length..]] = variables[name];
         }
 
-        string protocol = variables.GetValueOrDefault(General + "PROTOCOL")?.ToLowerInvariant() ?? "grpc";
+        string protocol = variables.GetValueOrDefault(GeneralPrefix + "PROTOCOL")?.ToLowerInvariant() ?? "grpc";
         if (protocol is not ("grpc" or "http/protobuf"))
         {
             terminal.Error.WriteLine(
                 $"warning: the OTLP protocol {GoText.Quote(protocol)} is ignored: must be grpc or http/protobuf");
         }
 
-        variables[General + "PROTOCOL"] = variables[ForMetrics + "PROTOCOL"] = protocol;
+        variables[GeneralPrefix + "PROTOCOL"] = variables[MetricsPrefix + "PROTOCOL"] = protocol;
         IConfiguration environment = new ConfigurationBuilder().AddInMemoryCollection(variables).Build();
         return Sdk.CreateMeterProviderBuilder()
             .ConfigureServices(services => services.AddSingleton(environment))
@@ -88,7 +89,7 @@ internal static class MetricsExport
             .AddOtlpExporter(options =>
             {
                 // An endpoint set here is used verbatim: /v1/metrics is not appended.
-                if (variables.GetValueOrDefault(ForMetrics + Endpoint) is { } url)
+                if (variables.GetValueOrDefault(MetricsPrefix + Endpoint) is { } url)
                 {
                     options.Endpoint = new Uri(url);
                 }

@@ -17,14 +17,14 @@ namespace RaftSim.Cli.Hosting;
 
 /// <summary>
 /// The HTTP servers of a command, one per Raft server. They start first, so that a port conflict fails before any data directory
-/// is modified. Requests are held until <see cref="Admit"/>.
+/// is modified. Requests are held until <see cref="AcceptRequests"/>.
 /// </summary>
 /// <param name="certificates">The certificates for HTTPS; <see langword="null"/> without TLS.</param>
 /// <param name="access">The settings of access control.</param>
 internal sealed class WebServers(TlsCertificates? certificates, AccessFile access) : IAsyncDisposable
 {
-    private readonly Lock _starting = new();
-    private readonly TaskCompletionSource _admitted = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Lock _gate = new();
+    private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private IReadOnlyList<WebApplication> _running = [];
 
     /// <summary>The scheme of all addresses.</summary>
@@ -42,7 +42,7 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
         WebApplication web = OperatorWebHost.Create(
             server, listen, builder =>
             {
-                LogLines.Configure(builder.Logging, LogLines.LevelOf(values), terminal);
+                LineLoggerProvider.Configure(builder.Logging, LineLoggerProvider.LevelOf(values), terminal);
                 builder.Services.AddSingleton(Options.Create(options));
                 if (lab is not null)
                 {
@@ -52,15 +52,15 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
         web.MapVariables(server);
         if (server is ServerHost host)
         {
-            web.MapGet("/ready", context => AnswerReadyAsync(host, context));
+            web.MapGet("/ready", context => HandleReadinessAsync(host, context));
         }
 
         if (lab is not null)
         {
-            web.MapGroup(PageVariables.LabPrefix).MapVariables(new AnyServer(server, lab));
+            web.MapGroup(UiVariables.LabPrefix).MapVariables(new FailoverOperator(server, lab));
         }
 
-        web.Use(next => context => _admitted.Task.IsCompleted ? next(context) : HoldAsync(next, context));
+        web.Use(next => context => _ready.Task.IsCompleted ? next(context) : DeferAsync(next, context));
         try
         {
             await web.StartAsync();
@@ -74,14 +74,14 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
             throw new UsageException($"HTTP address {listen} of {server.Name}: {reason}", e);
         }
 
-        lock (_starting)
+        lock (_gate)
         {
             Volatile.Write(ref _running, [.. _running, web]);
         }
     }
 
     /// <summary>Releases held requests, now that the Raft servers accept them.</summary>
-    public void Admit() => _admitted.TrySetResult();
+    public void AcceptRequests() => _ready.TrySetResult();
 
     /// <summary>Stops listening immediately. The task completes when the in-flight requests have finished.</summary>
     public Task StopAsync() => Task.WhenAll(_running.Select(web => web.StopAsync()));
@@ -89,7 +89,7 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
     /// <summary>Stops all web servers.</summary>
     public async ValueTask DisposeAsync()
     {
-        Admit();
+        AcceptRequests();
         await StopAsync();
         foreach (WebApplication web in _running)
         {
@@ -99,9 +99,9 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
 
     // Unlike Nomad's /v1/agent/health, this succeeds only once the server has caught up and has its vote, so that a rolling
     // update keeps quorum.
-    private static async Task AnswerReadyAsync(ServerHost server, HttpContext context)
+    private static async Task HandleReadinessAsync(ServerHost server, HttpContext context)
     {
-        RaftHealthCheck check = new(server, RaftHealthCheckExtensions.UsualTimeout);
+        RaftHealthCheck check = new(server, RaftHealthCheckExtensions.DefaultTimeout);
         HealthCheckResult result =
             await check.CheckHealthAsync(new() { Registration = new("raft", check, null, null) }, context.RequestAborted);
         int status = result.Status is HealthStatus.Unhealthy ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status200OK;
@@ -110,9 +110,9 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
         await Results.Text($"{result.Status}", statusCode: status).ExecuteAsync(context);
     }
 
-    private async Task HoldAsync(RequestDelegate next, HttpContext context)
+    private async Task DeferAsync(RequestDelegate next, HttpContext context)
     {
-        await _admitted.Task;
+        await _ready.Task;
         await next(context);
     }
 
@@ -120,7 +120,7 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
     {
         OperatorApiOptions options = new() { ServesPrometheus = values.Flag(KnownSettings.HttpPrometheus) };
         ServerSettings.Set(values, options.Limits);
-        values.Require(options.Limits.Problems());
+        values.ThrowIfInvalid(options.Limits.Problems());
         access.Apply(options.Access);
         string origins = values.TextOrNull(KnownSettings.HttpAllowedOrigins) ?? "";
         foreach (string origin in origins.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
@@ -130,7 +130,7 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
 
         return options.Problems() is []
             ? options
-            : throw values.Wrong(
+            : throw values.Invalid(
                 KnownSettings.HttpAllowedOrigins, "each must be * or SCHEME://HOST[:PORT] such as https://ops.example");
     }
 

@@ -8,7 +8,7 @@ namespace RaftSim.Cli.Output;
 /// <summary>Prints help: the common options first, then the others, with settings under their group titles.</summary>
 internal sealed class GroupedHelp(Terminal terminal) : SynchronousCommandLineAction
 {
-    private const string Sources =
+    private const string SettingSourcesHelp =
         "Every setting is an option, an environment variable (--election-timeout is RAFTSIM_ELECTION_TIMEOUT) and a key of "
         + "the section RaftSim in appsettings.json in the current directory (ElectionTimeout). An option overrides the variable, "
         + "which overrides the file. Durations use Go's format: 200ms, 10s, 1m30s.";
@@ -49,7 +49,7 @@ internal sealed class GroupedHelp(Terminal terminal) : SynchronousCommandLineAct
         WriteWrapped(output, command.Description ?? "", 0);
         output.WriteLine();
         output.WriteLine(
-            $"Usage: {Mistakes.PathOf(command)}{PlaceOfCommand(command)}"
+            $"Usage: {ParseErrors.PathOf(command)}{SubcommandPlaceholder(command)}"
             + $"{string.Concat(command.Arguments.Select(UsageOf))} [options]");
         WriteSection(
             output, "Arguments", command.Arguments.Where(static argument => !string.IsNullOrEmpty(argument.Description))
@@ -62,8 +62,8 @@ internal sealed class GroupedHelp(Terminal terminal) : SynchronousCommandLineAct
 
     private void WriteOptions(TextWriter output, HelpOptions options, IReadOnlyList<Setting> settings)
     {
-        WriteSection(output, options.Rare.Count > 0 ? "Common options" : "Options", options.Usual.Select(RowOf));
-        foreach (IGrouping<string, Option> group in options.Rare.GroupBy(
+        WriteSection(output, options.Advanced.Count > 0 ? "Common options" : "Options", options.Common.Select(RowOf));
+        foreach (IGrouping<string, Option> group in options.Advanced.GroupBy(
             option => SettingOf(option)?.Group ?? "More options", StringComparer.Ordinal))
         {
             WriteSection(output, group.Key, group.Select(RowOf));
@@ -80,7 +80,7 @@ internal sealed class GroupedHelp(Terminal terminal) : SynchronousCommandLineAct
         if (settings.Count > 0)
         {
             output.WriteLine();
-            WriteWrapped(output, Sources, 0);
+            WriteWrapped(output, SettingSourcesHelp, 0);
         }
 
         Setting? SettingOf(Option option) =>
@@ -103,7 +103,7 @@ internal sealed class GroupedHelp(Terminal terminal) : SynchronousCommandLineAct
     private static (string, string) Row(Option option) => (
         option.Name + (option.Arity.MinimumNumberOfValues > 0 ? $" {option.HelpName ?? "VALUE"}" : ""), option.Description ?? "");
 
-    private static string PlaceOfCommand(Command command) => command switch
+    private static string SubcommandPlaceholder(Command command) => command switch
     {
         { Subcommands.Count: 0 } => "",
         { Action: GroupedHelp } => " COMMAND",

@@ -1,7 +1,7 @@
 namespace RaftSim.Cli.Output;
 
 /// <summary>Writes to a terminal and discards output after a hang-up, so that the program can exit cleanly.</summary>
-internal sealed class HangUpWriter(TextWriter terminal) : TextSink(terminal)
+internal sealed class HangUpWriter(TextWriter terminal) : DelegatingWriter(terminal)
 {
     /// <inheritdoc/>
     public override void Write(string? value)

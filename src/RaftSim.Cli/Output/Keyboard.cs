@@ -40,5 +40,5 @@ internal static class Keyboard
     }
 
     // After a hang-up, ReadKey returns immediately on every call, reporting end of input as a key.
-    private static bool IsConnected() => OperatingSystem.IsWindows() || TerminalWatch.IsInputTerminal();
+    private static bool IsConnected() => OperatingSystem.IsWindows() || HangUpDetector.IsInputTerminal();
 }

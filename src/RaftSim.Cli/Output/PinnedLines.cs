@@ -12,9 +12,9 @@ internal sealed class PinnedLines : IRenderHook, IDisposable
 {
     private readonly IAnsiConsole _console;
     private readonly RenderHookScope _scope;
-    private readonly Lock _drawing = new();
-    private IReadOnlyList<IReadOnlyList<Segment>> _wanted = [];
-    private int[] _drawn = [];
+    private readonly Lock _gate = new();
+    private IReadOnlyList<IReadOnlyList<Segment>> _lines = [];
+    private int[] _drawnWidths = [];
 
     /// <summary>Starts without any lines.</summary>
     public PinnedLines(IAnsiConsole console)
@@ -26,14 +26,14 @@ internal sealed class PinnedLines : IRenderHook, IDisposable
     /// <summary>Replaces the lines. Each is truncated to the terminal width.</summary>
     public void Show(IReadOnlyList<IReadOnlyList<Segment>> lines)
     {
-        lock (_drawing)
+        lock (_gate)
         {
-            if (lines.Count == _wanted.Count && lines.Zip(_wanted).All(static pair => AreSame(pair.First, pair.Second)))
+            if (lines.Count == _lines.Count && lines.Zip(_lines).All(static pair => AreSame(pair.First, pair.Second)))
             {
                 return;
             }
 
-            _wanted = lines;
+            _lines = lines;
         }
 
         // An empty write triggers the render hook, which draws the lines.
@@ -43,13 +43,13 @@ internal sealed class PinnedLines : IRenderHook, IDisposable
     /// <inheritdoc/>
     public IEnumerable<IRenderable> Process(RenderOptions options, IEnumerable<IRenderable> renderables)
     {
-        lock (_drawing)
+        lock (_gate)
         {
             int width = Math.Max(1, options.ConsoleSize.Width);
-            List<List<Segment>> cut = [.. _wanted.Select(line => Segment.Truncate(line, width))];
+            List<List<Segment>> truncated = [.. _lines.Select(line => Segment.Truncate(line, width))];
             ControlCode erase = new(Erase(width));
-            _drawn = [.. cut.Select(Segment.CellCount)];
-            return [erase, .. renderables, new Lines(cut)];
+            _drawnWidths = [.. truncated.Select(Segment.CellCount)];
+            return [erase, .. renderables, new Lines(truncated)];
         }
     }
 
@@ -68,7 +68,7 @@ internal sealed class PinnedLines : IRenderHook, IDisposable
     // The cursor is at the end of the last line. If the terminal has become narrower, each line may take several rows.
     private string Erase(int width)
     {
-        int rows = _drawn.Sum(cells => Math.Max(1, (cells + width - 1) / width));
+        int rows = _drawnWidths.Sum(cells => Math.Max(1, (cells + width - 1) / width));
         return rows switch
         {
             0 => "",

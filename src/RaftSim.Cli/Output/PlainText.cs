@@ -12,38 +12,38 @@ namespace RaftSim.Cli.Output;
 internal static class PlainText
 {
     /// <summary>Wraps the outputs of a terminal so that they escape control characters.</summary>
-    public static Terminal Guard(Terminal terminal)
+    public static Terminal Sanitize(Terminal terminal)
     {
-        terminal.Display?.Pipeline.Attach(new Hook());
-        terminal.Screen?.Pipeline.Attach(new Hook());
-        return terminal with { Out = new Writer(terminal.Out), Error = new Writer(terminal.Error) };
+        terminal.Display?.Pipeline.Attach(new SanitizingHook());
+        terminal.ErrorDisplay?.Pipeline.Attach(new SanitizingHook());
+        return terminal with { Out = new SanitizingWriter(terminal.Out), Error = new SanitizingWriter(terminal.Error) };
     }
 
     /// <summary>Returns the writer underneath a sanitizing one, for redirected data that must be written verbatim.</summary>
-    public static TextWriter Unguard(TextWriter guarded) => ((Writer)guarded).Inner;
+    public static TextWriter Unwrap(TextWriter sanitized) => ((SanitizingWriter)sanitized).Inner;
 
     /// <summary>Returns a console that writes ANSI colours to a sanitized output, even if that is not a terminal.</summary>
-    public static IAnsiConsole Colour(TextWriter guarded)
+    public static IAnsiConsole Colour(TextWriter sanitized)
     {
         IAnsiConsole display = AnsiConsole.Create(new AnsiConsoleSettings
         {
             Ansi = AnsiSupport.Yes,
             ColorSystem = ColorSystemSupport.Standard,
             Enrichment = new ProfileEnrichment { UseDefaultEnrichers = false },
-            Out = new AnsiConsoleOutput(((Writer)guarded).Inner),
+            Out = new AnsiConsoleOutput(((SanitizingWriter)sanitized).Inner),
         });
 
         // Redirected output has no width to wrap at.
         display.Profile.Width = short.MaxValue;
-        display.Pipeline.Attach(new Hook());
+        display.Pipeline.Attach(new SanitizingHook());
         return display;
     }
 
     /// <summary>Escapes a string for a single line, such as a table cell. Line breaks and tabs are escaped, too.</summary>
     public static string Cell(string text) => Escape(text, keepsLines: false);
 
-    private static bool IsActive(char letter) =>
-        char.IsControl(letter) || letter is (>= '\u2028' and <= '\u202e') or (>= '\u2066' and <= '\u2069');
+    private static bool NeedsEscaping(char character) =>
+        char.IsControl(character) || character is (>= '\u2028' and <= '\u202e') or (>= '\u2066' and <= '\u2069');
 
     private static string Escape(string text, bool keepsLines)
     {
@@ -55,14 +55,14 @@ internal static class PlainText
         StringBuilder plain = new(text.Length);
         for (int i = 0; i < text.Length; i++)
         {
-            bool isKept = !IsActive(text[i]) || (keepsLines && text.AsSpan(i) is ['\n' or '\t', ..] or ['\r', '\n', ..]);
+            bool isKept = !NeedsEscaping(text[i]) || (keepsLines && text.AsSpan(i) is ['\n' or '\t', ..] or ['\r', '\n', ..]);
             _ = isKept ? plain.Append(text[i]) : plain.Append(CultureInfo.InvariantCulture, $"\\u{(int)text[i]:x4}");
         }
 
         return plain.ToString();
     }
 
-    private sealed class Writer(TextWriter inner) : TextSink(inner)
+    private sealed class SanitizingWriter(TextWriter inner) : DelegatingWriter(inner)
     {
         public override void Write(string? value) => Inner.Write(Escape(value ?? "", keepsLines: true));
 
@@ -74,18 +74,18 @@ internal static class PlainText
     }
 
     // Spectre marks its own control sequences as control codes, so they pass through unescaped.
-    private sealed class Hook : IRenderHook
+    private sealed class SanitizingHook : IRenderHook
     {
         public IEnumerable<IRenderable> Process(RenderOptions options, IEnumerable<IRenderable> renderables) =>
-            renderables.Select(static renderable => new Guarded(renderable));
+            renderables.Select(static renderable => new SanitizedRenderable(renderable));
     }
 
-    private sealed class Guarded(IRenderable inner) : IRenderable
+    private sealed class SanitizedRenderable(IRenderable inner) : IRenderable
     {
         public Measurement Measure(RenderOptions options, int maxWidth) => inner.Measure(options, maxWidth);
 
         public IEnumerable<Segment> Render(RenderOptions options, int maxWidth) => inner.Render(options, maxWidth)
-            .Select(static segment => segment.IsControlCode || segment.IsLineBreak || !segment.Text.Any(IsActive)
+            .Select(static segment => segment.IsControlCode || segment.IsLineBreak || !segment.Text.Any(NeedsEscaping)
                 ? segment
                 : new Segment(Escape(segment.Text, keepsLines: true), segment.Style));
     }

@@ -10,8 +10,8 @@ internal static partial class Secrets
     public const string Mask = ApiAddress.Mask;
 
     /// <summary>Masks the credentials of any URLs in a message.</summary>
-    public static string Hide(string message) => Login().Replace(message, Mask);
+    public static string Redact(string message) => UrlCredentials().Replace(message, Mask);
 
     [GeneratedRegex("""(?<=://)[^\s"]+(?=@)""", RegexOptions.None, matchTimeoutMilliseconds: -1)]
-    private static partial Regex Login();
+    private static partial Regex UrlCredentials();
 }

@@ -29,7 +29,7 @@ public sealed record Terminal
         Environment.GetValueOrDefault(name) is { Length: > 0 } value ? value : null;
 
     /// <summary>The current directory; empty if it was deleted.</summary>
-    public required string Folder { get; init; }
+    public required string CurrentDirectory { get; init; }
 
     /// <summary>
     /// The console for coloured tables; <see langword="null"/> if standard output is redirected, which gets plain lines.
@@ -39,7 +39,7 @@ public sealed record Terminal
     /// <summary>
     /// The console for progress; <see langword="null"/> if standard error is redirected, which gets periodic lines instead.
     /// </summary>
-    public IAnsiConsole? Screen { get; init; }
+    public IAnsiConsole? ErrorDisplay { get; init; }
 
     /// <summary>Starts reading key presses; <see langword="null"/> if standard input or output is redirected.</summary>
     public Func<ChannelReader<char>>? Keys { get; init; }
@@ -60,11 +60,11 @@ public sealed record Terminal
     internal Func<Action, CancellationToken>? CatchAndReload { get; init; }
 
     /// <summary>Whether the CLI owns the process, as opposed to being hosted in another program.</summary>
-    internal bool IsOfProcess { get; private init; }
+    internal bool OwnsProcess { get; private init; }
 
     /// <summary>Creates the terminal of this process.</summary>
     /// <param name="interruption">The signals of the process.</param>
-    public static Terminal OfProcess(Interruption interruption)
+    public static Terminal ForProcess(InterruptHandler interruption)
     {
         if (!Console.IsOutputRedirected)
         {
@@ -78,24 +78,24 @@ public sealed record Terminal
 
         return new Terminal
         {
-            Out = Console.IsOutputRedirected ? Plain(Console.OpenStandardOutput()) : Console.Out,
-            Error = Console.IsErrorRedirected ? Plain(Console.OpenStandardError()) : Console.Error,
+            Out = Console.IsOutputRedirected ? Utf8Writer(Console.OpenStandardOutput()) : Console.Out,
+            Error = Console.IsErrorRedirected ? Utf8Writer(Console.OpenStandardError()) : Console.Error,
             In = Console.IsInputRedirected ? new StreamReader(Console.OpenStandardInput()) : Console.In,
             Environment = System.Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
                 .ToDictionary(static one => (string)one.Key, static one => (string?)one.Value ?? "", StringComparer.Ordinal),
-            Folder = CurrentFolder(),
+            CurrentDirectory = ReadCurrentDirectory(),
             CatchInterruption = interruption.Catch,
             CatchAndReload = interruption.CatchAndReload,
-            IsOfProcess = true,
+            OwnsProcess = true,
             Display = Console.IsOutputRedirected ? null : AnsiConsole.Console,
             Keys = Console.IsInputRedirected || Console.IsOutputRedirected ? null : Keyboard.Read,
-            Screen = Console.IsErrorRedirected
+            ErrorDisplay = Console.IsErrorRedirected
                 ? null
                 : AnsiConsole.Create(new AnsiConsoleSettings { Out = new AnsiConsoleOutput(Console.Error) }),
         };
     }
 
-    private static string CurrentFolder()
+    private static string ReadCurrentDirectory()
     {
         try
         {
@@ -109,6 +109,6 @@ public sealed record Terminal
 
     // The console uses the locale's encoding, but redirected output gets UTF-8, which JSON requires. Lines end with LF on all
     // platforms, as in Nomad.
-    private static TextWriter Plain(Stream stream) =>
+    private static TextWriter Utf8Writer(Stream stream) =>
         TextWriter.Synchronized(new StreamWriter(stream) { AutoFlush = true, NewLine = "\n" });
 }

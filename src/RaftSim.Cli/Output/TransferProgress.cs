@@ -15,29 +15,29 @@ internal sealed class TransferProgress(Terminal terminal) : IDisposable
 {
     private const long QuietBytesMax = 8 << 20;
 
-    private readonly Lock _showing = new();
-    private readonly TimeSpan _interval = TimeSpan.FromSeconds(terminal.Screen is null ? 2 : 0.1);
-    private readonly PinnedLines? _line = terminal.Screen is { } screen ? new(screen) : null;
+    private readonly Lock _gate = new();
+    private readonly TimeSpan _interval = TimeSpan.FromSeconds(terminal.ErrorDisplay is null ? 2 : 0.1);
+    private readonly PinnedLines? _line = terminal.ErrorDisplay is { } screen ? new(screen) : null;
     private (string? Name, long BegunAt, long? ShownAt) _stage;
 
     /// <summary>Reports the bytes that a stage has processed, and its total if known.</summary>
-    public void Report(string stage, long done, long? all = null)
+    public void Report(string stage, long done, long? total = null)
     {
-        lock (_showing)
+        lock (_gate)
         {
             TimeProvider time = terminal.Time;
             _stage = string.Equals(stage, _stage.Name, StringComparison.Ordinal) ? _stage : (stage, time.GetTimestamp(), null);
-            if (done <= QuietBytesMax || (done != all && _stage.ShownAt is { } at && time.GetElapsedTime(at) < _interval))
+            if (done <= QuietBytesMax || (done != total && _stage.ShownAt is { } at && time.GetElapsedTime(at) < _interval))
             {
                 return;
             }
 
             _stage.ShownAt = time.GetTimestamp();
             double seconds = Math.Max(time.GetElapsedTime(_stage.BegunAt).TotalSeconds, 0.001);
-            string share = all is > 0 and long whole
-                ? string.Create(CultureInfo.InvariantCulture, $" of {ByteCount.Text(whole)} ({done * 100 / whole}%)")
+            string percentage = total is > 0 and long totalBytes
+                ? string.Create(CultureInfo.InvariantCulture, $" of {ByteCount.Format(totalBytes)} ({done * 100 / totalBytes}%)")
                 : "";
-            string text = $"{stage}: {ByteCount.Text(done)}{share}, {ByteCount.Text((long)(done / seconds))}/s";
+            string text = $"{stage}: {ByteCount.Format(done)}{percentage}, {ByteCount.Format((long)(done / seconds))}/s";
             if (_line is null)
             {
                 terminal.Error.WriteLine(text);
@@ -50,14 +50,14 @@ internal sealed class TransferProgress(Terminal terminal) : IDisposable
     }
 
     /// <summary>Returns a stream that reports how much of a file was read.</summary>
-    public Stream Follow(string stage, Stream file)
+    public Stream Track(string stage, Stream file)
     {
         long done = 0;
-        return new ObservedStream(file, piece =>
+        return new ObservedStream(file, chunk =>
         {
-            if (!piece.IsEmpty)
+            if (!chunk.IsEmpty)
             {
-                Report(stage, done += piece.Length, file.CanSeek ? file.Length : null);
+                Report(stage, done += chunk.Length, file.CanSeek ? file.Length : null);
             }
 
             return ValueTask.CompletedTask;

@@ -14,7 +14,7 @@ internal static class VerdictText
     public static void Print(Terminal terminal, string text) => Print(terminal.Display, terminal.Out, text);
 
     /// <summary>Prints a line to standard error.</summary>
-    public static void PrintError(Terminal terminal, string text) => Print(terminal.Screen, terminal.Error, text);
+    public static void PrintError(Terminal terminal, string text) => Print(terminal.ErrorDisplay, terminal.Error, text);
 
     private static void Print(IAnsiConsole? screen, TextWriter output, string text)
     {

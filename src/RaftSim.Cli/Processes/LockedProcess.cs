@@ -12,24 +12,24 @@ namespace RaftSim.Cli.Processes;
 internal sealed class LockedProcess : IAsyncDisposable
 {
     // A command may restore its terminal before it suspends. If it is still running after 5 s, it has ignored the signal.
-    private const int PausePolls = 250;
+    private const int SuspendPollsMax = 250;
 
-    private static readonly TimeSpan _poll = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(20);
 
     private readonly Terminal _terminal;
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _interrupted = new();
     private readonly Channel<int> _caught = Channel.CreateUnbounded<int>();
     private readonly List<IDisposable> _registrations = [];
-    private GroupWitness? _witness;
-    private Task _passing = Task.CompletedTask;
+    private GroupSignalProbe? _groupProbe;
+    private Task _forwarding = Task.CompletedTask;
     private bool _adoptsOrphans;
     private Process? _child;
     private int _signal;
 
     // Whether a stop signal has arrived since the last SIGCONT, and whether this program has suspended all processes in response.
-    private bool _mayPause;
-    private bool _hasPaused;
+    private bool _suspendRequested;
+    private bool _isSuspended;
 
     /// <summary>Prepares a command. Signals are caught after <see cref="CatchSignalsAsync"/>.</summary>
     public LockedProcess(Terminal terminal) => _terminal = terminal;
@@ -44,9 +44,9 @@ internal sealed class LockedProcess : IAsyncDisposable
     /// Terminates this process with the signal that terminated the command, if this process received it, too. A shell aborts its
     /// script after Ctrl+C only if its child died from the signal.
     /// </summary>
-    public void DieLikeCommand(int exitCode)
+    public void ReraiseSignal(int exitCode)
     {
-        if (_terminal.IsOfProcess && !OperatingSystem.IsWindows() && exitCode == InterruptedCode
+        if (_terminal.OwnsProcess && !OperatingSystem.IsWindows() && exitCode == InterruptedCode
             && _signal is (Signals.Interrupt or Signals.Terminate or Signals.HangUp))
         {
             Signals.Reset(_signal);
@@ -58,25 +58,25 @@ internal sealed class LockedProcess : IAsyncDisposable
     public async Task CatchSignalsAsync()
     {
         // When hosted in another program, the process's signals and other children belong to the host.
-        int[] signals = _terminal.IsOfProcess ? [Signals.HangUp, Signals.Interrupt, Signals.Quit, Signals.Terminate] : [];
-        if (!_terminal.IsOfProcess)
+        int[] signals = _terminal.OwnsProcess ? [Signals.HangUp, Signals.Interrupt, Signals.Quit, Signals.Terminate] : [];
+        if (!_terminal.OwnsProcess)
         {
-            _registrations.Add(_terminal.CatchInterruption().Register(() => Note(Signals.Terminate)));
+            _registrations.Add(_terminal.CatchInterruption().Register(() => OnSignal(Signals.Terminate)));
         }
         else if (!OperatingSystem.IsWindows())
         {
             Signals.LetChildrenGetBrokenPipe();
             Array.ForEach(Signals.Aborting, static signal => Signals.Reset(signal));
-            signals = [.. signals, .. Signals.Foreign, .. Signals.Aborting, .. Signals.Pausing, Signals.WindowChange];
-            _witness = new(signals);
-            await _witness.HasSeenAsync(0);
-            _adoptsOrphans = Posix.AdoptOrphans();
-            _registrations.Add(PosixSignalRegistration.Create((PosixSignal)Signals.Child, _ => Living()));
+            signals = [.. signals, .. Signals.Unused, .. Signals.Aborting, .. Signals.Suspending, Signals.WindowChange];
+            _groupProbe = new(signals);
+            await _groupProbe.HasReceivedAsync(0);
+            _adoptsOrphans = Posix.BecomeSubreaper();
+            _registrations.Add(PosixSignalRegistration.Create((PosixSignal)Signals.Child, _ => LiveProcesses()));
             _registrations.Add(Signals.Catch(Signals.Continue, Resume));
         }
 
-        _registrations.AddRange(signals.Select(signal => Signals.Catch(signal, () => Note(signal))));
-        _passing = PassAllAsync();
+        _registrations.AddRange(signals.Select(signal => Signals.Catch(signal, () => OnSignal(signal))));
+        _forwarding = ForwardSignalsAsync();
     }
 
     /// <summary>
@@ -113,8 +113,8 @@ internal sealed class LockedProcess : IAsyncDisposable
         }
 
         SendToAll(Signals.Terminate);
-        using CancellationTokenSource over = new(grace, _terminal.Time);
-        await WaitForAllAsync(over.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        using CancellationTokenSource timeout = new(grace, _terminal.Time);
+        await WaitForAllAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         SendToAll(Signals.Kill);
         await WaitForAllAsync(CancellationToken.None);
     }
@@ -124,10 +124,10 @@ internal sealed class LockedProcess : IAsyncDisposable
     {
         _registrations.ForEach(static registration => registration.Dispose());
         _caught.Writer.Complete();
-        await _passing;
+        await _forwarding;
         lock (_gate)
         {
-            _witness?.Dispose();
+            _groupProbe?.Dispose();
             _child?.Dispose();
             _child = null;
 
@@ -154,19 +154,19 @@ internal sealed class LockedProcess : IAsyncDisposable
 
     private async Task WaitForAllAsync(CancellationToken cancellation)
     {
-        while (Living().Count > 0)
+        while (LiveProcesses().Count > 0)
         {
-            await Task.Delay(_poll, _terminal.Time, cancellation);
+            await Task.Delay(_pollInterval, _terminal.Time, cancellation);
         }
     }
 
-    private void Note(int signal)
+    private void OnSignal(int signal)
     {
         lock (_gate)
         {
-            if (Signals.Pausing.Contains(signal))
+            if (Signals.Suspending.Contains(signal))
             {
-                _mayPause = true;
+                _suspendRequested = true;
             }
             else if (signal != Signals.WindowChange)
             {
@@ -178,40 +178,40 @@ internal sealed class LockedProcess : IAsyncDisposable
         _caught.Writer.TryWrite(signal);
     }
 
-    private async Task PassAllAsync()
+    private async Task ForwardSignalsAsync()
     {
         await foreach (int signal in _caught.Reader.ReadAllAsync())
         {
-            bool isOfGroup = _witness is not null && await _witness.HasSeenAsync(signal);
+            bool sentToGroup = _groupProbe is not null && await _groupProbe.HasReceivedAsync(signal);
             lock (_gate)
             {
-                List<int> receivers = _child is { HasExited: false } ? [_child.Id] : Living();
-                receivers.RemoveAll(id => isOfGroup && Posix.IsInOwnGroup(id));
+                List<int> receivers = _child is { HasExited: false } ? [_child.Id] : LiveProcesses();
+                receivers.RemoveAll(id => sentToGroup && Posix.IsInOwnGroup(id));
                 receivers.ForEach(id => Signals.Send(id, signal));
             }
 
-            _ = Signals.Pausing.Contains(signal) ? PauseWithCommandAsync() : null;
+            _ = Signals.Suspending.Contains(signal) ? SuspendWithCommandAsync() : null;
         }
     }
 
     // While suspended, this program cannot renew the lock. So it suspends itself only after the command has stopped, and suspends
     // all other descendants, too.
-    private async Task PauseWithCommandAsync()
+    private async Task SuspendWithCommandAsync()
     {
-        for (int poll = 0; poll < PausePolls && Volatile.Read(ref _mayPause); poll++)
+        for (int poll = 0; poll < SuspendPollsMax && Volatile.Read(ref _suspendRequested); poll++)
         {
             lock (_gate)
             {
-                if (_mayPause && (_child is null || Posix.IsStopped(_child.Id)))
+                if (_suspendRequested && (_child is null || Posix.IsStopped(_child.Id)))
                 {
-                    (_mayPause, _hasPaused) = (false, true);
+                    (_suspendRequested, _isSuspended) = (false, true);
                     SendToAll(Signals.Stop);
                     Signals.Send(Environment.ProcessId, Signals.Stop);
                     return;
                 }
             }
 
-            await Task.Delay(_poll, _terminal.Time);
+            await Task.Delay(_pollInterval, _terminal.Time);
         }
     }
 
@@ -219,9 +219,9 @@ internal sealed class LockedProcess : IAsyncDisposable
     {
         lock (_gate)
         {
-            List<int> stopped = Living().FindAll(id => _hasPaused || id == _child!.Id);
-            (_mayPause, _hasPaused) = (false, false);
-            stopped.AddRange(_child is null ? [] : [_witness!.Id]);
+            List<int> stopped = LiveProcesses().FindAll(id => _isSuspended || id == _child!.Id);
+            (_suspendRequested, _isSuspended) = (false, false);
+            stopped.AddRange(_child is null ? [] : [_groupProbe!.Id]);
             stopped.ForEach(static id => Signals.Send(id, Signals.Continue));
         }
     }
@@ -230,8 +230,8 @@ internal sealed class LockedProcess : IAsyncDisposable
     // may start children to clean up.
     private void SendToAll(int signal)
     {
-        HashSet<int> reached = [];
-        while (Living().FindAll(reached.Add) is { Count: > 0 } more)
+        HashSet<int> signalled = [];
+        while (LiveProcesses().FindAll(signalled.Add) is { Count: > 0 } more)
         {
             more.ForEach(id => Signals.Send(id, signal));
             if (signal == Signals.Terminate)
@@ -241,14 +241,14 @@ internal sealed class LockedProcess : IAsyncDisposable
         }
     }
 
-    private List<int> Living()
+    private List<int> LiveProcesses()
     {
         lock (_gate)
         {
             return _child switch
             {
                 null => [],
-                _ when _adoptsOrphans => Posix.Descendants(_child.Id, _witness!.Id).FindAll(id => id != _witness.Id),
+                _ when _adoptsOrphans => Posix.Descendants(_child.Id, _groupProbe!.Id).FindAll(id => id != _groupProbe.Id),
                 _ => _child.HasExited ? [] : [_child.Id],
             };
         }

@@ -11,45 +11,45 @@ internal static partial class Posix
     private const short ErrorOrHangUp = 8 | 16;
 
     /// <summary>Makes this process a child subreaper, which adopts orphaned descendants. Returns whether it succeeded.</summary>
-    public static bool AdoptOrphans() =>
-        OperatingSystem.IsLinux() && File.Exists("/proc/self/stat") && Control(SetChildSubreaper, 1, 0, 0, 0) == 0;
+    public static bool BecomeSubreaper() =>
+        OperatingSystem.IsLinux() && File.Exists("/proc/self/stat") && Prctl(SetChildSubreaper, 1, 0, 0, 0) == 0;
 
     /// <summary>Whether a process is in this process group, and so receives the same signals from a terminal or shell.</summary>
-    public static bool IsInOwnGroup(int process) => GroupOf(process) == GroupOf(0);
+    public static bool IsInOwnGroup(int process) => GetProcessGroup(process) == GetProcessGroup(0);
 
     /// <summary>Whether a signal has stopped a child of this process.</summary>
     public static bool IsStopped(int child)
     {
         // P_PID, with WNOHANG | WSTOPPED | WNOWAIT. The siginfo_t begins with the signal number, which is 0 if nothing matched.
         int[] result = new int[32];
-        return WaitFor(1, child, result, OperatingSystem.IsMacOS() ? 0x29 : 0x100_0003) == 0 && result[0] != 0;
+        return WaitId(1, child, result, OperatingSystem.IsMacOS() ? 0x29 : 0x100_0003) == 0 && result[0] != 0;
     }
 
     /// <summary>Whether the standard output is a pipe without a reader. .NET drops what is written to one.</summary>
     public static bool IsOutputClosed()
     {
-        PollRequest output = new() { File = 1 };
-        return !OperatingSystem.IsWindows() && Poll(ref output, 1, 0) > 0 && (output.Happened & ErrorOrHangUp) != 0;
+        PollFd output = new() { File = 1 };
+        return !OperatingSystem.IsWindows() && Poll(ref output, 1, 0) > 0 && (output.ReturnedEvents & ErrorOrHangUp) != 0;
     }
 
     /// <summary>Returns the live descendants of this process on Linux, and reaps adopted zombies.</summary>
-    /// <param name="awaited">The children that .NET reaps itself.</param>
-    public static List<int> Descendants(params int[] awaited)
+    /// <param name="reapedByRuntime">The children that .NET reaps itself.</param>
+    public static List<int> Descendants(params int[] reapedByRuntime)
     {
         ILookup<int, (int Id, int Parent, bool HasEnded)> children =
-            Directory.GetDirectories("/proc").SelectMany(Describe).ToLookup(static process => process.Parent);
+            Directory.GetDirectories("/proc").SelectMany(ReadStat).ToLookup(static process => process.Parent);
         List<int> found = [Environment.ProcessId];
         for (int i = 0; i < found.Count; i++)
         {
-            foreach ((int id, _, bool hasEnded) in children[found[i]])
+            foreach ((int id, _, bool isZombie) in children[found[i]])
             {
-                if (!hasEnded)
+                if (!isZombie)
                 {
                     found.Add(id);
                 }
-                else if (i == 0 && !awaited.Contains(id))
+                else if (i == 0 && !reapedByRuntime.Contains(id))
                 {
-                    _ = Collect(id, 0, NoHang);
+                    _ = WaitPid(id, 0, NoHang);
                 }
             }
         }
@@ -58,12 +58,12 @@ internal static partial class Posix
     }
 
     // The file is "ID (NAME) STATE PARENT ...", and the name may have spaces and parentheses.
-    private static (int Id, int Parent, bool HasEnded)[] Describe(string folder)
+    private static (int Id, int Parent, bool HasEnded)[] ReadStat(string directory)
     {
         try
         {
-            return int.TryParse(Path.GetFileName(folder), CultureInfo.InvariantCulture, out int id)
-                && File.ReadAllText(folder + "/stat").Split(") ")[^1].Split(' ') is [string state, string parent, ..]
+            return int.TryParse(Path.GetFileName(directory), CultureInfo.InvariantCulture, out int id)
+                && File.ReadAllText(directory + "/stat").Split(") ")[^1].Split(' ') is [string state, string parent, ..]
                 ? [(id, int.Parse(parent, CultureInfo.InvariantCulture), state is "Z")]
                 : [];
         }
@@ -74,25 +74,25 @@ internal static partial class Posix
     }
 
     [LibraryImport("libc", EntryPoint = "getpgid")]
-    private static partial int GroupOf(int process);
+    private static partial int GetProcessGroup(int process);
 
     [LibraryImport("libc", EntryPoint = "waitid")]
-    private static partial int WaitFor(int kind, int process, [Out] int[] result, int options);
+    private static partial int WaitId(int kind, int process, [Out] int[] result, int options);
 
     [LibraryImport("libc", EntryPoint = "prctl")]
-    private static partial int Control(int option, nuint first, nuint second, nuint third, nuint fourth);
+    private static partial int Prctl(int option, nuint first, nuint second, nuint third, nuint fourth);
 
     [LibraryImport("libc", EntryPoint = "waitpid")]
-    private static partial int Collect(int process, nint status, int options);
+    private static partial int WaitPid(int process, nint status, int options);
 
     [LibraryImport("libc", EntryPoint = "poll")]
-    private static partial int Poll(ref PollRequest request, nuint count, int milliseconds);
+    private static partial int Poll(ref PollFd request, nuint count, int milliseconds);
 
     [StructLayout(LayoutKind.Sequential)]
-    private struct PollRequest
+    private struct PollFd
     {
         public int File;
-        public short Wanted;
-        public short Happened;
+        public short Events;
+        public short ReturnedEvents;
     }
 }

@@ -25,7 +25,7 @@ internal static partial class Signals
     public static int Child => OperatingSystem.IsMacOS() ? 20 : 17;
 
     /// <summary>SIGTSTP, SIGTTIN and SIGTTOU, which stop a process by default.</summary>
-    public static int[] Pausing => [OperatingSystem.IsMacOS() ? 18 : 20, 21, 22];
+    public static int[] Suspending => [OperatingSystem.IsMacOS() ? 18 : 20, 21, 22];
 
     /// <summary>SIGTRAP, SIGABRT and SIGSYS. .NET treats them as a crash, even if another process has sent them.</summary>
     public static int[] Aborting => [5, 6, OperatingSystem.IsMacOS() ? 12 : 31];
@@ -34,7 +34,7 @@ internal static partial class Signals
     /// SIGUSR1 and the other signals that this program does not use but that would terminate it. Excludes the one that .NET
     /// reserves: the first real-time signal on Linux, and SIGUSR1 on macOS.
     /// </summary>
-    public static int[] Foreign => (OperatingSystem.IsLinux(), OperatingSystem.IsMacOS()) switch
+    public static int[] Unused => (OperatingSystem.IsLinux(), OperatingSystem.IsMacOS()) switch
     {
         (true, _) => [10, 12, 14, 16, 24, 25, 26, 27, 29, 30, .. Enumerable.Range(1, 64).Skip(FirstRealTime())],
         (_, true) => [14, 24, 25, 26, 27, 31],
@@ -44,7 +44,7 @@ internal static partial class Signals
     /// <summary>
     /// Registers a handler that replaces a signal's default action. Windows supports only SIGHUP, SIGINT, SIGQUIT and SIGTERM.
     /// </summary>
-    public static PosixSignalRegistration Catch(int signal, Action caught) => PosixSignalRegistration.Create(
+    public static PosixSignalRegistration Catch(int signal, Action handler) => PosixSignalRegistration.Create(
         signal switch
         {
             HangUp => PosixSignal.SIGHUP,
@@ -56,7 +56,7 @@ internal static partial class Signals
         context =>
         {
             context.Cancel = true;
-            caught();
+            handler();
         });
 
     /// <summary>Sends a signal, unless the process has ended. On Windows it does nothing.</summary>
@@ -84,9 +84,9 @@ internal static partial class Signals
     /// </summary>
     public static void LetChildrenGetBrokenPipe()
     {
-        if (NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "getpid", out nint idle))
+        if (NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "getpid", out nint noOp))
         {
-            _ = SetHandler(BrokenPipe, idle);
+            _ = SetHandler(BrokenPipe, noOp);
         }
     }
 

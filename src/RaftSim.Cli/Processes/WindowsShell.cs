@@ -9,6 +9,6 @@ internal static class WindowsShell
     /// Returns the start info for a command line. The line is passed verbatim, because cmd does not understand .NET's argument
     /// escaping. With /s, cmd strips only the outer quotes.
     /// </summary>
-    public static ProcessStartInfo StartOf(string line, Terminal terminal) =>
+    public static ProcessStartInfo StartInfoOf(string line, Terminal terminal) =>
         new(terminal.Variable("ComSpec") ?? "cmd.exe", $"/s /c \"{line}\"");
 }

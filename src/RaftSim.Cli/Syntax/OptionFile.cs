@@ -10,8 +10,8 @@ internal static class OptionFile
     /// <summary>
     /// Returns the full path. Throws <see cref="UsageException"/> for a relative path if the current directory was deleted.
     /// </summary>
-    public static string PathOf(string file, string folder) => folder.Length > 0 || Path.IsPathFullyQualified(file)
-        ? Path.GetFullPath(Path.Combine(folder, file))
+    public static string PathOf(string file, string directory) => directory.Length > 0 || Path.IsPathFullyQualified(file)
+        ? Path.GetFullPath(Path.Combine(directory, file))
         : throw new UsageException($"\"{file}\": must be a full path, because the current folder was deleted");
 
     /// <summary>
@@ -19,11 +19,11 @@ internal static class OptionFile
     /// cause.
     /// </summary>
     /// <typeparam name="T">The function's result type.</typeparam>
-    public static T Use<T>(string option, string file, string folder, Func<string, T> use)
+    public static T Use<T>(string option, string file, string directory, Func<string, T> use)
     {
         try
         {
-            return use(PathOf(file, folder));
+            return use(PathOf(file, directory));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException
             or JsonException or CryptographicException)

@@ -12,7 +12,8 @@ internal static class VarArguments
     /// <summary>Returns the options, one token each, then <c>--</c> and the arguments. Other commands are unchanged.</summary>
     public static IReadOnlyList<string> Arrange(Command root, IReadOnlyList<string> args)
     {
-        if (args is not [VarCommand.Name, string name, ..] || Below(Below(root, VarCommand.Name), name) is not { } command)
+        if (args is not [VarCommand.Name, string name, ..]
+            || Subcommand(Subcommand(root, VarCommand.Name), name) is not { } command)
         {
             return args;
         }
@@ -38,7 +39,7 @@ internal static class VarArguments
         return [VarCommand.Name, name, .. options, "--", .. arguments, .. rest];
     }
 
-    private static Command? Below(Command? command, string name) =>
+    private static Command? Subcommand(Command? command, string name) =>
         command?.Subcommands.FirstOrDefault(sub => string.Equals(sub.Name, name, StringComparison.Ordinal));
 
     private static bool TakesValue(Command command, string word) => command.Options.Any(option =>

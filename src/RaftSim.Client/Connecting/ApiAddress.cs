@@ -4,8 +4,8 @@ namespace RaftSim.Client;
 
 /// <summary>The HTTP address of a server, with any embedded credentials split off.</summary>
 /// <param name="Url">Scheme, host and port, possibly with a path, without a slash at the end.</param>
-/// <param name="Login">USER:PASSWORD; <see langword="null"/> if the address has none.</param>
-internal sealed record ApiAddress(string Url, string? Login)
+/// <param name="Credentials">USER:PASSWORD; <see langword="null"/> if the address has none.</param>
+internal sealed record ApiAddress(string Url, string? Credentials)
 {
     /// <summary>The address if neither an option nor a variable names one.</summary>
     public const string Default = "http://127.0.0.1:4646";
@@ -24,7 +24,7 @@ internal sealed record ApiAddress(string Url, string? Login)
     /// <summary>Reads addresses that are separated by commas. If one is invalid, the error names its source.</summary>
     /// <param name="list">URLs, or pairs of host and port.</param>
     /// <param name="isSecure">Whether an address without a scheme uses TLS.</param>
-    public static ApiAddress[] ParseAll(GivenValue list, bool isSecure = false)
+    public static ApiAddress[] ParseAll(SourcedValue list, bool isSecure = false)
     {
         // A password may contain a comma, so a part belongs to the previous address if an @ follows before the next scheme.
         string[] parts = list.Value.TrimEnd(',', ' ').Split(',');
@@ -64,7 +64,7 @@ internal sealed record ApiAddress(string Url, string? Login)
             return new(address, null);
         }
 
-        (string scheme, string? login, string rest) = Split(address);
+        (string scheme, string? credentials, string rest) = Split(address);
         if (!Uri.TryCreate(scheme + rest, UriKind.Absolute, out Uri? uri)
             || uri is not { Scheme: "http" or "https", Query: "", Fragment: "" })
         {
@@ -72,10 +72,10 @@ internal sealed record ApiAddress(string Url, string? Login)
         }
 
         // Otherwise part of the password could be mistaken for the host, or part of the path for a password.
-        return login.AsSpan().ContainsAny("/?#")
+        return credentials.AsSpan().ContainsAny("/?#")
             ? throw new SettingException(
                 $"{source} \"{Masked(address)}\": must use %2F, %3F and %23 for /, ? and # before an @")
-            : new((scheme + rest).TrimEnd('/'), login is null ? null : Uri.UnescapeDataString(login));
+            : new((scheme + rest).TrimEnd('/'), credentials is null ? null : Uri.UnescapeDataString(credentials));
     }
 
     private static (string Scheme, string? Login, string Host) Split(string address)

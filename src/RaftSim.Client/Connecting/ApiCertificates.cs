@@ -11,36 +11,36 @@ internal sealed class ApiCertificates
 {
     private readonly ClusterClientOptions _options;
     private readonly string? _serverName;
-    private readonly bool _skipsCheck;
+    private readonly bool _skipVerify;
     private readonly TlsTrust? _trust;
-    private readonly SslStreamCertificateContext? _own;
+    private readonly SslStreamCertificateContext? _clientCertificate;
 
     /// <summary>Loads the files.</summary>
     public ApiCertificates(ClusterClientOptions options)
     {
-        (_options, _serverName, _skipsCheck) = (options, options.TlsServerName, options.TlsSkipVerify);
+        (_options, _serverName, _skipVerify) = (options, options.TlsServerName, options.TlsSkipVerify);
         if (_serverName is not null && Uri.CheckHostName(_serverName) == UriHostNameType.Unknown)
         {
-            throw options.Given(NomadVariable.ServerName)!.Broken("must be a host name");
+            throw options.Resolve(NomadEnvironment.ServerName)!.Invalid("must be a host name");
         }
 
-        if (options.Given(NomadVariable.CaCert) is { } file)
+        if (options.Resolve(NomadEnvironment.CaCert) is { } file)
         {
             _trust = new(CertificatesIn(file), file.Value);
         }
-        else if (options.Given(NomadVariable.CaPath) is { } folder)
+        else if (options.Resolve(NomadEnvironment.CaPath) is { } directory)
         {
-            _trust = LoadFolder(folder);
+            _trust = LoadCaDirectory(directory);
         }
 
-        GivenValue? key = options.Given(NomadVariable.ClientKey);
-        if (options.Given(NomadVariable.ClientCert) is { } own)
+        SourcedValue? key = options.Resolve(NomadEnvironment.ClientKey);
+        if (options.Resolve(NomadEnvironment.ClientCert) is { } certFile)
         {
-            _own = LoadOwn(own, key ?? own);
+            _clientCertificate = LoadClientCertificate(certFile, key ?? certFile);
         }
         else if (key is not null)
         {
-            throw new SettingException($"{key.Source}: needs {options.NameOf(NomadVariable.ClientCert)}");
+            throw new SettingException($"{key.Source}: needs {options.NameOf(NomadEnvironment.ClientCert)}");
         }
     }
 
@@ -48,18 +48,18 @@ internal sealed class ApiCertificates
     /// Returns the TLS options for a connection. A rejected server certificate causes an <see cref="AuthenticationException"/>
     /// with the reason.
     /// </summary>
-    public SslClientAuthenticationOptions For(string host) => new()
+    public SslClientAuthenticationOptions OptionsFor(string host) => new()
     {
         TargetHost = _serverName ?? host,
-        ClientCertificateContext = _own,
-        CertificateChainPolicy = _trust is null && !_skipsCheck ? null : TlsTrust.NewPolicy(),
+        ClientCertificateContext = _clientCertificate,
+        CertificateChainPolicy = _trust is null && !_skipVerify ? null : TlsTrust.NewPolicy(),
         RemoteCertificateValidationCallback = (connection, certificate, chain, errors) =>
-            !_skipsCheck && WhyNot((SslStream)connection, certificate as X509Certificate2, chain, errors) is { } reason
+            !_skipVerify && ValidationError((SslStream)connection, certificate as X509Certificate2, chain, errors) is { } reason
                 ? throw new AuthenticationException(reason)
                 : true,
     };
 
-    private string? WhyNot(SslStream connection, X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors)
+    private string? ValidationError(SslStream connection, X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors)
     {
         if (certificate is null || chain is null)
         {
@@ -69,39 +69,40 @@ internal sealed class ApiCertificates
         // The peer may also be an HTTPS proxy.
         string name = _serverName ?? connection.TargetHostName;
         string? untrusted = _trust is null
-            ? WhyNotBySystem(chain, errors)
-            : _trust.WhyNot(certificate, chain.ChainPolicy.ExtraStore, TlsChain.ServerAuthentication, _options.Time.GetUtcNow());
-        return untrusted ?? (TlsTrust.WhyOther(certificate, name, allowCommonName: true) is { } other
-            ? $"{other}; {_options.NameOf(NomadVariable.ServerName)} sets the expected name"
+            ? SystemTrustError(chain, errors)
+            : _trust.TrustError(
+                certificate, chain.ChainPolicy.ExtraStore, TlsChain.ServerAuthentication, _options.Time.GetUtcNow());
+        return untrusted ?? (TlsTrust.HostnameError(certificate, name, allowCommonName: true) is { } nameMismatch
+            ? $"{nameMismatch}; {_options.NameOf(NomadEnvironment.ServerName)} sets the expected name"
             : null);
     }
 
-    private string? WhyNotBySystem(X509Chain chain, SslPolicyErrors errors) =>
+    private string? SystemTrustError(X509Chain chain, SslPolicyErrors errors) =>
         errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors)
             ? "this system does not trust its certificate "
                 + $"({string.Join(", ", chain.ChainStatus.Select(static one => one.StatusInformation.Trim()))}); "
-                + $"{_options.NameOf(NomadVariable.CaCert)} specifies its CA"
+                + $"{_options.NameOf(NomadEnvironment.CaCert)} specifies its CA"
             : null;
 
-    private TlsTrust LoadFolder(GivenValue folder)
+    private TlsTrust LoadCaDirectory(SourcedValue directory)
     {
-        string[] files = Use(folder, static path => Directory.GetFiles(path, "*", SearchOption.AllDirectories));
+        string[] files = Use(directory, static path => Directory.GetFiles(path, "*", SearchOption.AllDirectories));
         return files.Length == 0
-            ? throw new SettingException($"{folder.Source} {folder.Value}: must contain a file with a certificate")
-            : new([.. files.SelectMany(file => CertificatesIn(folder with { Value = file }))], folder.Value);
+            ? throw new SettingException($"{directory.Source} {directory.Value}: must contain a file with a certificate")
+            : new([.. files.SelectMany(file => CertificatesIn(directory with { Value = file }))], directory.Value);
     }
 
-    private SslStreamCertificateContext LoadOwn(GivenValue file, GivenValue key)
+    private SslStreamCertificateContext LoadClientCertificate(SourcedValue file, SourcedValue key)
     {
         X509Certificate2Collection all = CertificatesIn(file);
         return SslStreamCertificateContext.Create(
             Use(key, path => new TlsPemFile(path).KeyFor(all, file.Value)), [.. all.Skip(1)], offline: true);
     }
 
-    private X509Certificate2Collection CertificatesIn(GivenValue file) =>
+    private X509Certificate2Collection CertificatesIn(SourcedValue file) =>
         Use(file, static path => new TlsPemFile(path).Certificates());
 
-    private T Use<T>(GivenValue file, Func<string, T> use)
+    private T Use<T>(SourcedValue file, Func<string, T> use)
     {
         try
         {

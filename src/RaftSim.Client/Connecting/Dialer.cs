@@ -9,7 +9,7 @@ namespace RaftSim.Client;
 /// </summary>
 internal static class Dialer
 {
-    private static readonly TimeSpan _headStart = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan _attemptDelay = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Returns a connection to the first address of a host that accepts one.</summary>
     public static Task<Socket> ConnectAsync(DnsEndPoint host, CancellationToken cancellation) =>
@@ -18,24 +18,25 @@ internal static class Dialer
             : ResolveAsync(host, cancellation);
 
     /// <summary>Races connection attempts to the endpoints, starting them in order with a short delay.</summary>
-    public static async Task<Socket> RaceAsync(EndPoint[] ends, CancellationToken cancellation)
+    public static async Task<Socket> RaceAsync(EndPoint[] endpoints, CancellationToken cancellation)
     {
-        using CancellationTokenSource decided = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        Task<Socket> first = OpenAsync(ends[0], decided.Token);
-        await ((Task)first.WaitAsync(_headStart, cancellation)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (first.IsCompletedSuccessfully || ends.Length == 1)
+        using CancellationTokenSource race = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        Task<Socket> first = OpenAsync(endpoints[0], race.Token);
+        await ((Task)first.WaitAsync(_attemptDelay, cancellation)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (first.IsCompletedSuccessfully || endpoints.Length == 1)
         {
             return await first.ConfigureAwait(false);
         }
 
         Socket? winner = null;
-        await foreach (Task<Socket> ended in Task.WhenEach(first, RaceAsync(ends[1..], decided.Token)).ConfigureAwait(false))
+        await foreach (Task<Socket> completed in Task.WhenEach(first, RaceAsync(endpoints[1..], race.Token))
+            .ConfigureAwait(false))
         {
-            if (ended is { Exception: null, IsCanceled: false })
+            if (completed is { Exception: null, IsCanceled: false })
             {
                 winner?.Dispose();
-                winner = await ended.ConfigureAwait(false);
-                await decided.CancelAsync().ConfigureAwait(false);
+                winner = await completed.ConfigureAwait(false);
+                await race.CancelAsync().ConfigureAwait(false);
             }
         }
 
@@ -43,14 +44,14 @@ internal static class Dialer
     }
 
     /// <summary>Connects to one endpoint.</summary>
-    public static async Task<Socket> OpenAsync(EndPoint end, CancellationToken cancellation)
+    public static async Task<Socket> OpenAsync(EndPoint endpoint, CancellationToken cancellation)
     {
-        Socket socket = end is IPEndPoint
-            ? new(end.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true }
-            : new(end.AddressFamily, SocketType.Stream, ProtocolType.Unspecified);
+        Socket socket = endpoint is IPEndPoint
+            ? new(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true }
+            : new(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Unspecified);
         try
         {
-            await socket.ConnectAsync(end, cancellation).ConfigureAwait(false);
+            await socket.ConnectAsync(endpoint, cancellation).ConfigureAwait(false);
             return socket;
         }
         catch

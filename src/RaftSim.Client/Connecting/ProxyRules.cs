@@ -7,7 +7,7 @@ namespace RaftSim.Client;
 /// <c>*</c>, ports or CIDR ranges in <c>NO_PROXY</c>, and would send the token through a proxy that the user has excluded.
 /// </summary>
 /// <param name="variable">Returns an environment variable.</param>
-internal sealed class ProxyRules(Func<string, GivenValue?> variable)
+internal sealed class ProxyRules(Func<string, SourcedValue?> variable)
 {
     /// <summary>Returns the proxy for a server; <see langword="null"/> to connect directly.</summary>
     public Uri? ProxyFor(Uri server)
@@ -22,10 +22,11 @@ internal sealed class ProxyRules(Func<string, GivenValue?> variable)
         return Uri.TryCreate(url.Replace("socks5h:", "socks5:", StringComparison.Ordinal), UriKind.Absolute, out Uri? found)
             && found.Scheme is "http" or "https" or "socks4" or "socks4a" or "socks5"
                 ? found
-                : throw (proxy with { Value = ApiAddress.Masked(proxy.Value) }).Broken("must be a URL such as http://proxy:3128");
+                : throw (proxy with { Value = ApiAddress.Masked(proxy.Value) })
+                    .Invalid("must be a URL such as http://proxy:3128");
     }
 
-    private static bool Covers(string entry, Uri server)
+    private static bool Matches(string entry, Uri server)
     {
         string port = $":{server.Port}";
         bool hasPort = entry.EndsWith(port, StringComparison.Ordinal) && (entry[0] is '[' || entry.AsSpan().Count(':') == 1);
@@ -41,7 +42,7 @@ internal sealed class ProxyRules(Func<string, GivenValue?> variable)
     }
 
     private bool IsExcluded(Uri server) => $"localhost,0.0.0.0,::,{variable("NO_PROXY")?.Value},{variable("no_proxy")?.Value}"
-        .Split([',', ' ', '\t'], StringSplitOptions.RemoveEmptyEntries).Any(entry => entry is "*" || Covers(entry, server));
+        .Split([',', ' ', '\t'], StringSplitOptions.RemoveEmptyEntries).Any(entry => entry is "*" || Matches(entry, server));
 
-    private GivenValue? Find(string name) => variable(name) ?? variable(name.ToUpperInvariant());
+    private SourcedValue? Find(string name) => variable(name) ?? variable(name.ToUpperInvariant());
 }

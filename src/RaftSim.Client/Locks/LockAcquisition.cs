@@ -5,7 +5,7 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
 {
     private readonly TimeProvider _time = client.Servers.Options.Time;
     private readonly long _start = client.Servers.Options.Time.GetTimestamp();
-    private Action? _taken = options.Taken;
+    private Action? _onContended = options.OnContended;
 
     private TimeSpan Elapsed => _time.GetElapsedTime(_start);
 
@@ -17,9 +17,9 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
         try
         {
             // A waiter ahead in the queue does not prove that the lock is held: it may be waiting for an unavailable cluster.
-            TimeSpan grace = timeout > TimeSpan.Zero ? Retries.GraceAfter(timeout) : client.Servers.Usual.Deadline;
-            if (!await EndsWithinAsync(turn, timeout, cancellation).ConfigureAwait(false)
-                && !await EndsWithinAsync(Task.WhenAny(turn, contended), grace, cancellation).ConfigureAwait(false))
+            TimeSpan grace = timeout > TimeSpan.Zero ? RetryPolicy.GraceAfter(timeout) : client.Servers.DefaultPolicy.Deadline;
+            if (!await CompletesWithinAsync(turn, timeout, cancellation).ConfigureAwait(false)
+                && !await CompletesWithinAsync(Task.WhenAny(turn, contended), grace, cancellation).ConfigureAwait(false))
             {
                 throw new ClusterException(ClusterErrorKind.Unavailable, $"no server has reported whether \"{path}\" is locked");
             }
@@ -41,10 +41,11 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
         }
     }
 
-    private async Task<bool> EndsWithinAsync(Task task, TimeSpan limit, CancellationToken cancellation)
+    private async Task<bool> CompletesWithinAsync(Task task, TimeSpan timeout, CancellationToken cancellation)
     {
         Task waited =
-            task.WaitAsync(limit.TotalMilliseconds < uint.MaxValue - 1 ? limit : Timeout.InfiniteTimeSpan, _time, cancellation);
+            task.WaitAsync(
+                timeout.TotalMilliseconds < uint.MaxValue - 1 ? timeout : Timeout.InfiniteTimeSpan, _time, cancellation);
         await waited.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellation.ThrowIfCancellationRequested();
         return task.IsCompleted;
@@ -52,34 +53,34 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
 
     private async Task<LockClaim?> AcquireAsync(TimeSpan timeout, Action reportContended, CancellationToken cancellation)
     {
-        ApiReply? seen = null;
+        ApiResponse? lastRead = null;
         while (true)
         {
             // The blocking query returns when the holder releases the lock. A token without read permission can only poll.
-            TimeSpan wait = Retries.Shorter(Retries.Longer(timeout - Elapsed, TimeSpan.Zero), options.Backoff);
-            bool polls = seen?.Status is 403;
+            TimeSpan wait = RetryPolicy.Min(RetryPolicy.Max(timeout - Elapsed, TimeSpan.Zero), options.Backoff);
+            bool polls = lastRead?.Status is 403;
             await (polls ? Task.Delay(wait, _time, cancellation) : Task.CompletedTask).ConfigureAwait(false);
-            Task<ApiReply?> change = seen is null || polls ? Task.FromResult<ApiReply?>(null)
-                : client.BlockingQueries.WaitAsync(path, seen.Index, wait, cancellation);
-            seen = await client.ReadAfterAsync(path, change, seen is not null, () => RetriesFor(timeout), cancellation)
+            Task<ApiResponse?> change = lastRead is null || polls ? Task.FromResult<ApiResponse?>(null)
+                : client.BlockingQueries.WaitAsync(path, lastRead.Index, wait, cancellation);
+            lastRead = await client.ReadAfterAsync(path, change, lastRead is not null, () => RetriesFor(timeout), cancellation)
                 .ConfigureAwait(false);
-            VarData? stored = seen.Status is 403 ? null : VarClient.Found(seen);
+            VarData? stored = lastRead.Status is 403 ? null : VarClient.ParseVariable(lastRead);
 
             // Only a management token sees that a variable is locked.
             LockClaim claim = new(client, path, options);
-            ApiReply? reply = stored?.Lock is null
+            ApiResponse? reply = stored?.Lock is null
                 ? await claim.AcquireAsync(stored, RetriesFor(timeout), cancellation).ConfigureAwait(false)
                 : null;
             if (reply?.Status is 200 && claim.IsLive)
             {
-                WarnIfUnread(seen);
+                WarnIfUnreadable(lastRead);
                 return claim;
             }
 
-            if (reply is null || LockClaim.IsLoss(reply))
+            if (reply is null || LockClaim.IsLockLost(reply))
             {
                 reportContended();
-                Interlocked.Exchange(ref _taken, null)?.Invoke();
+                Interlocked.Exchange(ref _onContended, null)?.Invoke();
                 if (Elapsed >= timeout)
                 {
                     return null;
@@ -87,24 +88,25 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
             }
             else
             {
-                seen = MayRetry(reply, timeout) ? null : throw VarClient.FailureOf(reply);
-                await client.Servers.PauseAsync(cancellation).ConfigureAwait(false);
+                lastRead = MayRetry(reply, timeout) ? null : throw VarClient.FailureOf(reply);
+                await client.Servers.BackoffAsync(cancellation).ConfigureAwait(false);
             }
         }
     }
 
-    private Retries RetriesFor(TimeSpan timeout) => client.Servers.Usual with
+    private RetryPolicy RetriesFor(TimeSpan timeout) => client.Servers.DefaultPolicy with
     {
-        Total = timeout > TimeSpan.Zero ? Retries.Longer(timeout - Elapsed, Retries.GraceMin) : client.Servers.Usual.Total,
-        Count = options.RetriesMax,
+        TotalTimeout = timeout > TimeSpan.Zero ? RetryPolicy.Max(
+            timeout - Elapsed, RetryPolicy.GraceMin) : client.Servers.DefaultPolicy.TotalTimeout,
+        RetriesMax = options.RetriesMax,
     };
 
     // A claim is valid for one TTL. After a longer outage, or a response that came too late to use, retry with a new claim.
-    private bool MayRetry(ApiReply reply, TimeSpan timeout) => reply.Status is 200
-        || (reply.IsPassing && options.RetriesMax is int.MaxValue
-            && Elapsed < (timeout > TimeSpan.Zero ? timeout : client.Servers.Usual.Total));
+    private bool MayRetry(ApiResponse reply, TimeSpan timeout) => reply.Status is 200
+        || (reply.IsTransient && options.RetriesMax is int.MaxValue
+            && Elapsed < (timeout > TimeSpan.Zero ? timeout : client.Servers.DefaultPolicy.TotalTimeout));
 
-    private void WarnIfUnread(ApiReply read)
+    private void WarnIfUnreadable(ApiResponse read)
     {
         if (read.Status is 403 && options.Items is null)
         {

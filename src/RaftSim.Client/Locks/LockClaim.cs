@@ -17,14 +17,14 @@ namespace RaftSim.Client;
 internal sealed class LockClaim(VarClient client, string path, LockOptions options)
 {
     /// <summary>The fraction of the TTL after which the holder must stop.</summary>
-    public const double StopAt = 0.8;
+    public const double StopFraction = 0.8;
 
-    private const double RenewAt = 0.2;
+    private const double RenewFraction = 0.2;
 
     // A client-generated lock ID makes lock-acquire idempotent.
-    private readonly VarData _proof = new() { Namespace = options.Namespace, Lock = new(Guid.NewGuid().ToString()) };
+    private readonly VarData _idBody = new() { Namespace = options.Namespace, Lock = new(Guid.NewGuid().ToString()) };
     private readonly TimeProvider _time = client.Servers.Options.Time;
-    private readonly Retries _usual = client.Servers.Usual with { Count = options.RetriesMax };
+    private readonly RetryPolicy _retries = client.Servers.DefaultPolicy with { RetriesMax = options.RetriesMax };
     private volatile bool _mayHold;
 
     // A lower bound for the time at which the server last started its TTL timer.
@@ -36,18 +36,19 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
     public ulong Index { get; private set; }
 
     /// <summary>Whether a caller that has acquired the lock may still act.</summary>
-    public bool IsLive => Left(StopAt) > TimeSpan.Zero;
+    public bool IsLive => Remaining(StopFraction) > TimeSpan.Zero;
 
     // Short enough to reach a working server in time, even if a minority of the servers hangs.
-    private TimeSpan RenewalLimit => Retries.Shorter(options.Ttl / Math.Max(4, client.Servers.Count + 1), _usual.Attempt);
+    private TimeSpan RenewalTimeout =>
+        RetryPolicy.Min(options.Ttl / Math.Max(4, client.Servers.Count + 1), _retries.AttemptTimeout);
 
     /// <summary>Whether a response indicates that this ID does not hold the lock.</summary>
-    public static bool IsLoss(ApiReply reply) =>
-        reply.Status is not 200 && (reply.Status is VarClient.Conflict || reply.Says("variable doesn't "));
+    public static bool IsLockLost(ApiResponse reply) =>
+        reply.Status is not 200 && (reply.Status is VarClient.Conflict || reply.BodyContains("variable doesn't "));
 
     /// <summary>Returns the time until the given fraction of the TTL has elapsed.</summary>
-    public TimeSpan Left(double part) =>
-        Retries.Longer(TimeSpan.Zero, (options.Ttl * part) - _time.GetElapsedTime(Volatile.Read(ref _renewedAt)));
+    public TimeSpan Remaining(double fraction) =>
+        RetryPolicy.Max(TimeSpan.Zero, (options.Ttl * fraction) - _time.GetElapsedTime(Volatile.Read(ref _renewedAt)));
 
     /// <summary>
     /// Tries to acquire the lock. The caller holds the lock if the status is 200 and the claim <see cref="IsLive"/>. Otherwise,
@@ -56,14 +57,14 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
     /// <param name="stored">The variable as it was just read.</param>
     /// <param name="retries">The retry policy of each request.</param>
     /// <param name="cancellation">Cancels the attempt.</param>
-    public async Task<ApiReply> AcquireAsync(VarData? stored, Retries retries, CancellationToken cancellation)
+    public async Task<ApiResponse> AcquireAsync(VarData? stored, RetryPolicy retries, CancellationToken cancellation)
     {
         bool isHeld = false;
         try
         {
-            ApiReply reply = options.Items is { } items
-                ? await TakeAsync(items, keepsItems: false, retries, cancellation).ConfigureAwait(false)
-                : await TakeKeepingItemsAsync(stored, retries, cancellation).ConfigureAwait(false);
+            ApiResponse reply = options.Items is { } items
+                ? await PutLockAsync(items, keepsItems: false, retries, cancellation).ConfigureAwait(false)
+                : await AcquireKeepingItemsAsync(stored, retries, cancellation).ConfigureAwait(false);
 
             // The timer may have started with an earlier attempt, so only a renewal shows how long the lock lasts.
             reply = reply.Status is 200 ? await RenewAsync(retries, cancellation).ConfigureAwait(false) : reply;
@@ -73,7 +74,7 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
         }
         finally
         {
-            await (isHeld ? Task.CompletedTask : ReleaseAsync(Retries.GraceMin)).ConfigureAwait(false);
+            await (isHeld ? Task.CompletedTask : ReleaseAsync(RetryPolicy.GraceMin)).ConfigureAwait(false);
         }
     }
 
@@ -81,37 +82,38 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
     public async Task<VarData> WriteAsync(IReadOnlyDictionary<string, string> items, CancellationToken cancellation)
     {
         // lock-acquire would also acquire a lock that was lost and is free again.
-        ApiReply reply = await RenewAsync(_usual, cancellation).ConfigureAwait(false) with { IsInDoubt = false };
+        ApiResponse reply = await RenewAsync(_retries, cancellation).ConfigureAwait(false) with { IsOutcomeUnknown = false };
         reply =
-            reply.Status is 200 ? await TakeAsync(items, keepsItems: false, _usual, cancellation).ConfigureAwait(false) : reply;
-        return IsLoss(reply) && !reply.IsInDoubt
-            ? throw new ClusterException(ClusterErrorKind.Conflict, $"the lock of \"{path}\" is lost: {reply.Problem}")
+            reply.Status is 200 ? await PutLockAsync(items, keepsItems: false, _retries, cancellation)
+                .ConfigureAwait(false) : reply;
+        return IsLockLost(reply) && !reply.IsOutcomeUnknown
+            ? throw new ClusterException(ClusterErrorKind.Conflict, $"the lock of \"{path}\" is lost: {reply.ErrorMessage}")
             : reply.Read(VarData.Read);
     }
 
     /// <summary>Renews the lock periodically until renewal fails, and returns the reason.</summary>
-    public async Task<string> KeepAsync(CancellationToken released)
+    public async Task<string> RenewLoopAsync(CancellationToken released)
     {
         // Only a rejection by a server ends the lock early. Any other error may come from a proxy, and be transient.
         string cause = "";
-        Retries retries = _usual with
+        RetryPolicy retries = _retries with
         {
-            Total = TimeSpan.MaxValue,
-            When = static reply => reply.Status is not 200 && !IsLoss(reply),
-            Pausing = reply => cause = ": " + reply.Problem,
+            TotalTimeout = TimeSpan.MaxValue,
+            ShouldRetry = static reply => reply.Status is not 200 && !IsLockLost(reply),
+            OnBackoff = reply => cause = ": " + reply.ErrorMessage,
         };
         while (true)
         {
-            await Task.Delay(Left(RenewAt), _time, released).ConfigureAwait(false);
-            using CancellationTokenSource late = new(Left(StopAt), _time);
-            using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, released);
+            await Task.Delay(Remaining(RenewFraction), _time, released).ConfigureAwait(false);
+            using CancellationTokenSource timeout = new(Remaining(StopFraction), _time);
+            using CancellationTokenSource linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, released);
             cause = "";
             try
             {
-                if (await RenewAsync(retries, either.Token).ConfigureAwait(false) is { Status: not 200 } refusal)
+                if (await RenewAsync(retries, linked.Token).ConfigureAwait(false) is { Status: not 200 } refusal)
                 {
-                    _mayHold = !IsLoss(refusal);
-                    return $"the lock of \"{path}\" {(_mayHold ? "cannot be renewed" : "is lost")}: {refusal.Problem}";
+                    _mayHold = !IsLockLost(refusal);
+                    return $"the lock of \"{path}\" {(_mayHold ? "cannot be renewed" : "is lost")}: {refusal.ErrorMessage}";
                 }
             }
             catch (OperationCanceledException) when (!released.IsCancellationRequested)
@@ -122,81 +124,85 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
     }
 
     /// <summary>Releases the lock if this claim may hold it. A failure is only logged, because the lock then expires.</summary>
-    public Task ReleaseAsync() => ReleaseAsync(IsLive ? _usual.Total : Retries.GraceMin);
+    public Task ReleaseAsync() => ReleaseAsync(IsLive ? _retries.TotalTimeout : RetryPolicy.GraceMin);
 
     private async Task ReleaseAsync(TimeSpan retryTime)
     {
         bool isLive = IsLive;
-        Retries retries = _usual with { Attempt = RenewalLimit, Total = retryTime, Class = RequestClass.Renewal };
-        ApiReply? reply;
+        RetryPolicy retries =
+            _retries with { AttemptTimeout = RenewalTimeout, TotalTimeout = retryTime, Class = RequestClass.Renewal };
+        ApiResponse? reply;
         try
         {
             reply = _mayHold
-                ? await PutWithinTtlAsync("?lock-release", _proof, retries, CancellationToken.None).ConfigureAwait(false)
+                ? await PutWithinTtlAsync("?lock-release", _idBody, retries, CancellationToken.None).ConfigureAwait(false)
                 : null;
         }
         catch (ObjectDisposedException)
         {
-            reply = new(ApiReply.NotSent, "its client was disposed");
+            reply = new(ApiResponse.NotSent, "its client was disposed");
         }
 
         // A retried release is refused if its first attempt was applied.
-        if (isLive && reply is { Status: not 200 } and ({ IsPassing: true } or { IsInDoubt: false }) && !IsLoss(reply))
+        if (isLive && reply is { Status: not 200 } and ({ IsTransient: true } or { IsOutcomeUnknown: false })
+            && !IsLockLost(reply))
         {
-            client.Servers.Options.Log?.Invoke($"The lock was not released, and will expire: {reply.Problem}");
+            client.Servers.Options.Log?.Invoke($"The lock was not released, and will expire: {reply.ErrorMessage}");
         }
     }
 
     // lock-acquire replaces the items. RaftSim honours keep-items; for Nomad, the items just read are sent back. They are re-read
     // before each retry, which would otherwise overwrite all writes made during an outage.
-    private async Task<ApiReply> TakeKeepingItemsAsync(VarData? stored, Retries retries, CancellationToken cancellation)
+    private async Task<ApiResponse> AcquireKeepingItemsAsync(VarData? stored, RetryPolicy retries, CancellationToken cancellation)
     {
         long start = _time.GetTimestamp();
         for (long attempts = 1; ; attempts++)
         {
-            ApiReply reply =
-                await TakeAsync(stored?.Items, keepsItems: true, retries with { Count = 0 }, cancellation).ConfigureAwait(false);
-            TimeSpan left = retries.Total - _time.GetElapsedTime(start);
-            if (!reply.IsPassing || attempts > retries.Count || Retries.Shorter(left, Left(1)) <= TimeSpan.Zero)
+            ApiResponse reply =
+                await PutLockAsync(stored?.Items, keepsItems: true, retries with { RetriesMax = 0 }, cancellation)
+                    .ConfigureAwait(false);
+            TimeSpan left = retries.TotalTimeout - _time.GetElapsedTime(start);
+            if (!reply.IsTransient || attempts > retries.RetriesMax || RetryPolicy.Min(left, Remaining(1)) <= TimeSpan.Zero)
             {
                 return reply;
             }
 
-            await client.Servers.PauseAsync(cancellation).ConfigureAwait(false);
-            ApiReply read = await client
-                .SendAsync(HttpMethod.Get, path, "", null, retries with { Total = left, Cutoff = Left(1) }, cancellation)
+            await client.Servers.BackoffAsync(cancellation).ConfigureAwait(false);
+            ApiResponse read = await client
+                .SendAsync(
+                    HttpMethod.Get, path, "", null, retries with { TotalTimeout = left, Cutoff = Remaining(1) }, cancellation)
                 .ConfigureAwait(false);
             if (read.Status is not (200 or 403 or 404))
             {
                 return reply;
             }
 
-            stored = read.Status is 403 ? null : VarClient.Found(read);
+            stored = read.Status is 403 ? null : VarClient.ParseVariable(read);
         }
     }
 
-    private async Task<ApiReply> TakeAsync(
-        IReadOnlyDictionary<string, string>? items, bool keepsItems, Retries retries, CancellationToken cancellation)
+    private async Task<ApiResponse> PutLockAsync(
+        IReadOnlyDictionary<string, string>? items, bool keepsItems, RetryPolicy retries, CancellationToken cancellation)
     {
         bool mayHaveHeld = _mayHold;
         _mayHold = true;
-        VarLockData terms = new(_proof.Lock!.ID, GoDuration.Format(options.Ttl), GoDuration.Format(options.Delay));
-        VarData wanted = _proof with { Path = path, Items = items, Lock = terms };
+        VarLockData lockData = new(_idBody.Lock!.ID, GoDuration.Format(options.Ttl), GoDuration.Format(options.Delay));
+        VarData body = _idBody with { Path = path, Items = items, Lock = lockData };
 
         // After cancellation, an in-flight request gets a grace period. Otherwise the release could overtake it and leave the
         // lock held.
-        using CancellationTokenSource late = new(Timeout.InfiniteTimeSpan, _time);
-        await using var grace = cancellation.Register(() => late.CancelAfter(Retries.GraceMin)).ConfigureAwait(false);
+        using CancellationTokenSource timeout = new(Timeout.InfiniteTimeSpan, _time);
+        await using var grace = cancellation.Register(() => timeout.CancelAfter(RetryPolicy.GraceMin)).ConfigureAwait(false);
         string query = keepsItems ? "?lock-acquire&keep-items" : "?lock-acquire";
-        ApiReply reply = await PutWithinTtlAsync(query, wanted, retries, late.Token).ConfigureAwait(false);
-        _mayHold = mayHaveHeld || reply is { Status: 200 } or { IsInDoubt: true };
+        ApiResponse reply = await PutWithinTtlAsync(query, body, retries, timeout.Token).ConfigureAwait(false);
+        _mayHold = mayHaveHeld || reply is { Status: 200 } or { IsOutcomeUnknown: true };
         return reply;
     }
 
-    private async Task<ApiReply> RenewAsync(Retries retries, CancellationToken cancellation)
+    private async Task<ApiResponse> RenewAsync(RetryPolicy retries, CancellationToken cancellation)
     {
-        retries = retries with { Attempt = RenewalLimit, Class = RequestClass.Renewal };
-        ApiReply reply = await client.SendAsync(HttpMethod.Put, path, "?lock-renew", _proof, retries, cancellation)
+        retries = retries with { AttemptTimeout = RenewalTimeout, Class = RequestClass.Renewal };
+        ApiResponse reply = await client.SendAsync(HttpMethod.Put, path, "?lock-renew", _idBody, retries, cancellation)
             .ConfigureAwait(false);
         if (reply.Status is 200 && reply.SentAt > Volatile.Read(ref _renewedAt))
         {
@@ -206,8 +212,9 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
         return reply;
     }
 
-    private Task<ApiReply> PutWithinTtlAsync(string query, VarData body, Retries retries, CancellationToken cancellation) =>
-        Left(1) is { Ticks: > 0 } left
+    private Task<ApiResponse> PutWithinTtlAsync(
+        string query, VarData body, RetryPolicy retries, CancellationToken cancellation) =>
+        Remaining(1) is { Ticks: > 0 } left
             ? client.SendAsync(HttpMethod.Put, path, query, body, retries with { Cutoff = left }, cancellation)
-            : Task.FromResult(new ApiReply(ApiReply.NotSent, $"the TTL of the lock of \"{path}\" has passed"));
+            : Task.FromResult(new ApiResponse(ApiResponse.NotSent, $"the TTL of the lock of \"{path}\" has passed"));
 }

@@ -16,7 +16,7 @@ public sealed record LockOptions
     internal string? Namespace { get; init; }
 
     /// <summary>The maximum wait between two attempts to acquire the lock. A release usually ends the wait immediately.</summary>
-    internal TimeSpan Backoff { get; init; } = VarClient.Wait;
+    internal TimeSpan Backoff { get; init; } = VarClient.WaitTime;
 
     /// <summary>The maximum number of retries of a failed request.</summary>
     internal int RetriesMax { get; init; } = int.MaxValue;
@@ -25,5 +25,5 @@ public sealed record LockOptions
     internal bool IsLossLogged { get; init; } = true;
 
     /// <summary>Called once if the lock is held by someone else.</summary>
-    internal Action? Taken { get; init; }
+    internal Action? OnContended { get; init; }
 }

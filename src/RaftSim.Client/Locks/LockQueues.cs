@@ -26,23 +26,23 @@ internal sealed class LockQueues
                 _queues[key] = queue = new();
             }
 
-            LinkedListNode<TaskCompletionSource> place = queue.Turns.AddLast(NewSignal());
+            LinkedListNode<TaskCompletionSource> node = queue.Turns.AddLast(NewSignal());
             queue.Turns.First!.Value.TrySetResult();
-            return new(place.Value.Task, queue.Contended.Task, () => queue.Contended.TrySetResult(), () => Leave(key, place));
+            return new(node.Value.Task, queue.Contended.Task, () => queue.Contended.TrySetResult(), () => Leave(key, node));
         }
     }
 
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private void Leave(string key, LinkedListNode<TaskCompletionSource> place)
+    private void Leave(string key, LinkedListNode<TaskCompletionSource> node)
     {
         lock (_gate)
         {
-            if (place.List is { } turns)
+            if (node.List is { } turns)
             {
                 Waiters queue = _queues[key];
-                queue.Contended = place == turns.First && queue.Contended.Task.IsCompleted ? NewSignal() : queue.Contended;
-                turns.Remove(place);
+                queue.Contended = node == turns.First && queue.Contended.Task.IsCompleted ? NewSignal() : queue.Contended;
+                turns.Remove(node);
                 _ = turns.First is { } next ? next.Value.TrySetResult() : _queues.Remove(key);
             }
         }

@@ -19,7 +19,7 @@ public sealed class VariableLock : IDistributedSynchronizationHandle
     {
         (Claim, _leaveQueue) = (claim, leaveQueue);
         _release = new(ReleaseAsync);
-        _ = KeepAsync(log);
+        _ = RenewLoopAsync(log);
     }
 
     /// <summary>The path of the variable.</summary>
@@ -77,15 +77,15 @@ public sealed class VariableLock : IDistributedSynchronizationHandle
     /// <inheritdoc cref="DisposeAsync"/>
     public void Dispose() => BlockingCall.Wait(_release.Value);
 
-    private async Task KeepAsync(Action<string>? log)
+    private async Task RenewLoopAsync(Action<string>? log)
     {
-        Task<string> keeping = Claim.KeepAsync(_released.Token);
-        await ((Task)keeping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Task<string> renewal = Claim.RenewLoopAsync(_released.Token);
+        await ((Task)renewal).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!_released.IsCancellationRequested)
         {
-            LossReason = keeping.IsCompletedSuccessfully
-                ? await keeping.ConfigureAwait(false)
-                : $"the lock of \"{Path}\" cannot be renewed: {keeping.Exception?.GetBaseException().Message}";
+            LossReason = renewal.IsCompletedSuccessfully
+                ? await renewal.ConfigureAwait(false)
+                : $"the lock of \"{Path}\" cannot be renewed: {renewal.Exception?.GetBaseException().Message}";
 
             // The holder's callbacks run on the thread pool, so that their exceptions do not end this method.
             _ = _lost.CancelAsync();

@@ -42,10 +42,10 @@ public sealed class VariableLockProvider(ClusterClient client, LockOptions? opti
             TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
             RequireAsync(client.TryLockAsync(path, timeout ?? Timeout.InfiniteTimeSpan, options, cancellationToken));
 
-        private static async ValueTask<IDistributedSynchronizationHandle?> AwaitAsync(Task<VariableLock?> taking) =>
-            await taking.ConfigureAwait(false);
+        private static async ValueTask<IDistributedSynchronizationHandle?> AwaitAsync(Task<VariableLock?> acquire) =>
+            await acquire.ConfigureAwait(false);
 
-        private async ValueTask<IDistributedSynchronizationHandle> RequireAsync(Task<VariableLock?> taking) =>
-            await taking.ConfigureAwait(false) ?? throw new TimeoutException($"\"{path}\" is still locked");
+        private async ValueTask<IDistributedSynchronizationHandle> RequireAsync(Task<VariableLock?> acquire) =>
+            await acquire.ConfigureAwait(false) ?? throw new TimeoutException($"\"{path}\" is still locked");
     }
 }

@@ -9,7 +9,7 @@ internal sealed record MemberList(string ServerName, string ServerRegion, IReadO
     public const string Path = "/v1/agent/members";
 
     public static MemberList Read(JsonFields json) => new(
-        JsonFields.Whole(json)[nameof(ServerName)].Text, json[nameof(ServerRegion)].Text,
+        JsonFields.RequireObject(json)[nameof(ServerName)].Text, json[nameof(ServerRegion)].Text,
         json[nameof(Members)].List(nameof(Members), static member => new ClusterMember(member)));
 }
 

@@ -11,7 +11,7 @@ public sealed record RaftConfiguration(IReadOnlyList<RaftPeer> Servers, ulong In
     internal IReadOnlyList<string> Protocols { get; init; } = [];
 
     internal static RaftConfiguration Read(JsonFields json) =>
-        new(JsonFields.Whole(json)[nameof(Servers)].List(nameof(Servers), RaftPeer.Read), json[nameof(Index)].Number)
+        new(JsonFields.RequireObject(json)[nameof(Servers)].List(nameof(Servers), RaftPeer.Read), json[nameof(Index)].Number)
         {
             Protocols = Array.ConvertAll(json[nameof(Servers)].Items, static server => server["RaftProtocol"].Text),
         };

@@ -19,15 +19,16 @@ internal sealed class BlockingQueries(ServerPool servers)
     /// Waits until a variable has changed after an index, or the wait times out. Returns <see langword="null"/> if the caller
     /// must read the variable itself, because the query has failed or was not sent.
     /// </summary>
-    public async Task<ApiReply?> WaitAsync(string path, ulong index, TimeSpan wait, CancellationToken cancellation)
+    public async Task<ApiResponse?> WaitAsync(string path, ulong index, TimeSpan wait, CancellationToken cancellation)
     {
         bool hasSlot = Interlocked.Increment(ref _running) <= ConcurrencyMax;
-        ApiReply? reply = null;
+        ApiResponse? reply = null;
         try
         {
             if (hasSlot && wait > TimeSpan.Zero)
             {
-                Retries once = new(wait + Retries.GraceAfter(wait), TimeSpan.Zero, 0) { Class = RequestClass.BlockingQuery };
+                RetryPolicy once =
+                    new(wait + RetryPolicy.GraceAfter(wait), TimeSpan.Zero, 0) { Class = RequestClass.BlockingQuery };
                 string query = $"/v1/var/{path}?index={index}&wait={GoDuration.Format(wait)}";
                 reply = await servers.SendAsync(HttpMethod.Get, query, null, once, cancellation).ConfigureAwait(false);
             }
@@ -38,23 +39,23 @@ internal sealed class BlockingQueries(ServerPool servers)
         }
 
         // A server or a proxy that ignores the wait parameter must not cause a busy loop.
-        bool hasFailed = reply is null or { IsPassing: true } or { Status: >= 500 };
+        bool hasFailed = reply is null or { IsTransient: true } or { Status: >= 500 };
         if (reply is null)
         {
-            await Task.Delay(Retries.Shorter(wait, _pollInterval), servers.Options.Time, cancellation).ConfigureAwait(false);
+            await Task.Delay(RetryPolicy.Min(wait, _pollInterval), servers.Options.Time, cancellation).ConfigureAwait(false);
         }
         else if ((hasFailed || reply.Index == index) && servers.Options.Time.GetElapsedTime(reply.SentAt) < wait)
         {
-            await servers.PauseAsync(cancellation).ConfigureAwait(false);
+            await servers.BackoffAsync(cancellation).ConfigureAwait(false);
         }
 
         return hasFailed ? null : reply;
     }
 
     /// <summary>
-    /// Like <see cref="WaitAsync"/> with a wait of <see cref="VarClient.Wait"/>, but concurrent callers share one query.
+    /// Like <see cref="WaitAsync"/> with a wait of <see cref="VarClient.WaitTime"/>, but concurrent callers share one query.
     /// </summary>
-    public async Task<ApiReply?> WaitSharedAsync(string path, ulong index, CancellationToken cancellation)
+    public async Task<ApiResponse?> WaitSharedAsync(string path, ulong index, CancellationToken cancellation)
     {
         SharedQuery? query;
         lock (_gate)
@@ -62,10 +63,10 @@ internal sealed class BlockingQueries(ServerPool servers)
             if (!_shared.TryGetValue((path, index), out query) || query.Reply.IsCompleted)
             {
                 CancellationTokenSource abandoned = new();
-                _shared[(path, index)] = query = new(WaitAsync(path, index, VarClient.Wait, abandoned.Token), abandoned);
+                _shared[(path, index)] = query = new(WaitAsync(path, index, VarClient.WaitTime, abandoned.Token), abandoned);
             }
 
-            query.Callers++;
+            query.Waiters++;
         }
 
         try
@@ -76,7 +77,7 @@ internal sealed class BlockingQueries(ServerPool servers)
         {
             lock (_gate)
             {
-                if (--query.Callers == 0)
+                if (--query.Waiters == 0)
                 {
                     _ = _shared.GetValueOrDefault((path, index)) == query && _shared.Remove((path, index));
                     _ = query.Abandoned.CancelAsync();
@@ -85,12 +86,12 @@ internal sealed class BlockingQueries(ServerPool servers)
         }
     }
 
-    private sealed class SharedQuery(Task<ApiReply?> reply, CancellationTokenSource abandoned)
+    private sealed class SharedQuery(Task<ApiResponse?> reply, CancellationTokenSource abandoned)
     {
-        public Task<ApiReply?> Reply => reply;
+        public Task<ApiResponse?> Reply => reply;
 
         public CancellationTokenSource Abandoned => abandoned;
 
-        public int Callers { get; set; }
+        public int Waiters { get; set; }
     }
 }

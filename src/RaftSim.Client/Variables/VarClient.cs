@@ -10,48 +10,51 @@ internal sealed class VarClient(ServerPool servers)
     /// <summary>
     /// The wait time of a blocking query. It is short, because a server that fails silently is only detected after it.
     /// </summary>
-    public static TimeSpan Wait => TimeSpan.FromSeconds(10);
+    public static TimeSpan WaitTime => TimeSpan.FromSeconds(10);
 
     public ServerPool Servers => servers;
 
     public BlockingQueries BlockingQueries { get; } = new(servers);
 
     /// <summary>Returns the error for a response that the caller did not expect.</summary>
-    public static ClusterException FailureOf(ApiReply reply) => Checked(reply).ToException();
+    public static ClusterException FailureOf(ApiResponse reply) => WithHint(reply).ToException();
 
     /// <summary>Returns the variable in the response to a read, or <see langword="null"/> if there is no such variable.</summary>
-    public static VarData? Found(ApiReply reply) =>
-        reply.Status is 404 && reply.Says("variable not found") ? null : Checked(reply).Read(VarData.Read);
+    public static VarData? ParseVariable(ApiResponse reply) =>
+        reply.Status is 404 && reply.BodyContains("variable not found") ? null : WithHint(reply).Read(VarData.Read);
 
     /// <summary>Returns the variable that a write conflicted with. Its index is 0 if it is locked or missing.</summary>
-    public static VarData Met(ApiReply conflict) => (conflict with { Status = 200 }).Read(VarData.Read);
+    public static VarData ParseConflict(ApiResponse conflict) => (conflict with { Status = 200 }).Read(VarData.Read);
 
     /// <summary>Returns the variables of a page.</summary>
-    public static VarData[] Listed(ApiReply page) => Checked(page).Read(static list => list.List("variables", VarData.Read));
+    public static VarData[] ParseList(ApiResponse page) =>
+        WithHint(page).Read(static list => list.List("variables", VarData.Read));
 
     /// <summary>Sends a request about a variable.</summary>
-    public Task<ApiReply> SendAsync(
-        HttpMethod method, string path, string query, VarData? body, Retries retries, CancellationToken cancellation) =>
+    public Task<ApiResponse> SendAsync(
+        HttpMethod method, string path, string query, VarData? body, RetryPolicy retries, CancellationToken cancellation) =>
         servers.SendAsync(method, "/v1/var/" + VarData.CleanPath(path) + query, body?.ToJson(), retries, cancellation);
 
     public async Task<VarData?> GetAsync(string path, CancellationToken cancellation) =>
-        Found(await SendAsync(HttpMethod.Get, path, "", null, servers.Usual, cancellation).ConfigureAwait(false));
+        ParseVariable(await SendAsync(HttpMethod.Get, path, "", null, servers.DefaultPolicy, cancellation).ConfigureAwait(false));
 
-    public Task<ApiReply> PageAsync(string prefix, ulong size, string token, CancellationToken cancellation) => servers.SendAsync(
+    public Task<ApiResponse> PageAsync(string prefix, ulong size, string token, CancellationToken cancellation) =>
+        servers.SendAsync(
         HttpMethod.Get,
         $"/v1/vars?prefix={Uri.EscapeDataString(prefix)}&per_page={size}&next_token={Uri.EscapeDataString(token)}",
-        null, servers.Usual, cancellation);
+        null, servers.DefaultPolicy, cancellation);
 
-    public async Task<VarData> PutAsync(VarData wanted, ulong? index, CancellationToken cancellation)
+    public async Task<VarData> PutAsync(VarData variable, ulong? index, CancellationToken cancellation)
     {
-        ApiReply reply = await SendAsync(HttpMethod.Put, wanted.Path!, Cas(index), wanted, servers.Usual, cancellation)
+        ApiResponse reply =
+            await SendAsync(HttpMethod.Put, variable.Path!, Cas(index), variable, servers.DefaultPolicy, cancellation)
             .ConfigureAwait(false);
-        return reply.Status is Conflict ? throw Refusal(reply, index) : Checked(reply).Read(VarData.Read);
+        return reply.Status is Conflict ? throw ConflictError(reply, index) : WithHint(reply).Read(VarData.Read);
     }
 
     public async Task DeleteAsync(string path, ulong? index, CancellationToken cancellation)
     {
-        ApiReply reply = await SendAsync(HttpMethod.Delete, path, Cas(index), null, servers.Usual, cancellation)
+        ApiResponse reply = await SendAsync(HttpMethod.Delete, path, Cas(index), null, servers.DefaultPolicy, cancellation)
             .ConfigureAwait(false);
         if (reply.Status is not (200 or 204 or Conflict))
         {
@@ -59,28 +62,30 @@ internal sealed class VarClient(ServerPool servers)
         }
 
         // A retried delete conflicts with its own first attempt, if that was applied.
-        if (reply.Status is Conflict && !(reply.IsInDoubt && await IsMissingAsync(path, cancellation).ConfigureAwait(false)))
+        if (reply.Status is Conflict
+            && !(reply.IsOutcomeUnknown && await IsMissingAsync(path, cancellation).ConfigureAwait(false)))
         {
-            throw Refusal(reply, index);
+            throw ConflictError(reply, index);
         }
     }
 
     /// <summary>Whether a read shows that a variable does not exist.</summary>
     public async Task<bool> IsMissingAsync(string path, CancellationToken cancellation) =>
-        await SendAsync(HttpMethod.Get, path, "", null, servers.Usual, cancellation).ConfigureAwait(false) is { Status: 404 };
+        await SendAsync(HttpMethod.Get, path, "", null, servers.DefaultPolicy, cancellation)
+            .ConfigureAwait(false) is { Status: 404 };
 
     /// <summary>Yields the variable immediately, after each change, and whenever a blocking query times out.</summary>
-    public async IAsyncEnumerable<VarData?> FollowAsync(string path, [EnumeratorCancellation] CancellationToken cancellation)
+    public async IAsyncEnumerable<VarData?> WatchAsync(string path, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        Retries retries = servers.Usual with { Total = TimeSpan.MaxValue };
+        RetryPolicy retries = servers.DefaultPolicy with { TotalTimeout = TimeSpan.MaxValue };
         path = VarData.CleanPath(path);
-        for (ApiReply? reply = null; ;)
+        for (ApiResponse? reply = null; ;)
         {
-            Task<ApiReply?> change = reply is null
-                ? Task.FromResult<ApiReply?>(null)
+            Task<ApiResponse?> change = reply is null
+                ? Task.FromResult<ApiResponse?>(null)
                 : BlockingQueries.WaitSharedAsync(path, reply.Index, cancellation);
             reply = await ReadAfterAsync(path, change, reply is not null, () => retries, cancellation).ConfigureAwait(false);
-            yield return Found(reply);
+            yield return ParseVariable(reply);
         }
     }
 
@@ -92,29 +97,29 @@ internal sealed class VarClient(ServerPool servers)
     /// </param>
     /// <param name="retries">Returns the retry policy of the read, once the blocking query has ended.</param>
     /// <param name="cancellation">Cancels the wait.</param>
-    public async Task<ApiReply> ReadAfterAsync(
-        string path, Task<ApiReply?> change, bool hasSucceeded, Func<Retries> retries, CancellationToken cancellation)
+    public async Task<ApiResponse> ReadAfterAsync(
+        string path, Task<ApiResponse?> change, bool hasSucceeded, Func<RetryPolicy> retries, CancellationToken cancellation)
     {
-        bool isAway = false;
+        bool inOutage = false;
         if (await change.ConfigureAwait(false) is { } changed)
         {
             return changed;
         }
 
-        Retries logged = retries() with
+        RetryPolicy logged = retries() with
         {
-            When = hasSucceeded ? static reply => reply.IsPassing || reply.Status >= 500 : null,
-            Pausing = reply => Report(away: true, $"Waiting for the cluster: {reply.Problem}"),
+            ShouldRetry = hasSucceeded ? static reply => reply.IsTransient || reply.Status >= 500 : null,
+            OnBackoff = reply => Report(outage: true, $"Waiting for the cluster: {reply.ErrorMessage}"),
         };
-        ApiReply next = await SendAsync(HttpMethod.Get, path, "", null, logged, cancellation).ConfigureAwait(false);
-        Report(away: isAway && next.IsPassing, "Watching again");
+        ApiResponse next = await SendAsync(HttpMethod.Get, path, "", null, logged, cancellation).ConfigureAwait(false);
+        Report(outage: inOutage && next.IsTransient, "Watching again");
         return next;
 
-        void Report(bool away, string line)
+        void Report(bool outage, string line)
         {
-            if (away != isAway)
+            if (outage != inOutage)
             {
-                isAway = away;
+                inOutage = outage;
                 servers.Options.Log?.Invoke(line);
             }
         }
@@ -122,22 +127,23 @@ internal sealed class VarClient(ServerPool servers)
 
     private static string Cas(ulong? index) => index is null ? "" : $"?cas={index}";
 
-    private static ApiReply Checked(ApiReply reply) => reply is { Status: 404, Body: "" }
-        ? reply with { Problem = $"the server at {reply.Address} has no variables: upgrade it" }
+    private static ApiResponse WithHint(ApiResponse reply) => reply is { Status: 404, Body: "" }
+        ? reply with { ErrorMessage = $"the server at {reply.Address} has no variables: upgrade it" }
         : reply;
 
-    private static ClusterException Refusal(ApiReply reply, ulong? index)
+    private static ClusterException ConflictError(ApiResponse reply, ulong? index)
     {
-        VarData met = Met(reply);
-        string conflict = $"Check-and-Set conflict: variable \"{met.Path}\"";
-        string message = (index, met.ModifyIndex) switch
+        VarData current = ParseConflict(reply);
+        string conflict = $"Check-and-Set conflict: variable \"{current.Path}\"";
+        string message = (index, current.ModifyIndex) switch
         {
-            _ when reply.IsInDoubt => "outcome unknown: an attempt got no response, and the retry hit a conflict",
-            (null, _) => $"variable \"{met.Path}\" is locked",
+            _ when reply.IsOutcomeUnknown => "outcome unknown: an attempt got no response, and the retry hit a conflict",
+            (null, _) => $"variable \"{current.Path}\" is locked",
             (_, 0) => $"{conflict} does not exist or is locked, so it does not match the index {index}",
-            (0, _) => $"{conflict} exists with the index {met.ModifyIndex}",
-            _ => $"{conflict} has the index {met.ModifyIndex}, not {index}",
+            (0, _) => $"{conflict} exists with the index {current.ModifyIndex}",
+            _ => $"{conflict} has the index {current.ModifyIndex}, not {index}",
         };
-        return new(reply.IsInDoubt ? ClusterErrorKind.OutcomeUnknown : ClusterErrorKind.Conflict, message) { Met = met };
+        return new(reply.IsOutcomeUnknown ? ClusterErrorKind.OutcomeUnknown : ClusterErrorKind.Conflict,
+            message) { Conflicting = current };
     }
 }

@@ -35,7 +35,7 @@ internal sealed record VarData
     /// <summary>Parses a response body.</summary>
     public static VarData Read(JsonFields json) => new()
     {
-        Namespace = JsonFields.Whole(json)[nameof(Namespace)].Text,
+        Namespace = JsonFields.RequireObject(json)[nameof(Namespace)].Text,
         Path = json[nameof(Path)].Text,
         CreateIndex = json[nameof(CreateIndex)].Number,
         ModifyIndex = json[nameof(ModifyIndex)].Number,
@@ -48,9 +48,9 @@ internal sealed record VarData
     };
 
     /// <summary>Returns a path without slashes around it. A valid path needs no escapes in a URL.</summary>
-    public static string CleanPath(string? given) => (given ?? "").Trim(' ', '/') is var path && IsPath(path)
+    public static string CleanPath(string? rawPath) => (rawPath ?? "").Trim(' ', '/') is var path && IsPath(path)
         ? path
-        : throw new SettingException($"path \"{given}\": must be 1 to 128 of the characters a-z, A-Z, 0-9, -, _, ~ and /");
+        : throw new SettingException($"path \"{rawPath}\": must be 1 to 128 of the characters a-z, A-Z, 0-9, -, _, ~ and /");
 
     /// <summary>Whether a string is a valid variable path.</summary>
     public static bool IsPath(string text) => text.Length is > 0 and <= 128

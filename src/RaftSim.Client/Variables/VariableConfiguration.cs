@@ -61,17 +61,17 @@ internal sealed class VariableConfiguration(VarClient client, string path, bool 
         return settings;
     }
 
-    private async Task WatchAsync(VarData? loaded, CancellationToken ended)
+    private async Task WatchAsync(VarData? loaded, CancellationToken cancellation)
     {
         while (true)
         {
             try
             {
-                await foreach (VarData? now in client.FollowAsync(path, ended).ConfigureAwait(false))
+                await foreach (VarData? current in client.WatchAsync(path, cancellation).ConfigureAwait(false))
                 {
-                    if (!VarData.HaveSameItems(now, loaded))
+                    if (!VarData.HaveSameItems(current, loaded))
                     {
-                        Replace(loaded = now, ended);
+                        Replace(loaded = current, cancellation);
                     }
                 }
             }
@@ -79,17 +79,17 @@ internal sealed class VariableConfiguration(VarClient client, string path, bool 
             {
                 // Keep watching: a revoked permission may be granted again, and the next values may be valid.
                 Report(e);
-                TimeSpan pause = e is ClusterException ? VarClient.Wait : TimeSpan.Zero;
-                await Task.Delay(pause, client.Servers.Options.Time, ended).ConfigureAwait(false);
+                TimeSpan backoff = e is ClusterException ? VarClient.WaitTime : TimeSpan.Zero;
+                await Task.Delay(backoff, client.Servers.Options.Time, cancellation).ConfigureAwait(false);
             }
         }
     }
 
-    private void Replace(VarData? variable, CancellationToken ended)
+    private void Replace(VarData? variable, CancellationToken cancellation)
     {
         lock (_gate)
         {
-            ended.ThrowIfCancellationRequested();
+            cancellation.ThrowIfCancellationRequested();
             Data = SettingsOf(variable);
         }
 

@@ -11,7 +11,7 @@ internal static class ActionRecheck
     /// <param name="view">The current inputs, without the servers that this round has already removed.</param>
     /// <param name="state">The latest state, updated with the view; <see langword="null"/> before the first one.</param>
     /// <param name="promoter">The policy.</param>
-    public static Why WhyDropped(
+    public static DecisionReason CheckAction(
         AutopilotAction action, AutopilotInputs view, AutopilotState? state, IPromoter promoter)
     {
         if (!view.ReconciliationEnabled || view.Config is null)
@@ -21,7 +21,7 @@ internal static class ActionRecheck
 
         if (action.Kind is AutopilotActionKind.RemoveStale or AutopilotActionKind.RemoveFailed)
         {
-            return WhyNotRemoved(action, view, state, promoter);
+            return CheckRemoval(action, view, state, promoter);
         }
 
         if (state?.Find(action.Server) is not { } server)
@@ -29,30 +29,30 @@ internal static class ActionRecheck
             return new(ReasonCode.NotInConfiguration, "it is no longer in the Raft configuration");
         }
 
-        Why why = action.Kind switch
+        DecisionReason reason = action.Kind switch
         {
-            AutopilotActionKind.Promote => WhyNotPromoted(view, server),
-            AutopilotActionKind.Demote => WhyNotDemoted(server, VoteCount.Of(view, state)),
-            _ => WhyNotLeader(view, server),
+            AutopilotActionKind.Promote => CheckPromotion(view, server),
+            AutopilotActionKind.Demote => CheckDemotion(server, VoteCount.Of(view, state)),
+            _ => CheckTransfer(view, server),
         };
-        if (!why.IsNone)
+        if (!reason.IsNone)
         {
-            return why;
+            return reason;
         }
 
         // The policy decides last: it may apply more than the rules above, such as stability.
-        foreach (AutopilotAction wanted in AutopilotEngine.Reconcile(view, state, promoter).Actions)
+        foreach (AutopilotAction planned in AutopilotEngine.Reconcile(view, state, promoter).Actions)
         {
-            if (wanted.Kind == action.Kind && wanted.Server == action.Server)
+            if (planned.Kind == action.Kind && planned.Server == action.Server)
             {
-                return Why.None;
+                return DecisionReason.None;
             }
 
             // Another voter has failed since the plan was made, so it is demoted first. Demoting the healthy voter first would
             // temporarily lower the failure tolerance. This adds little delay: whenever the unhealthy voter cannot be demoted,
             // the healthy one cannot be either.
-            if (action.Kind == AutopilotActionKind.Demote && wanted.Kind == AutopilotActionKind.Demote
-                && server.Health.Healthy && state.Find(wanted.Server) is { Health.Healthy: false } failed)
+            if (action.Kind == AutopilotActionKind.Demote && planned.Kind == AutopilotActionKind.Demote
+                && server.Health.Healthy && state.Find(planned.Server) is { Health.Healthy: false } failed)
             {
                 return new(
                     ReasonCode.AnotherFirst,
@@ -63,7 +63,7 @@ internal static class ActionRecheck
         return new(ReasonCode.Policy, "the policy no longer requires it");
     }
 
-    private static Why WhyNotPromoted(AutopilotInputs view, AutopilotServerState server)
+    private static DecisionReason CheckPromotion(AutopilotInputs view, AutopilotServerState server)
     {
         if (server.HasVotingRights)
         {
@@ -71,22 +71,22 @@ internal static class ActionRecheck
         }
 
         return server.Health.Healthy
-            ? Why.None
+            ? DecisionReason.None
             : new(ReasonCode.Unhealthy, $"it is no longer healthy ({AutopilotEngine.ExplainHealth(view, server)})");
     }
 
     /// <summary>Returns why a server must not be demoted, regardless of the policy; none if it may be.</summary>
-    public static Why WhyNotDemoted(AutopilotServerState server, VoteCount votes) => server.State switch
+    public static DecisionReason CheckDemotion(AutopilotServerState server, VoteCount votes) => server.State switch
     {
         RaftState.NonVoter => new(ReasonCode.HasNoVote, "it is no longer a voter"),
         RaftState.Leader => new(ReasonCode.IsLeader, "it is the leader, and leadership must be transferred first"),
-        _ => server.HasVotingRights ? votes.WhyNotDemoted(server.Health.Healthy) : Why.None,
+        _ => server.HasVotingRights ? votes.CheckDemotion(server.Health.Healthy) : DecisionReason.None,
     };
 
     /// <summary>
     /// Returns why leadership must not be transferred to a server, regardless of the policy; none if it may be.
     /// </summary>
-    public static Why WhyNotLeader(AutopilotInputs view, AutopilotServerState server)
+    public static DecisionReason CheckTransfer(AutopilotInputs view, AutopilotServerState server)
     {
         if (server.State == RaftState.Leader)
         {
@@ -99,11 +99,11 @@ internal static class ActionRecheck
         }
 
         return server.Health.Healthy
-            ? Why.None
+            ? DecisionReason.None
             : new(ReasonCode.Unhealthy, $"it is not healthy ({AutopilotEngine.ExplainHealth(view, server)})");
     }
 
-    private static Why WhyNotRemoved(
+    private static DecisionReason CheckRemoval(
         AutopilotAction action, AutopilotInputs view, AutopilotState? state, IPromoter promoter)
     {
         ServerId id = action.Server;
@@ -142,11 +142,11 @@ internal static class ActionRecheck
         if (!allowed.StaleNonVoters.Contains(id) && !allowed.StaleVoters.Contains(id)
             && !allowed.FailedNonVoters.Contains(id) && !allowed.FailedVoters.Contains(id))
         {
-            return allowed.WhySpared(id);
+            return allowed.SparedReason(id);
         }
 
         return configured.Suffrage == RaftSuffrage.Voter
-            ? VoteCount.Of(view, state).WhyNotRemoved(view.Config.MinQuorum)
-            : Why.None;
+            ? VoteCount.Of(view, state).CheckRemoval(view.Config.MinQuorum)
+            : DecisionReason.None;
     }
 }

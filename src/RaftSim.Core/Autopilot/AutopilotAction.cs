@@ -27,8 +27,8 @@ public enum AutopilotActionKind : byte
 /// <param name="Reason">The human-readable reason.</param>
 public sealed record AutopilotAction(ulong Id, AutopilotActionKind Kind, ServerId Server, string Name, string Reason)
 {
-    internal AutopilotAction(AutopilotActionKind kind, ServerId server, string name, Why why)
-        : this(0, kind, server, name, why.Text) => ReasonCode = why.Code;
+    internal AutopilotAction(AutopilotActionKind kind, ServerId server, string name, DecisionReason reason)
+        : this(0, kind, server, name, reason.Text) => ReasonCode = reason.Code;
 
     /// <summary>The machine-readable reason.</summary>
     public ReasonCode ReasonCode { get; init; }

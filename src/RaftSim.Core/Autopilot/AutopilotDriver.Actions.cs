@@ -10,7 +10,7 @@ public sealed partial class AutopilotDriver
     private readonly SortedSet<ServerId> _removed = [];
 
     // The refusals already reported by the current kind of round.
-    private ToldRefusals _told;
+    private ReportedRefusals _reported;
     private MonoTime _nextReconcile = MonoTime.Never;
     private bool _reconcileDue;
     private bool _pruneDue;
@@ -50,7 +50,7 @@ public sealed partial class AutopilotDriver
     }
 
     // Continues until an action is in flight or nothing is left to do. A failed round does not prevent the next one.
-    private void Act(AutopilotInputs view)
+    private void RunActions(AutopilotInputs view)
     {
         while (_inFlight is null)
         {
@@ -61,14 +61,14 @@ public sealed partial class AutopilotDriver
             else if (_reconcileDue)
             {
                 _reconcileDue = false;
-                AutopilotInputs inputs = Complete(view, _stateLogEnd, []);
-                Plan(AutopilotEngine.Reconcile(inputs, BroughtUpTo(inputs), _promoter), _toldByReconcile);
+                AutopilotInputs inputs = FillInputs(view, _stateLogEnd, []);
+                Plan(AutopilotEngine.Reconcile(inputs, RefreshState(inputs), _promoter), _reconcileRefusals);
             }
             else if (_pruneDue)
             {
                 _pruneDue = false;
-                AutopilotInputs inputs = Complete(view, _stateLogEnd, []);
-                Plan(OnlyShown(AutopilotEngine.PruneDeadServers(inputs, BroughtUpTo(inputs), _promoter)), _toldByPrune);
+                AutopilotInputs inputs = FillInputs(view, _stateLogEnd, []);
+                Plan(OnlyReportedDead(AutopilotEngine.PruneDeadServers(inputs, RefreshState(inputs), _promoter)), _pruneRefusals);
             }
             else
             {
@@ -79,16 +79,16 @@ public sealed partial class AutopilotDriver
 
     // Postpones the removal of servers that no published state has shown as dead. Observers of the cluster's health must see a
     // server fail before it disappears. A server that has rejoined since counts as a new one.
-    private ReconcilePlan OnlyShown(ReconcilePlan plan)
+    private ReconcilePlan OnlyReportedDead(ReconcilePlan plan)
     {
-        var shown = new List<AutopilotAction>();
+        var confirmed = new List<AutopilotAction>();
         var refusals = new List<AutopilotRefusal>(plan.Refusals);
-        AutopilotState? state = Remembered;
+        AutopilotState? state = RetainedState;
         foreach (AutopilotAction action in plan.Actions)
         {
             if (state?.Find(action.Server) is { Server.NodeStatus: not NodeStatus.Alive })
             {
-                shown.Add(action);
+                confirmed.Add(action);
             }
             else
             {
@@ -97,14 +97,14 @@ public sealed partial class AutopilotDriver
             }
         }
 
-        return plan with { Actions = shown, Refusals = refusals };
+        return plan with { Actions = confirmed, Refusals = refusals };
     }
 
-    private void Plan(ReconcilePlan plan, ToldRefusals told)
+    private void Plan(ReconcilePlan plan, ReportedRefusals reported)
     {
         _removed.Clear();
-        _told = told;
-        told.BeginRound();
+        _reported = reported;
+        reported.BeginRound();
         foreach (AutopilotAction action in plan.Actions)
         {
             _planned.Enqueue(action);
@@ -115,14 +115,14 @@ public sealed partial class AutopilotDriver
 
     private void IssueOrDrop(AutopilotAction planned, AutopilotInputs view)
     {
-        AutopilotInputs inputs = Complete(view, _stateLogEnd, []) with
+        AutopilotInputs inputs = FillInputs(view, _stateLogEnd, []) with
         {
             RaftServers = [.. view.RaftServers.Where(server => !_removed.Contains(server.Id))],
         };
-        Why why = ActionRecheck.WhyDropped(planned, inputs, BroughtUpTo(inputs), _promoter);
-        if (!why.IsNone)
+        DecisionReason reason = ActionRecheck.CheckAction(planned, inputs, RefreshState(inputs), _promoter);
+        if (!reason.IsNone)
         {
-            RaiseDropped(planned, why);
+            RaiseDropped(planned, reason);
             return;
         }
 
@@ -133,14 +133,14 @@ public sealed partial class AutopilotDriver
     }
 
     /// <summary>Returns the state that the next action would be checked against.</summary>
-    internal AutopilotState? StateBy(AutopilotInputs view) => BroughtUpTo(Complete(view, _stateLogEnd, []));
+    internal AutopilotState? CurrentState(AutopilotInputs view) => RefreshState(FillInputs(view, _stateLogEnd, []));
 
     // Updates the latest state with the current membership and Raft configuration. The stats remain those of the last round,
     // compared with the log end of that round.
-    private AutopilotState? BroughtUpTo(AutopilotInputs inputs) =>
-        State is null ? null : AutopilotEngine.ComputeState(inputs, Remembered, _promoter).State;
+    private AutopilotState? RefreshState(AutopilotInputs inputs) =>
+        State is null ? null : AutopilotEngine.ComputeState(inputs, RetainedState, _promoter).State;
 
-    private void ForgetActions()
+    private void ResetActions()
     {
         _planned.Clear();
         _removed.Clear();

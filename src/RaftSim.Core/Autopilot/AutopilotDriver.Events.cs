@@ -6,18 +6,18 @@ namespace RaftSim.Autopilot;
 public sealed partial class AutopilotDriver
 {
     // Servers last reported as unhealthy. A server without any report counts as healthy.
-    private readonly SortedSet<ServerId> _saidUnhealthy = [];
-    private readonly ToldRefusals _toldByReconcile = new();
-    private readonly ToldRefusals _toldByPrune = new();
-    private (bool Healthy, int FailureTolerance)? _saidOfCluster;
-    private string _saidStateFailure = "";
+    private readonly SortedSet<ServerId> _reportedUnhealthy = [];
+    private readonly ReportedRefusals _reconcileRefusals = new();
+    private readonly ReportedRefusals _pruneRefusals = new();
+    private (bool Healthy, int FailureTolerance)? _reportedClusterHealth;
+    private string _reportedStateFailure = "";
     private List<AutopilotEvent> _events = [];
 
     private void RaiseStateFailure(string reason)
     {
-        if (!string.Equals(reason, _saidStateFailure, StringComparison.Ordinal))
+        if (!string.Equals(reason, _reportedStateFailure, StringComparison.Ordinal))
         {
-            _saidStateFailure = reason;
+            _reportedStateFailure = reason;
             Add(AutopilotEventKind.Refusal, default,
                 $"cannot update the autopilot state: {reason}", EventAction.ComputeState, EventPhase.Failed);
         }
@@ -25,7 +25,7 @@ public sealed partial class AutopilotDriver
 
     private void RaiseHealth(AutopilotInputs inputs, AutopilotState state)
     {
-        _saidStateFailure = "";
+        _reportedStateFailure = "";
         var unhealthy = new List<string>();
         var ids = new SortedSet<ServerId>();
         foreach (AutopilotServerState server in state.Servers)
@@ -38,23 +38,23 @@ public sealed partial class AutopilotDriver
                 unhealthy.Add(name);
             }
 
-            if (server.Health.Healthy && _saidUnhealthy.Remove(id))
+            if (server.Health.Healthy && _reportedUnhealthy.Remove(id))
             {
                 Add(AutopilotEventKind.Health, id, $"{name} is healthy", EventAction.JudgeHealth, EventPhase.Done);
             }
-            else if (!server.Health.Healthy && _saidUnhealthy.Add(id))
+            else if (!server.Health.Healthy && _reportedUnhealthy.Add(id))
             {
                 string reason = AutopilotEngine.ExplainHealth(inputs, server);
                 Add(AutopilotEventKind.Health, id, $"{name} is unhealthy: {reason}", EventAction.JudgeHealth, EventPhase.Failed,
-                    server.Stats.Divergence.IsFound ? ReasonCode.StateDiffers : ReasonCode.Unhealthy);
+                    server.Stats.Divergence.IsDetected ? ReasonCode.StateDiffers : ReasonCode.Unhealthy);
             }
         }
 
         // A server that returns later is reported again.
-        _saidUnhealthy.IntersectWith(ids);
-        if (_saidOfCluster != (state.Healthy, state.FailureTolerance))
+        _reportedUnhealthy.IntersectWith(ids);
+        if (_reportedClusterHealth != (state.Healthy, state.FailureTolerance))
         {
-            _saidOfCluster = (state.Healthy, state.FailureTolerance);
+            _reportedClusterHealth = (state.Healthy, state.FailureTolerance);
             string health = state.Healthy ? "healthy" : "unhealthy";
             string text = string.Create(
                 CultureInfo.InvariantCulture, $"the cluster is {health}: failure tolerance {state.FailureTolerance}");
@@ -79,24 +79,24 @@ public sealed partial class AutopilotDriver
 
     private void RaiseRefusal(AutopilotRefusal refusal)
     {
-        if (_told.IsNew(refusal.Reason))
+        if (_reported.IsNew(refusal.Reason))
         {
             _events.Add(new(AutopilotEventKind.Refusal, refusal.Server, refusal.Reason) { Code = refusal.Code });
         }
     }
 
     private void RaiseIssued(AutopilotAction action) => RaiseAction(
-        action, $"{Words(action.Kind).Doing} {NameOf(action)}: {action.Reason}", EventPhase.Issued, action.ReasonCode);
+        action, $"{VerbForms(action.Kind).Doing} {NameOf(action)}: {action.Reason}", EventPhase.Issued, action.ReasonCode);
 
-    private void RaiseDropped(AutopilotAction action, Why why) =>
-        RaiseRefusal(new(action.Server, $"did not {Words(action.Kind).Do} {NameOf(action)}: {why.Text}")
+    private void RaiseDropped(AutopilotAction action, DecisionReason reason) =>
+        RaiseRefusal(new(action.Server, $"did not {VerbForms(action.Kind).Do} {NameOf(action)}: {reason.Text}")
         {
-            Code = new(ActionOf(action.Kind), EventPhase.Dropped, why.Code),
+            Code = new(ActionOf(action.Kind), EventPhase.Dropped, reason.Code),
         });
 
     private void RaiseCompleted(AutopilotAction action, bool succeeded, string detail)
     {
-        (string toDo, _, string done) = Words(action.Kind);
+        (string toDo, _, string done) = VerbForms(action.Kind);
         RaiseAction(
             action,
             succeeded ? $"{done} {NameOf(action)}" : $"could not {toDo} {NameOf(action)}: {detail}",
@@ -112,13 +112,13 @@ public sealed partial class AutopilotDriver
         EventAction action, EventPhase phase, ReasonCode reason = ReasonCode.None) =>
         _events.Add(new(kind, server, text) { Code = new(action, phase, reason) });
 
-    private void ForgetEvents()
+    private void ResetEvents()
     {
-        _saidUnhealthy.Clear();
-        _toldByReconcile.Clear();
-        _toldByPrune.Clear();
-        _saidOfCluster = null;
-        _saidStateFailure = "";
+        _reportedUnhealthy.Clear();
+        _reconcileRefusals.Clear();
+        _pruneRefusals.Clear();
+        _reportedClusterHealth = null;
+        _reportedStateFailure = "";
         _events = [];
     }
 
@@ -134,7 +134,7 @@ public sealed partial class AutopilotDriver
         _ => EventAction.TransferLeadership,
     };
 
-    private static (string Do, string Doing, string Done) Words(AutopilotActionKind kind) => kind switch
+    private static (string Do, string Doing, string Done) VerbForms(AutopilotActionKind kind) => kind switch
     {
         AutopilotActionKind.Promote => ("promote", "promoting", "promoted"),
         AutopilotActionKind.Demote => ("demote", "demoting", "demoted"),
@@ -144,23 +144,23 @@ public sealed partial class AutopilotDriver
     };
 
     // Deduplicates the refusals of one kind of round (reconcile or prune) against the current and the previous round.
-    private sealed class ToldRefusals
+    private sealed class ReportedRefusals
     {
-        private SortedSet<string> _before = new(StringComparer.Ordinal);
-        private SortedSet<string> _now = new(StringComparer.Ordinal);
+        private SortedSet<string> _previous = new(StringComparer.Ordinal);
+        private SortedSet<string> _current = new(StringComparer.Ordinal);
 
         public void BeginRound()
         {
-            (_before, _now) = (_now, _before);
-            _now.Clear();
+            (_previous, _current) = (_current, _previous);
+            _current.Clear();
         }
 
-        public bool IsNew(string text) => _now.Add(text) && !_before.Contains(text);
+        public bool IsNew(string text) => _current.Add(text) && !_previous.Contains(text);
 
         public void Clear()
         {
-            _before.Clear();
-            _now.Clear();
+            _previous.Clear();
+            _current.Clear();
         }
     }
 }

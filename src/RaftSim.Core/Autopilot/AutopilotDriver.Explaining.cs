@@ -18,23 +18,23 @@ public sealed partial class AutopilotDriver
             return new() { Time = view.Now, Problem = "autopilot is not running on this leader yet" };
         }
 
-        AutopilotInputs inputs = Complete(view, _stateLogEnd, []);
-        AutopilotState? state = BroughtUpTo(inputs);
-        Outlook outlook = Foresee(inputs, state);
+        AutopilotInputs inputs = FillInputs(view, _stateLogEnd, []);
+        AutopilotState? state = RefreshState(inputs);
+        DryRunResult result = DryRun(inputs, state);
         return new()
         {
             Time = view.Now,
             FirstStateTime = State?.FirstStateTime ?? WallTime.None,
             StateTime = _stateTime,
             NextRound = After(MonoTime.Max(now, _nextReconcile) - now, view.Now),
-            Problem = ProblemOf(inputs, outlook),
+            Problem = ProblemOf(inputs, result),
             Servers = state is null
                 ? []
-                : [.. state.Servers.Select(server => Explain(inputs, server, outlook))],
+                : [.. state.Servers.Select(server => Explain(inputs, server, result))],
         };
     }
 
-    private static ServerExplanation Explain(AutopilotInputs inputs, AutopilotServerState server, Outlook outlook) => new()
+    private static ServerExplanation Explain(AutopilotInputs inputs, AutopilotServerState server, DryRunResult result) => new()
     {
         Id = server.Server.Id,
         Name = server.Server.Name,
@@ -42,63 +42,63 @@ public sealed partial class AutopilotDriver
         State = server.State,
         Health = server.Health,
         HealthReason = AutopilotEngine.ExplainHealth(inputs, server),
-        Outlook = outlook.Of(server.Server.Id) is { Length: > 0 } line ? line : "nothing to do",
-        IsOwedVote = outlook.OwedVotes.Contains(server.Server.Id),
+        Outlook = result.Of(server.Server.Id) is { Length: > 0 } line ? line : "nothing to do",
+        AwaitsPromotion = result.PendingPromotions.Contains(server.Server.Id),
     };
 
-    private static string ProblemOf(AutopilotInputs inputs, Outlook outlook)
+    private static string ProblemOf(AutopilotInputs inputs, DryRunResult result)
     {
         if (inputs.Config is null)
         {
             return "there is no autopilot configuration yet";
         }
 
-        return inputs.ReconciliationEnabled ? outlook.Error : "reconciliation is off";
+        return inputs.ReconciliationEnabled ? result.Error : "reconciliation is off";
     }
 
-    private Outlook Foresee(AutopilotInputs inputs, AutopilotState? state)
+    private DryRunResult DryRun(AutopilotInputs inputs, AutopilotState? state)
     {
-        Outlook outlook = new();
+        DryRunResult result = new();
         if (_inFlight is { } action)
         {
-            outlook.Add(action.Server, $"{Words(action.Kind).Doing} {NameOf(action)}: {action.Reason}");
+            result.Add(action.Server, $"{VerbForms(action.Kind).Doing} {NameOf(action)}: {action.Reason}");
         }
 
         ReconcilePlan changes = AutopilotEngine.Reconcile(inputs, state, _promoter);
-        AutopilotInputs changed = Foresee(changes, inputs, state, outlook);
-        outlook.Error = changes.Error;
-        ForeseeRemovals(changed, outlook);
-        ForeseePromotions(inputs, state, outlook);
-        return outlook;
+        AutopilotInputs changed = DryRun(changes, inputs, state, result);
+        result.Error = changes.Error;
+        ExplainRemovals(changed, result);
+        ExplainPromotions(inputs, state, result);
+        return result;
     }
 
     // Explains why a dead server stays when no plan mentions it: the policy exempts it, or dead server cleanup is disabled.
-    private void ForeseeRemovals(AutopilotInputs inputs, Outlook outlook)
+    private void ExplainRemovals(AutopilotInputs inputs, DryRunResult result)
     {
-        AutopilotState? state = BroughtUpTo(inputs);
-        Foresee(OnlyShown(AutopilotEngine.PruneDeadServers(inputs, state, _promoter)), inputs, state, outlook);
+        AutopilotState? state = RefreshState(inputs);
+        DryRun(OnlyReportedDead(AutopilotEngine.PruneDeadServers(inputs, state, _promoter)), inputs, state, result);
         if (state is null || !inputs.ReconciliationEnabled || inputs.Config is not { } config)
         {
             return;
         }
 
-        string why = config.CleanupDeadServers ? "the policy does not allow its removal" : "dead server cleanup is off";
+        string reason = config.CleanupDeadServers ? "the policy does not allow its removal" : "dead server cleanup is off";
         DeadServers dead = AutopilotEngine.ClassifyDead(inputs.RaftServers, inputs.KnownServers);
         SortedSet<ServerId> ids =
             [.. dead.StaleNonVoters, .. dead.StaleVoters, .. dead.FailedNonVoters, .. dead.FailedVoters];
         foreach (AutopilotServerState server in state.Servers)
         {
             ServerId id = server.Server.Id;
-            if (ids.Contains(id) && outlook.Of(id).Length == 0)
+            if (ids.Contains(id) && result.Of(id).Length == 0)
             {
-                outlook.Add(id, $"kept {AutopilotEngine.NameOf(server.Server)}: {why}");
+                result.Add(id, $"kept {AutopilotEngine.NameOf(server.Server)}: {reason}");
             }
         }
     }
 
     // Finds the servers that still have to become healthy or stable: those that the policy would promote if every non-voter had
     // always been healthy.
-    private void ForeseePromotions(AutopilotInputs inputs, AutopilotState? state, Outlook outlook)
+    private void ExplainPromotions(AutopilotInputs inputs, AutopilotState? state, DryRunResult result)
     {
         if (state is null || inputs.Config is not { } config)
         {
@@ -110,15 +110,15 @@ public sealed partial class AutopilotDriver
             Servers = [.. state.Servers.Select(server => server.HasVotingRights
                 ? server : server with { Health = new(true, WallTime.None) })],
         };
-        Duration least = AutopilotEngine.EffectiveStabilizationTime(config, inputs.Now, state.FirstStateTime);
+        Duration required = AutopilotEngine.EffectiveStabilizationTime(config, inputs.Now, state.FirstStateTime);
         foreach (AutopilotAction action in AutopilotEngine.Reconcile(inputs, healthy, _promoter).Actions)
         {
-            if (action.Kind == AutopilotActionKind.Promote && outlook.OwedVotes.Add(action.Server)
-                && outlook.Of(action.Server).Length == 0 && state.Find(action.Server) is { Health: var health }
-                && !AutopilotEngine.IsStable(health, inputs.Now, least))
+            if (action.Kind == AutopilotActionKind.Promote && result.PendingPromotions.Add(action.Server)
+                && result.Of(action.Server).Length == 0 && state.Find(action.Server) is { Health: var health }
+                && !AutopilotEngine.IsStable(health, inputs.Now, required))
             {
-                outlook.Add(action.Server, health.Healthy
-                    ? $"will be promoted: healthy for {Whole(inputs.Now - health.StableSince)} of the required {least}"
+                result.Add(action.Server, health.Healthy
+                    ? $"will be promoted: healthy for {WholeSeconds(inputs.Now - health.StableSince)} of the required {required}"
                     : "will be promoted once it is healthy");
             }
         }
@@ -126,11 +126,11 @@ public sealed partial class AutopilotDriver
 
     // Applies a plan hypothetically and returns the resulting view. The policy has just made the plan and is not consulted again
     // before each action, because it would examine the whole cluster each time. The voters are recounted, though.
-    private AutopilotInputs Foresee(ReconcilePlan plan, AutopilotInputs inputs, AutopilotState? state, Outlook outlook)
+    private AutopilotInputs DryRun(ReconcilePlan plan, AutopilotInputs inputs, AutopilotState? state, DryRunResult result)
     {
         foreach (AutopilotRefusal refusal in plan.Refusals)
         {
-            outlook.Add(refusal.Server, refusal.Reason);
+            result.Add(refusal.Server, refusal.Reason);
         }
 
         // A plan may list a server twice, and the in-flight action is explained already.
@@ -145,15 +145,15 @@ public sealed partial class AutopilotDriver
                 continue;
             }
 
-            Why why = WhyNotForeseen(action, server, inputs, votes);
-            string toDo = $"{Words(action.Kind).Do} {NameOf(action)}";
-            if (!why.IsNone)
+            DecisionReason reason = CheckPlanned(action, server, inputs, votes);
+            string toDo = $"{VerbForms(action.Kind).Do} {NameOf(action)}";
+            if (!reason.IsNone)
             {
-                outlook.Add(action.Server, $"will not {toDo}: {why}");
+                result.Add(action.Server, $"will not {toDo}: {reason}");
                 continue;
             }
 
-            outlook.Add(action.Server, $"will {toDo} in the next round: {action.Reason}");
+            result.Add(action.Server, $"will {toDo} in the next round: {action.Reason}");
             if (action.Kind != AutopilotActionKind.TransferLeadership)
             {
                 RaftSuffrage? suffrage = action.Kind switch
@@ -171,14 +171,14 @@ public sealed partial class AutopilotDriver
         return After(changes, inputs);
     }
 
-    private static Why WhyNotForeseen(
+    private static DecisionReason CheckPlanned(
         AutopilotAction action, AutopilotServerState server, AutopilotInputs inputs, VoteCount votes) => action.Kind switch
         {
-            AutopilotActionKind.Promote => Why.None,
-            AutopilotActionKind.Demote => ActionRecheck.WhyNotDemoted(server, votes),
-            AutopilotActionKind.TransferLeadership => ActionRecheck.WhyNotLeader(inputs, server),
+            AutopilotActionKind.Promote => DecisionReason.None,
+            AutopilotActionKind.Demote => ActionRecheck.CheckDemotion(server, votes),
+            AutopilotActionKind.TransferLeadership => ActionRecheck.CheckTransfer(inputs, server),
             _ when server.State == RaftState.Leader => new(ReasonCode.IsLeader, "it is the leader"),
-            _ => server.HasVotingRights ? votes.WhyNotRemoved(inputs.Config!.MinQuorum) : Why.None,
+            _ => server.HasVotingRights ? votes.CheckRemoval(inputs.Config!.MinQuorum) : DecisionReason.None,
         };
 
     // Applies changes of suffrage; a server without any suffrage is removed.
@@ -205,16 +205,16 @@ public sealed partial class AutopilotDriver
         new((long)Int128.Min((Int128)time.UnixNanos + span.Nanos, long.MaxValue));
 
     // Rounds down to whole seconds, which is precise enough for a reader.
-    private static Duration Whole(Duration span) => Duration.Seconds(span.Nanos / Duration.Seconds(1).Nanos);
+    private static Duration WholeSeconds(Duration span) => Duration.Seconds(span.Nanos / Duration.Seconds(1).Nanos);
 
     // Collects the explanation lines for each server, in the order in which they are added.
-    private sealed class Outlook
+    private sealed class DryRunResult
     {
         private readonly SortedDictionary<ServerId, string> _lines = [];
 
         public string Error { get; set; } = "";
 
-        public SortedSet<ServerId> OwedVotes { get; } = [];
+        public SortedSet<ServerId> PendingPromotions { get; } = [];
 
         public string Of(ServerId server) => _lines.GetValueOrDefault(server, "");
 

@@ -13,11 +13,11 @@ public sealed partial class AutopilotDriver
     // Not reset between runs, so that a stale reply from an earlier run is recognized.
     private ulong _round;
     private bool _roundOpen;
-    private int _unanswered;
-    private MonoTime _roundBegan;
+    private int _pendingReplies;
+    private MonoTime _roundStart;
     private MonoTime _roundDeadline = MonoTime.Never;
     private MonoTime _nextRound = MonoTime.Never;
-    private MonoTime _askAgainAt;
+    private MonoTime _retryAt;
 
     // The end of the local log when the open round began. The stats of that round are compared with it.
     private LogEnd _roundLogEnd;
@@ -29,7 +29,7 @@ public sealed partial class AutopilotDriver
     // When the latest state was computed.
     private WallTime _stateTime = WallTime.None;
 
-    private List<ServerId> _askFrom = [];
+    private List<ServerId> _toQuery = [];
     private bool _stateUpdated;
 
     /// <summary>
@@ -50,8 +50,8 @@ public sealed partial class AutopilotDriver
         if (_roundOpen && round == _round)
         {
             _fetched[server] = stats;
-            _unanswered--;
-            if (_unanswered == 0)
+            _pendingReplies--;
+            if (_pendingReplies == 0)
             {
                 _wake = now;
             }
@@ -66,9 +66,9 @@ public sealed partial class AutopilotDriver
     {
         bool isOpen = IsRunning && _roundOpen && State is null;
         if (isOpen && _outstanding.TryGetValue(server, out StatsRequest request) && request.Round == _round
-            && !_askFrom.Contains(server))
+            && !_toQuery.Contains(server))
         {
-            _askFrom.Add(server);
+            _toQuery.Add(server);
         }
     }
 
@@ -76,16 +76,16 @@ public sealed partial class AutopilotDriver
     {
         _round++;
         _roundOpen = true;
-        _roundBegan = now;
+        _roundStart = now;
         _roundDeadline = now + (_stateInterval / 2);
 
         // Recorded before any request is sent. Compared with the log end at the time of the replies, every server would seem to
         // lag by the entries written while the leader waited for a dead server.
         _roundLogEnd = new(view.LastTerm, view.LastIndex);
         _roundCommit = view.Commit;
-        _askAgainAt = now + AskAgainAfter;
+        _retryAt = now + RetryInterval;
         _fetched.Clear();
-        _askFrom = [];
+        _toQuery = [];
         ServerId local = view.IsLeader ? view.Leader : default;
         if (!local.IsNone)
         {
@@ -96,25 +96,25 @@ public sealed partial class AutopilotDriver
         foreach (AutopilotServer server in view.KnownServers)
         {
             bool isMember = server.Id != local && configured.TryFind(server.Id, out _);
-            if (isMember && AutopilotEngine.IsAskedForStats(server.NodeStatus) && MayAsk(server.Id, now))
+            if (isMember && AutopilotEngine.IsAskedForStats(server.NodeStatus) && MayQuery(server.Id, now))
             {
                 _outstanding[server.Id] = new(_round, now);
-                _askFrom.Add(server.Id);
+                _toQuery.Add(server.Id);
             }
         }
 
-        _unanswered = _askFrom.Count;
-        if (_unanswered == 0)
+        _pendingReplies = _toQuery.Count;
+        if (_pendingReplies == 0)
         {
             EndRound(view, now);
         }
     }
 
-    private Duration AskAgainAfter => _stateInterval / 40;
+    private Duration RetryInterval => _stateInterval / 40;
 
     // Queries again the servers that have not yet received the first entry or a heartbeat of a new leader. They would otherwise
     // appear unhealthy until the next round, even in a fault-free cluster. The first round waits for them until its deadline.
-    private bool AskAgain(MonoTime now)
+    private bool RetryLagging(MonoTime now)
     {
         if (State is not null || now >= _roundDeadline)
         {
@@ -126,21 +126,21 @@ public sealed partial class AutopilotDriver
             .. _fetched.Where(one => one.Value.LastTerm < _roundLogEnd.Term || one.Value.LastContact < Duration.Zero)
                 .Select(static one => one.Key),
         ];
-        if (behind.Length > 0 && now < _askAgainAt)
+        if (behind.Length > 0 && now < _retryAt)
         {
-            _wake = _askAgainAt;
+            _wake = _retryAt;
         }
         else
         {
             foreach (ServerId server in behind)
             {
                 _fetched.Remove(server);
-                _outstanding[server] = new(_round, _roundBegan);
-                _askFrom.Add(server);
+                _outstanding[server] = new(_round, _roundStart);
+                _toQuery.Add(server);
             }
 
-            _unanswered = behind.Length;
-            _askAgainAt = now + AskAgainAfter;
+            _pendingReplies = behind.Length;
+            _retryAt = now + RetryInterval;
         }
 
         return behind.Length > 0;
@@ -148,14 +148,14 @@ public sealed partial class AutopilotDriver
 
     // Allows one request at a time for each server. A request expires a little before the next round is due, because its own
     // round may have begun late. So at the normal cadence a lost reply costs only one round.
-    private bool MayAsk(ServerId server, MonoTime now) =>
-        !_outstanding.TryGetValue(server, out StatsRequest request) || now >= request.AskedAt + (_stateInterval / 8 * 7);
+    private bool MayQuery(ServerId server, MonoTime now) =>
+        !_outstanding.TryGetValue(server, out StatsRequest request) || now >= request.SentAt + (_stateInterval / 8 * 7);
 
     private void EndRound(AutopilotInputs view, MonoTime now)
     {
         _roundOpen = false;
-        AutopilotInputs inputs = Complete(view, _roundLogEnd, view.Config is null ? [] : WithStalls(view.StallTimeout, now));
-        StateOutcome outcome = AutopilotEngine.ComputeState(inputs, Remembered, _promoter);
+        AutopilotInputs inputs = FillInputs(view, _roundLogEnd, view.Config is null ? [] : WithStalls(view.StallTimeout, now));
+        StateOutcome outcome = AutopilotEngine.ComputeState(inputs, RetainedState, _promoter);
         if (outcome.State is null)
         {
             RaiseStateFailure(outcome.Failure);
@@ -173,7 +173,7 @@ public sealed partial class AutopilotDriver
     // Returns the stats of the closing round, with the stall durations filled in.
     private List<KeyValuePair<ServerId, ServerStats>> WithStalls(Duration timeout, MonoTime now)
     {
-        StallDetector.Round round = new(_roundBegan, now, _roundCommit);
+        StallDetector.Round round = new(_roundStart, now, _roundCommit);
         List<KeyValuePair<ServerId, ServerStats>> reports = new(_fetched.Count);
         foreach ((ServerId server, ServerStats stats) in _fetched)
         {
@@ -191,19 +191,19 @@ public sealed partial class AutopilotDriver
     {
         if (IsRunning)
         {
-            _stalls.Forget(server);
+            _stalls.Remove(server);
             _departed.Add(server);
             _fetched.Remove(server);
         }
     }
 
     // The latest state without the servers that have left since.
-    private AutopilotState? Remembered => State is null || _departed.Count == 0
+    private AutopilotState? RetainedState => State is null || _departed.Count == 0
         ? State
         : State with { Servers = [.. State.Servers.Where(server => !_departed.Contains(server.Server.Id))] };
 
     // Completes the view for the engine with fresh stats, if any, and the log end that the stats belong to.
-    private AutopilotInputs Complete(
+    private AutopilotInputs FillInputs(
         AutopilotInputs view, LogEnd logEnd, IReadOnlyList<KeyValuePair<ServerId, ServerStats>> stats) =>
         view with
         {
@@ -213,20 +213,20 @@ public sealed partial class AutopilotDriver
             LastTerm = logEnd.Term,
         };
 
-    private void ForgetStats()
+    private void ResetStats()
     {
         _outstanding.Clear();
         _fetched.Clear();
         _departed.Clear();
         _stalls.Clear();
-        _askFrom = [];
+        _toQuery = [];
         _roundOpen = false;
-        _unanswered = 0;
+        _pendingReplies = 0;
         _stateTime = WallTime.None;
         _stateUpdated = false;
     }
 
-    private readonly record struct StatsRequest(ulong Round, MonoTime AskedAt);
+    private readonly record struct StatsRequest(ulong Round, MonoTime SentAt);
 
     private readonly record struct LogEnd(Term Term, LogIndex Index);
 }

@@ -34,7 +34,7 @@ public sealed partial class AutopilotDriver
         _stalls = new(stateInterval);
         _promoter = promoter;
         _round = roundsBefore;
-        _told = _toldByReconcile;
+        _reported = _reconcileRefusals;
     }
 
     /// <summary>Whether the driver is running.</summary>
@@ -70,9 +70,9 @@ public sealed partial class AutopilotDriver
         IsRunning = false;
         State = null;
         _wake = MonoTime.Never;
-        ForgetStats();
-        ForgetActions();
-        ForgetEvents();
+        ResetStats();
+        ResetActions();
+        ResetEvents();
     }
 
     /// <summary>Adjusts the times of the latest state after a correction of the wall clock.</summary>
@@ -120,7 +120,7 @@ public sealed partial class AutopilotDriver
         }
 
         _wake = MonoTime.Never;
-        if (_roundOpen && (_unanswered == 0 || now >= _roundDeadline) && !AskAgain(now))
+        if (_roundOpen && (_pendingReplies == 0 || now >= _roundDeadline) && !RetryLagging(now))
         {
             EndRound(view, now);
         }
@@ -138,14 +138,14 @@ public sealed partial class AutopilotDriver
             _nextReconcile = NextAfter(_nextReconcile, _reconcileInterval, now);
         }
 
-        Act(view);
+        RunActions(view);
     }
 
     /// <summary>Takes the work that has accumulated since the last call; returns false if there was no work.</summary>
     public bool TryTakeReady(out AutopilotReady ready)
     {
         // Called after every step of a leader, so it allocates nothing when there is no work.
-        if (_askFrom.Count == 0 && _toIssue is null && _events.Count == 0 && !_stateUpdated)
+        if (_toQuery.Count == 0 && _toIssue is null && _events.Count == 0 && !_stateUpdated)
         {
             ready = AutopilotReady.Nothing;
             return false;
@@ -153,13 +153,13 @@ public sealed partial class AutopilotDriver
 
         ready = new()
         {
-            StatsRound = _askFrom.Count > 0 ? _round : 0,
-            StatsFrom = _askFrom,
+            StatsRound = _toQuery.Count > 0 ? _round : 0,
+            StatsFrom = _toQuery,
             Action = _toIssue,
             Events = _events,
             StateUpdated = _stateUpdated,
         };
-        _askFrom = [];
+        _toQuery = [];
         _toIssue = null;
         _events = [];
         _stateUpdated = false;
@@ -167,7 +167,7 @@ public sealed partial class AutopilotDriver
     }
 
     /// <summary>Replaces the latest state, so that the simulator need not simulate the history that leads to it.</summary>
-    internal void Assume(AutopilotState state) => State = state;
+    internal void SetState(AutopilotState state) => State = state;
 
     // Schedules at a fixed rate and skips missed ticks.
     private static MonoTime NextAfter(MonoTime due, Duration interval, MonoTime now) =>

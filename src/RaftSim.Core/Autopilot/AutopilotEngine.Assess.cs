@@ -13,15 +13,15 @@ public static partial class AutopilotEngine
     public static AutopilotAssessment Assess(IReadOnlyList<ObservedServer> servers, AutopilotConfig? config = null)
     {
         ArgumentNullException.ThrowIfNull(servers);
-        if (FindProblem(servers) is { } problem)
+        if (Validate(servers) is { } error)
         {
-            throw new ArgumentException(problem, nameof(servers));
+            throw new ArgumentException(error, nameof(servers));
         }
 
         ObservedServer[] sorted = [.. servers.OrderBy(static server => new ServerId(server.Name))];
         AutopilotInputs inputs = InputsOf(sorted, config ?? AutopilotConfig.Default);
         AutopilotPromoter promoter = new();
-        AutopilotState earlier = new()
+        AutopilotState previous = new()
         {
             Servers =
             [
@@ -30,7 +30,7 @@ public static partial class AutopilotEngine
                         Health = new(true, inputs.Now + (Duration.Zero - observed.HealthyFor)) }),
             ],
         };
-        AutopilotState state = ComputeState(inputs, earlier, promoter).State!;
+        AutopilotState state = ComputeState(inputs, previous, promoter).State!;
         SortedDictionary<string, string> unhealthy = new(StringComparer.Ordinal);
         foreach (AutopilotServerState server in state.Servers.Where(static server => !server.Health.Healthy))
         {
@@ -50,7 +50,7 @@ public static partial class AutopilotEngine
             [.. votes.Refusals.Concat(pruning.Refusals).Select(static refusal => refusal.Reason)]);
     }
 
-    private static string? FindProblem(IReadOnlyList<ObservedServer> servers)
+    private static string? Validate(IReadOnlyList<ObservedServer> servers)
     {
         SortedSet<string> names = new(StringComparer.Ordinal);
         if (servers.FirstOrDefault(server => string.IsNullOrEmpty(server.Name) || !names.Add(server.Name)) is { } misnamed)

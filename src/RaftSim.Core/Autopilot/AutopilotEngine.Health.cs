@@ -25,7 +25,7 @@ public static partial class AutopilotEngine
             return HealthVerdict.NotAlive;
         }
 
-        if (stats.Divergence.IsFound)
+        if (stats.Divergence.IsDetected)
         {
             return HealthVerdict.StateDiffers;
         }
@@ -80,7 +80,7 @@ public static partial class AutopilotEngine
             return "there is no autopilot configuration yet";
         }
 
-        (Term term, LogIndex index) = Reference(inputs);
+        (Term term, LogIndex index) = LeaderLogEnd(inputs);
         ServerStats stats = server.Stats;
         AutopilotConfig config = inputs.Config;
         return Judge(server.Server.NodeStatus, in stats, term, index, config) switch

@@ -31,10 +31,10 @@ public static partial class AutopilotEngine
             return new() { Error = unread };
         }
 
-        RaftServer[] inTheWay = [.. raftServers.Where(server => server.Id != id && server.Address == address)];
+        RaftServer[] conflicting = [.. raftServers.Where(server => server.Id != id && server.Address == address)];
         int voters = VoterCount(raftServers);
         int quorum = Quorum(voters);
-        if (VoterCount(inTheWay) > voters - quorum)
+        if (VoterCount(conflicting) > voters - quorum)
         {
             return new()
             {
@@ -49,7 +49,7 @@ public static partial class AutopilotEngine
         {
             Changes =
             [
-                .. inTheWay.OrderBy(server => server.Suffrage != RaftSuffrage.Voter).Select(server => Removal(server.Id)),
+                .. conflicting.OrderBy(server => server.Suffrage != RaftSuffrage.Voter).Select(server => Removal(server.Id)),
                 new(keepsVote ? MembershipChangeKind.AddVoter : MembershipChangeKind.AddNonVoter, id, address),
             ],
             AsksForPrune = true,
@@ -66,8 +66,8 @@ public static partial class AutopilotEngine
     {
         ArgumentNullException.ThrowIfNull(raftServers);
         ArgumentNullException.ThrowIfNull(unread);
-        bool isThere = unread.Length == 0 && raftServers.Any(server => server.Id == id);
-        return new() { Changes = isThere ? [Removal(id)] : [], Error = unread };
+        bool isPresent = unread.Length == 0 && raftServers.Any(server => server.Id == id);
+        return new() { Changes = isPresent ? [Removal(id)] : [], Error = unread };
     }
 
     private static MembershipChange Removal(ServerId id) => new(MembershipChangeKind.Remove, id, default);

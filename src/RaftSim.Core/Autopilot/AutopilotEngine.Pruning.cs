@@ -60,7 +60,7 @@ public static partial class AutopilotEngine
         var refusals = new List<AutopilotRefusal>();
         foreach (AutopilotReason spared in allowed.Spared)
         {
-            refusals.Add(Kept(spared.Server, known, new(spared.Code, spared.Text)));
+            refusals.Add(RefuseRemoval(spared.Server, known, new(spared.Code, spared.Text)));
         }
 
         foreach (ServerId id in allowed.FailedNonVoters)
@@ -79,10 +79,10 @@ public static partial class AutopilotEngine
         int budget = RemovalBudget(voters);
         foreach (ServerId id in allowed.StaleVoters.Concat(allowed.FailedVoters))
         {
-            Why kept = WhyVoterIsKept(voters, budget, votersAtStart, config.MinQuorum);
-            if (!kept.IsNone)
+            DecisionReason blocked = CheckVoterRemoval(voters, budget, votersAtStart, config.MinQuorum);
+            if (!blocked.IsNone)
             {
-                refusals.Add(Kept(id, known, kept));
+                refusals.Add(RefuseRemoval(id, known, blocked));
                 continue;
             }
 
@@ -102,27 +102,27 @@ public static partial class AutopilotEngine
     /// <param name="budget">How many more voters the round may remove.</param>
     /// <param name="votersAtStart">How many voters the round began with.</param>
     /// <param name="minQuorum">How many voters must remain.</param>
-    internal static Why WhyVoterIsKept(int voters, int budget, int votersAtStart, ulong minQuorum)
+    internal static DecisionReason CheckVoterRemoval(int voters, int budget, int votersAtStart, ulong minQuorum)
     {
         if ((ulong)Math.Max(0, voters - 1) < minQuorum)
         {
             return new(ReasonCode.MinQuorum, string.Create(
                 CultureInfo.InvariantCulture,
-                $"removing it would leave {Count(voters - 1, "voter")}, fewer than MinQuorum {minQuorum}"));
+                $"removing it would leave {Pluralize(voters - 1, "voter")}, fewer than MinQuorum {minQuorum}"));
         }
 
         return budget < 1
             ? new(ReasonCode.RoundLimit, string.Create(
                 CultureInfo.InvariantCulture,
-                $"one round removes at most {RemovalBudget(votersAtStart)} of {Count(votersAtStart, "voter")}"))
-            : Why.None;
+                $"one round removes at most {RemovalBudget(votersAtStart)} of {Pluralize(votersAtStart, "voter")}"))
+            : DecisionReason.None;
     }
 
-    private static AutopilotRefusal Kept(ServerId id, ById<AutopilotServer> known, Why why)
+    private static AutopilotRefusal RefuseRemoval(ServerId id, ById<AutopilotServer> known, DecisionReason reason)
     {
         bool isKnown = known.TryFind(id, out AutopilotServer? server);
         EventAction action = isKnown ? EventAction.RemoveFailed : EventAction.RemoveStale;
-        return new(id, action, why.Code, $"kept {(isKnown ? NameOf(server!) : id.ToString())}: {why.Text}");
+        return new(id, action, reason.Code, $"kept {(isKnown ? NameOf(server!) : id.ToString())}: {reason.Text}");
     }
 
     private static AutopilotAction Removal(ServerId id, ById<AutopilotServer> known)
@@ -137,6 +137,6 @@ public static partial class AutopilotEngine
         return new(AutopilotActionKind.RemoveFailed, id, server.Name, new(ReasonCode.Silent, reason));
     }
 
-    private static string Count(int count, string noun) =>
+    private static string Pluralize(int count, string noun) =>
         string.Create(CultureInfo.InvariantCulture, $"{count} {noun}{(count == 1 ? "" : "s")}");
 }

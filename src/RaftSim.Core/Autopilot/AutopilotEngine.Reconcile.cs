@@ -64,7 +64,7 @@ public static partial class AutopilotEngine
             }
             else if (!server.HasVotingRights)
             {
-                Why reason = round.WhyOf(id)
+                DecisionReason reason = round.ReasonFor(id)
                     ?? new(ReasonCode.Stable, $"healthy for {(now - server.Health.StableSince).Rounded()}");
                 round.Actions.Add(new(AutopilotActionKind.Promote, id, server.Server.Name, reason));
             }
@@ -93,10 +93,10 @@ public static partial class AutopilotEngine
                 continue;
             }
 
-            Why reason = onlyOneUnhealthy
+            DecisionReason reason = onlyOneUnhealthy
                 ? new(ReasonCode.Unhealthy,
                     "it is unhealthy, and with an odd number of voters a demotion comes before a promotion")
-                : round.WhyOf(id) ?? new(ReasonCode.Policy, "the policy requires it to be a non-voter");
+                : round.ReasonFor(id) ?? new(ReasonCode.Policy, "the policy requires it to be a non-voter");
             round.Actions.Add(new(AutopilotActionKind.Demote, id, server.Server.Name, reason));
             if (onlyOneUnhealthy)
             {
@@ -107,19 +107,19 @@ public static partial class AutopilotEngine
 
     private static string PlanTransfer(Round round, ServerId leader)
     {
-        ServerId wanted = round.Changes.Leader;
-        if (wanted.IsNone || wanted == leader)
+        ServerId target = round.Changes.Leader;
+        if (target.IsNone || target == leader)
         {
             return "";
         }
 
-        if (!round.Servers.TryFind(wanted, out AutopilotServerState? server))
+        if (!round.Servers.TryFind(target, out AutopilotServerState? server))
         {
-            return $"cannot transfer leadership to {wanted}: it is not in the Raft configuration";
+            return $"cannot transfer leadership to {target}: it is not in the Raft configuration";
         }
 
-        Why reason = round.WhyOf(wanted) ?? new(ReasonCode.Policy, "the policy chose it as the leader");
-        round.Actions.Add(new(AutopilotActionKind.TransferLeadership, wanted, server.Server.Name, reason));
+        DecisionReason reason = round.ReasonFor(target) ?? new(ReasonCode.Policy, "the policy chose it as the leader");
+        round.Actions.Add(new(AutopilotActionKind.TransferLeadership, target, server.Server.Name, reason));
         return "";
     }
 
@@ -140,7 +140,7 @@ public static partial class AutopilotEngine
 
         public List<AutopilotRefusal> Refusals { get; } = [.. changes.Refusals];
 
-        public Why? WhyOf(ServerId server) =>
+        public DecisionReason? ReasonFor(ServerId server) =>
             _reasons.TryFind(server, out AutopilotReason? reason) ? new(reason.Code, reason.Text) : null;
     }
 }

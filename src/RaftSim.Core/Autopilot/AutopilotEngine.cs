@@ -133,7 +133,7 @@ public static partial class AutopilotEngine
         var before = new ById<AutopilotServerState>(previous?.Servers ?? [], static server => server.Server.Id);
         var fetched = new ById<KeyValuePair<ServerId, ServerStats>>(inputs.FetchedStats, static pair => pair.Key);
         IReadOnlyList<RaftServer> configured = ById<RaftServer>.Order(inputs.RaftServers, static server => server.Id);
-        (Term term, LogIndex index) = Reference(inputs);
+        (Term term, LogIndex index) = LeaderLogEnd(inputs);
 
         var servers = new AutopilotServerState[configured.Count];
         for (int i = 0; i < servers.Length; i++)
@@ -151,7 +151,7 @@ public static partial class AutopilotEngine
             ServerStats stats = fetched.TryFind(raft.Id, out KeyValuePair<ServerId, ServerStats> pair)
                 ? pair.Value
                 : old?.Stats ?? default;
-            bool leads = raft.Id == inputs.Leader;
+            bool isLeader = raft.Id == inputs.Leader;
             bool healthy = IsHealthy(server.NodeStatus, in stats, term, index, config);
 
             // Deviation: raft-autopilot compares the new value with itself, so a flapping server's StableSince is never reset.
@@ -159,8 +159,8 @@ public static partial class AutopilotEngine
             bool unchanged = old is not null && old.Health.Healthy == healthy;
             var state = new AutopilotServerState
             {
-                Server = server with { Address = raft.Address, IsLeader = leads || server.IsLeader },
-                State = leads ? RaftState.Leader : StateOf(raft.Suffrage),
+                Server = server with { Address = raft.Address, IsLeader = isLeader || server.IsLeader },
+                State = isLeader ? RaftState.Leader : StateOf(raft.Suffrage),
                 Stats = stats,
                 Health = new(healthy, unchanged ? old!.Health.StableSince : inputs.Now),
             };
@@ -206,7 +206,7 @@ public static partial class AutopilotEngine
 
     // The log end to compare the other servers with: that of the local log if the local server leads, otherwise what
     // the leader reported in this round, otherwise nothing.
-    private static (Term Term, LogIndex Index) Reference(AutopilotInputs inputs)
+    private static (Term Term, LogIndex Index) LeaderLogEnd(AutopilotInputs inputs)
     {
         if (inputs.IsLeader)
         {

@@ -57,7 +57,7 @@ public sealed record ServerExplanation
     public string Outlook { get; init; } = "";
 
     /// <summary>Whether it is a non-voter that will be promoted as soon as it is stable.</summary>
-    internal bool IsOwedVote { get; init; }
+    internal bool AwaitsPromotion { get; init; }
 }
 
 /// <summary>An event that autopilot reported earlier.</summary>

@@ -11,14 +11,14 @@ internal sealed class AutopilotHistory
     public IReadOnlyList<PastAutopilotEvent> Events => [.. _events];
 
     /// <summary>Adds an event.</summary>
-    public void Add(PastAutopilotEvent told)
+    public void Add(PastAutopilotEvent entry)
     {
         if (_events.Count == Limits.AutopilotEventsMax)
         {
             _events.Dequeue();
         }
 
-        _events.Enqueue(told with { Text = Cut(told.Text) });
+        _events.Enqueue(entry with { Text = Truncate(entry.Text) });
     }
 
     /// <summary>Adjusts the times of the events after a correction of the wall clock.</summary>
@@ -26,8 +26,8 @@ internal sealed class AutopilotHistory
     {
         for (int i = _events.Count; i > 0; i--)
         {
-            PastAutopilotEvent told = _events.Dequeue();
-            _events.Enqueue(told with { Time = told.Time + correction });
+            PastAutopilotEvent entry = _events.Dequeue();
+            _events.Enqueue(entry with { Time = entry.Time + correction });
         }
     }
 
@@ -36,7 +36,7 @@ internal sealed class AutopilotHistory
 
     // Truncates the text, because the list of a large cluster's unhealthy servers would bloat wire messages. Never splits a
     // surrogate pair.
-    private static string Cut(string text)
+    private static string Truncate(string text)
     {
         const int Length = Limits.AutopilotEventCharsMax - 1;
         if (text.Length <= Limits.AutopilotEventCharsMax)

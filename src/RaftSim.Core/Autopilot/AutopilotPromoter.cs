@@ -27,11 +27,11 @@ public sealed class AutopilotPromoter : IPromoter
 
         PolicyView view = PolicyView.Of(inputs, inputs.Config, state);
         UpgradePlan upgrade = new(view);
-        var refusals = new List<AutopilotRefusal>([.. upgrade.Waiting, .. Versions(inputs.Config, state)]);
+        var refusals = new List<AutopilotRefusal>([.. upgrade.Refusals, .. VersionTagWarnings(inputs.Config, state)]);
         var reasons = new List<AutopilotReason>();
         List<PolicyServer> demotions = Demotions(view, upgrade, reasons, refusals);
         ServerId leader = Successor(view, upgrade, demotions, reasons);
-        foreach (WantedChange change in upgrade.Goal.Promote)
+        foreach (SuffrageChange change in upgrade.Goal.Promote)
         {
             if (!change.Reason.IsNone)
             {
@@ -76,7 +76,7 @@ public sealed class AutopilotPromoter : IPromoter
             ReadReplicas = [.. view.Servers.Where(static server => server.IsReplica).Select(static server => server.Id)],
             RedundancyZones = zones,
             Upgrade = upgrade.Info,
-            Servers = inputs.Config.EnableRedundancyZones ? Typed(state, view, upgrade.Goal) : state.Servers,
+            Servers = inputs.Config.EnableRedundancyZones ? WithZoneTypes(state, view, upgrade.Goal) : state.Servers,
         };
     }
 
@@ -95,7 +95,7 @@ public sealed class AutopilotPromoter : IPromoter
             return dead;
         }
 
-        var gone = new SortedSet<ServerId>(
+        var deadIds = new SortedSet<ServerId>(
             [.. dead.StaleNonVoters, .. dead.StaleVoters, .. dead.FailedNonVoters, .. dead.FailedVoters]);
 
         // The best server of each zone in which all servers are dead; null for the other zones.
@@ -107,7 +107,7 @@ public sealed class AutopilotPromoter : IPromoter
             {
                 AutopilotServerState? best = last.GetValueOrDefault(zone, server);
                 best = best is not null && AutopilotEngine.CompareVoters(server, best) < 0 ? server : best;
-                last[zone] = gone.Contains(server.Server.Id) ? best : null;
+                last[zone] = deadIds.Contains(server.Server.Id) ? best : null;
             }
         }
 
@@ -119,14 +119,15 @@ public sealed class AutopilotPromoter : IPromoter
                     Code = ReasonCode.LastOfZone,
                 }),
         ];
-        gone.ExceptWith(spared.Select(static reason => reason.Server));
-        return new(Left(dead.StaleNonVoters), Left(dead.StaleVoters), Left(dead.FailedNonVoters), Left(dead.FailedVoters))
+        deadIds.ExceptWith(spared.Select(static reason => reason.Server));
+        return new(Removable(dead.StaleNonVoters), Removable(dead.StaleVoters), Removable(dead.FailedNonVoters),
+            Removable(dead.FailedVoters))
         {
             Spared = spared,
         };
 
-        IReadOnlyList<ServerId> Left(IReadOnlyList<ServerId> servers) =>
-            spared.Length == 0 ? servers : [.. servers.Where(gone.Contains)];
+        IReadOnlyList<ServerId> Removable(IReadOnlyList<ServerId> servers) =>
+            spared.Length == 0 ? servers : [.. servers.Where(deadIds.Contains)];
     }
 
     // Demotes unhealthy servers first. No step then leaves less failure tolerance than there was before it or will be after all
@@ -134,32 +135,32 @@ public sealed class AutopilotPromoter : IPromoter
     private static List<PolicyServer> Demotions(
         PolicyView view, UpgradePlan upgrade, List<AutopilotReason> reasons, List<AutopilotRefusal> refusals)
     {
-        IEnumerable<WantedChange> wanted = view.Servers
+        IEnumerable<SuffrageChange> candidates = view.Servers
             .Where(static server => server.IsReplica && server.Votes)
-            .Select(static server => new WantedChange(server, new(ReasonCode.ReadReplica, "it is a read replica")))
+            .Select(static server => new SuffrageChange(server, new(ReasonCode.ReadReplica, "it is a read replica")))
             .Concat(upgrade.Goal.Demote)
-            .Concat(upgrade.Leaving)
+            .Concat(upgrade.Demotions)
             .Where(static change => !change.Server.IsLeader)
             .OrderBy(static change => change.Server.IsHealthy);
-        int more = upgrade.Goal.Promote.Count;
-        int voters = more + view.Servers.Count(static server => server.Votes);
-        int healthy = more + view.Servers.Count(static server => server is { Votes: true, IsHealthy: true });
+        int promotions = upgrade.Goal.Promote.Count;
+        int voters = promotions + view.Servers.Count(static server => server.Votes);
+        int healthy = promotions + view.Servers.Count(static server => server is { Votes: true, IsHealthy: true });
         var demotions = new List<PolicyServer>();
-        foreach (WantedChange change in wanted)
+        foreach (SuffrageChange change in candidates)
         {
             PolicyServer server = change.Server;
-            int left = AutopilotEngine.FailureTolerance(voters - 1, healthy - 1);
-            if (server.IsHealthy && upgrade.Goal.ToCome is { } next
-                && left < Math.Min(AutopilotEngine.FailureTolerance(voters, healthy), upgrade.Goal.Tolerance))
+            int toleranceAfter = AutopilotEngine.FailureTolerance(voters - 1, healthy - 1);
+            if (server.IsHealthy && upgrade.Goal.NextCandidate is { } next
+                && toleranceAfter < Math.Min(AutopilotEngine.FailureTolerance(voters, healthy), upgrade.Goal.Tolerance))
             {
                 refusals.Add(new(server.Id, EventAction.Demote, ReasonCode.AnotherFirst,
                     $"did not demote {server.Name}: {next.Name} must become stable and be promoted first"));
                 continue;
             }
 
-            bool isForMinQuorum = !server.IsHealthy
+            bool checksMinQuorum = !server.IsHealthy
                 || (change.Reason.Code == ReasonCode.Upgrade && !view.Config.EnableRedundancyZones);
-            if (isForMinQuorum && (ulong)(voters - 1) < view.Config.MinQuorum)
+            if (checksMinQuorum && (ulong)(voters - 1) < view.Config.MinQuorum)
             {
                 refusals.Add(new(server.Id, EventAction.Demote, ReasonCode.MinQuorum, string.Create(
                     CultureInfo.InvariantCulture,
@@ -177,7 +178,7 @@ public sealed class AutopilotPromoter : IPromoter
     }
 
     // Reports a missing or mistyped version tag, because the upgrade then uses the build version instead.
-    private static IEnumerable<AutopilotRefusal> Versions(AutopilotConfig config, AutopilotState state) =>
+    private static IEnumerable<AutopilotRefusal> VersionTagWarnings(AutopilotConfig config, AutopilotState state) =>
         from server in state.Servers
         let known = server.Server
         where config is { EnableCustomUpgrades: true, DisableUpgradeMigration: false }
@@ -188,7 +189,7 @@ public sealed class AutopilotPromoter : IPromoter
             known.Id, EventAction.ReadUpgradeVersion, ReasonCode.BadTag,
             $"using the build version {known.Version} of {AutopilotEngine.NameOf(known)}: {tag}");
 
-    private static AutopilotReason ReasonOf(in WantedChange change) =>
+    private static AutopilotReason ReasonOf(in SuffrageChange change) =>
         new(change.Server.Id, change.Reason.Text) { Code = change.Reason.Code };
 
     // Returns the successor of a leader that is to be demoted: the best server that remains a voter.
@@ -203,9 +204,9 @@ public sealed class AutopilotPromoter : IPromoter
 
         foreach (PolicyServer server in view.Eligible)
         {
-            bool isFit = server is { IsLeader: false, Votes: true, IsHealthy: true }
+            bool isEligible = server is { IsLeader: false, Votes: true, IsHealthy: true }
                 && (!isUpgrade || server is { IsTarget: true, IsKnown: true });
-            if (isFit && !demotions.Exists(other => other.Id == server.Id))
+            if (isEligible && !demotions.Exists(other => other.Id == server.Id))
             {
                 string reason = leader.IsReplica
                     ? $"{leader.Name} is a read replica"
@@ -231,7 +232,7 @@ public sealed class AutopilotPromoter : IPromoter
     ];
 
     // While a zone has no voter, each of its servers is a candidate, and is classified as its voter.
-    private static AutopilotServerState[] Typed(AutopilotState state, PolicyView view, VoterGoal goal)
+    private static AutopilotServerState[] WithZoneTypes(AutopilotState state, PolicyView view, VoterGoal goal)
     {
         AutopilotServerState[] servers = [.. state.Servers];
         foreach (IGrouping<string, PolicyServer> zone in PolicyView.ByZone(view.Eligible))
@@ -239,8 +240,8 @@ public sealed class AutopilotPromoter : IPromoter
             bool hasVoter = zone.Any(static server => server.Votes);
             foreach (PolicyServer server in zone)
             {
-                NodeType part = !hasVoter || server.Votes ? NodeType.ZoneVoter : NodeType.ZoneStandby;
-                NodeType type = server.Votes && goal.IsExtra(server.Id) ? NodeType.ZoneExtraVoter : part;
+                NodeType zoneRole = !hasVoter || server.Votes ? NodeType.ZoneVoter : NodeType.ZoneStandby;
+                NodeType type = server.Votes && goal.IsExtra(server.Id) ? NodeType.ZoneExtraVoter : zoneRole;
                 servers[server.Position] = AutopilotEngine.WithType(server.State, type);
             }
         }

@@ -10,7 +10,7 @@ namespace RaftSim.Autopilot;
 internal readonly record struct Divergence(LogIndex At, bool IsTie)
 {
     /// <summary>Whether a divergence was detected.</summary>
-    public bool IsFound => At > LogIndex.Zero;
+    public bool IsDetected => At > LogIndex.Zero;
 
     /// <summary>This server's <c>CodeVersion</c>, if only servers with a different one disagree with it.</summary>
     public int OwnVersion { get; init; }
@@ -19,15 +19,15 @@ internal readonly record struct Divergence(LogIndex At, bool IsTie)
     public int OtherVersion { get; init; }
 
     /// <summary>Whether version skew can explain the divergence.</summary>
-    public bool IsOfVersions => OwnVersion != OtherVersion;
+    public bool IsVersionSkew => OwnVersion != OtherVersion;
 
     /// <summary>Whether a majority is known to have another state.</summary>
-    public bool IsOutvoted => IsFound && !IsTie;
+    public bool IsInMinority => IsDetected && !IsTie;
 
     /// <summary>Describes the divergence as the reason why the server is unhealthy.</summary>
     public string Text => this switch
     {
-        { IsOfVersions: true } => string.Create(
+        { IsVersionSkew: true } => string.Create(
             CultureInfo.InvariantCulture,
             $"its CodeVersion {OwnVersion} returns different results than CodeVersion {OtherVersion} at index {At}"),
         { IsTie: true } => $"its state differs from that of other voters at index {At}, and no state has a majority",
@@ -35,7 +35,7 @@ internal readonly record struct Divergence(LogIndex At, bool IsTie)
     };
 
     /// <summary>Describes the divergence of the named server, with the remedy.</summary>
-    public string ReportOn(string server) => IsOfVersions
+    public string DescribeFor(string server) => IsVersionSkew
         ? $"{server} disagrees with other servers: {Text}; finish the upgrade if that is intended, or go back to one version"
         : $"{server} has diverged: {Text}; replace its data folder or restore an archive";
 }

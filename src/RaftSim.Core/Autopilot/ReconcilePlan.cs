@@ -12,8 +12,8 @@ public sealed record StateOutcome(AutopilotState? State, string Failure);
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AutopilotRefusal(ServerId Server, string Reason)
 {
-    internal AutopilotRefusal(ServerId server, EventAction action, ReasonCode why, string text)
-        : this(server, text) => Code = new(action, EventPhase.Refused, why);
+    internal AutopilotRefusal(ServerId server, EventAction action, ReasonCode code, string text)
+        : this(server, text) => Code = new(action, EventPhase.Refused, code);
 
     /// <summary>The machine-readable form of the refusal. Default: refused, without details.</summary>
     public EventCode Code { get; init; } = new(EventAction.None, EventPhase.Refused);
@@ -54,7 +54,8 @@ public sealed record DeadServers(
     /// <summary>Why a policy exempts other servers from removal. It may explain some or all of them. Default: empty.</summary>
     public IReadOnlyList<AutopilotReason> Spared { get; init; } = [];
 
-    internal Why WhySpared(ServerId server) => Spared.FirstOrDefault(reason => reason.Server == server) is { } spared
+    internal DecisionReason SparedReason(ServerId server) =>
+        Spared.FirstOrDefault(reason => reason.Server == server) is { } spared
         ? new(spared.Code, spared.Text)
         : new(ReasonCode.Policy, "the policy does not allow its removal");
 }

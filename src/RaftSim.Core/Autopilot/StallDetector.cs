@@ -9,7 +9,7 @@ namespace RaftSim.Autopilot;
 /// <param name="stateInterval">The time between two rounds of stats.</param>
 internal sealed class StallDetector(Duration stateInterval)
 {
-    private readonly SortedDictionary<ServerId, Wait> _waits = [];
+    private readonly SortedDictionary<ServerId, Stall> _stalls = [];
 
     /// <summary>Records a new report, and returns the value of <see cref="ServerStats.StalledFor"/>.</summary>
     /// <param name="server">The server that reported.</param>
@@ -20,30 +20,30 @@ internal sealed class StallDetector(Duration stateInterval)
     {
         if (index >= round.Commit)
         {
-            _waits.Remove(server);
+            _stalls.Remove(server);
             return Duration.Zero;
         }
 
         // The report was made at some time within its round. So the lack of progress is proven only from the end of its first
         // round to the beginning of the latest.
-        if (!_waits.TryGetValue(server, out Wait wait) || wait.Index != index)
+        if (!_stalls.TryGetValue(server, out Stall stall) || stall.Index != index)
         {
-            _waits[server] = new(index, round.Ended, Duration.Zero);
+            _stalls[server] = new(index, round.Ended, Duration.Zero);
             return Duration.Zero;
         }
 
         // A longer gap means that the leader was paused or the server was unreachable. Neither could replicate in that time.
-        Duration gap = round.Began - wait.CountedUntil;
-        Duration length = wait.Length + (gap < stateInterval ? gap : stateInterval);
-        _waits[server] = new(index, round.Began, length);
+        Duration gap = round.Began - stall.CountedUntil;
+        Duration length = stall.Length + (gap < stateInterval ? gap : stateInterval);
+        _stalls[server] = new(index, round.Began, length);
         return length >= timeout ? length : Duration.Zero;
     }
 
     /// <summary>Stops tracking a server that has left the configuration.</summary>
-    public void Forget(ServerId server) => _waits.Remove(server);
+    public void Remove(ServerId server) => _stalls.Remove(server);
 
     /// <summary>Stops tracking all servers.</summary>
-    public void Clear() => _waits.Clear();
+    public void Clear() => _stalls.Clear();
 
     /// <summary>A round of stats.</summary>
     /// <param name="Began">When the stats requests were sent.</param>
@@ -51,5 +51,5 @@ internal sealed class StallDetector(Duration stateInterval)
     /// <param name="Commit">The leader's commit index when the requests were sent.</param>
     internal readonly record struct Round(MonoTime Began, MonoTime Ended, LogIndex Commit);
 
-    private readonly record struct Wait(LogIndex Index, MonoTime CountedUntil, Duration Length);
+    private readonly record struct Stall(LogIndex Index, MonoTime CountedUntil, Duration Length);
 }

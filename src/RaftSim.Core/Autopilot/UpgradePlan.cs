@@ -11,8 +11,8 @@ internal sealed class UpgradePlan
     private readonly PolicyView _view;
     private readonly PolicyServer[] _targets;
     private readonly PolicyServer[] _others;
-    private readonly string _lack = "";
-    private readonly bool _isShort;
+    private readonly string _blockedReason = "";
+    private readonly bool _hasShortfall;
 
     public UpgradePlan(PolicyView view)
     {
@@ -27,15 +27,15 @@ internal sealed class UpgradePlan
             return;
         }
 
-        _lack = WhatLacks();
-        _isShort = UpgradeVoters.AreShort(view, _targets.Count(IsReady), couldTakeOver: _lack.Length == 0);
-        _lack = _isShort ? "" : _lack;
-        IEnumerable<PolicyServer> able = _isShort ? view.Eligible : NewSide();
-        PolicyServer[] pool = [.. _lack.Length > 0 ? OldSide() : able];
+        _blockedReason = FindBlockedReason();
+        _hasShortfall = UpgradeVoters.HasShortfall(view, _targets.Count(IsReady), couldTakeOver: _blockedReason.Length == 0);
+        _blockedReason = _hasShortfall ? "" : _blockedReason;
+        IEnumerable<PolicyServer> eligible = _hasShortfall ? view.Eligible : NewSide();
+        PolicyServer[] pool = [.. _blockedReason.Length > 0 ? OldSide() : eligible];
         Goal = VoterGoal.Of(pool, view.Config);
         for (int i = 0; i < Goal.Promote.Count; i++)
         {
-            Goal.Promote[i] = NameVersion(Goal.Promote[i]);
+            Goal.Promote[i] = WithVersionInReason(Goal.Promote[i]);
         }
 
         Status = StatusOf();
@@ -47,15 +47,15 @@ internal sealed class UpgradePlan
     public VoterGoal Goal { get; }
 
     /// <summary>The older servers to demote now. Empty while the newer servers still need them.</summary>
-    public IEnumerable<WantedChange> Leaving => Status is UpgradeStatus.Demoting && HasMajorityOfTargets
-        ? Left.Select(server => new WantedChange(server, new(
+    public IEnumerable<SuffrageChange> Demotions => Status is UpgradeStatus.Demoting && HasMajorityOfTargets
+        ? OldVoters.Select(server => new SuffrageChange(server, new(
             ReasonCode.Upgrade, $"it runs {server.Version}, and the cluster is upgrading to {_view.Target}")))
         : [];
 
     /// <summary>The deferred promotions of newer servers and demotions of older ones, with the reasons.</summary>
-    public IEnumerable<AutopilotRefusal> Waiting => Status switch
+    public IEnumerable<AutopilotRefusal> Refusals => Status switch
     {
-        UpgradeStatus.AwaitNewVoters when _isShort => Left.Select(server => new AutopilotRefusal(
+        UpgradeStatus.AwaitNewVoters when _hasShortfall => OldVoters.Select(server => new AutopilotRefusal(
             server.Id, EventAction.Demote, ReasonCode.UpgradeWaits, string.Create(
                 CultureInfo.InvariantCulture,
                 $"did not demote {server.Name}: servers that run {_view.Target} have replaced {_targets.Count(IsReady)} of "
@@ -63,8 +63,8 @@ internal sealed class UpgradePlan
         UpgradeStatus.AwaitNewVoters => _targets
             .Where(server => server.IsCandidate && !Goal.Promote.Exists(change => change.Server.Id == server.Id))
             .Select(server => new AutopilotRefusal(server.Id, EventAction.Promote, ReasonCode.UpgradeWaits,
-                $"did not promote {server.Name}: it runs {server.Version}, and {_lack}")),
-        UpgradeStatus.Demoting when !HasMajorityOfTargets => Left.Select(server => new AutopilotRefusal(
+                $"did not promote {server.Name}: it runs {server.Version}, and {_blockedReason}")),
+        UpgradeStatus.Demoting when !HasMajorityOfTargets => OldVoters.Select(server => new AutopilotRefusal(
             server.Id, EventAction.Demote, ReasonCode.NoMajority,
             $"did not demote {server.Name}: the voters that run {_view.Target} have no healthy majority")),
         _ => [],
@@ -87,7 +87,7 @@ internal sealed class UpgradePlan
         ],
     };
 
-    private IEnumerable<PolicyServer> Left => _others.Where(static server => server.Votes && !server.IsLeader);
+    private IEnumerable<PolicyServer> OldVoters => _others.Where(static server => server.Votes && !server.IsLeader);
 
     private bool HasMajorityOfTargets
     {
@@ -99,13 +99,13 @@ internal sealed class UpgradePlan
     }
 
     // The goal knows only one side of the upgrade, but the zone may have a voter on the other side.
-    private WantedChange NameVersion(WantedChange change) => change.Reason.Code == ReasonCode.ZoneWithoutVoter
+    private SuffrageChange WithVersionInReason(SuffrageChange change) => change.Reason.Code == ReasonCode.ZoneWithoutVoter
         && ZonesServedBy(_view.Eligible.Where(static server => server.Votes)).Contains(change.Server.Zone)
             ? change with { Reason = change.Reason with { Text = $"{change.Reason.Text} that runs {change.Server.Version}" } }
             : change;
 
     // Returns why the newer servers cannot take over yet; empty if they can.
-    private string WhatLacks()
+    private string FindBlockedReason()
     {
         int ready = _targets.Count(IsReady);
         int needed = UpgradeVoters.NeededToPromote(_others);
@@ -154,7 +154,7 @@ internal sealed class UpgradePlan
 
     private UpgradeStatus StatusOf()
     {
-        if (_lack.Length > 0)
+        if (_blockedReason.Length > 0)
         {
             return UpgradeStatus.AwaitNewVoters;
         }
@@ -164,16 +164,16 @@ internal sealed class UpgradePlan
             return UpgradeStatus.Promoting;
         }
 
-        if (_isShort)
+        if (_hasShortfall)
         {
             return UpgradeStatus.AwaitNewVoters;
         }
 
         // Voters that MinQuorum protects stay, whichever server leads.
-        bool areKept = (ulong)Math.Max(0, _view.Servers.Count(static server => server.Votes) - 1) < _view.Config.MinQuorum;
+        bool isAtMinQuorum = (ulong)Math.Max(0, _view.Servers.Count(static server => server.Votes) - 1) < _view.Config.MinQuorum;
         bool hasZones = _view.Config.EnableRedundancyZones;
         if (_view.Leader is { IsTarget: false, IsReplica: false }
-            && Left.All(server => areKept && (!server.IsHealthy || !hasZones)))
+            && OldVoters.All(server => isAtMinQuorum && (!server.IsHealthy || !hasZones)))
         {
             return UpgradeStatus.LeaderTransfer;
         }
@@ -183,11 +183,11 @@ internal sealed class UpgradePlan
             return UpgradeStatus.Demoting;
         }
 
-        return AreFewer() ? UpgradeStatus.AwaitNewServers : UpgradeStatus.AwaitServerRemoval;
+        return HasFewerNewServers() ? UpgradeStatus.AwaitNewServers : UpgradeStatus.AwaitServerRemoval;
     }
 
     // Counts only servers that are present and ready, because a missing server cannot replace an older one.
-    private bool AreFewer()
+    private bool HasFewerNewServers()
     {
         int replicas = _view.Servers.Count(static server => server.IsReplica && server.IsTarget && server.IsHealthy);
         int oldReplicas = _view.Servers.Count(static server => server.IsReplica && !server.IsTarget);
@@ -209,8 +209,8 @@ internal sealed class UpgradePlan
         var replicas = new List<ServerId>();
         foreach (PolicyServer server in servers)
         {
-            List<ServerId> able = server.Votes ? voters : nonVoters;
-            (server.IsReplica ? replicas : able).Add(server.Id);
+            List<ServerId> eligible = server.Votes ? voters : nonVoters;
+            (server.IsReplica ? replicas : eligible).Add(server.Id);
         }
 
         return new(voters, nonVoters, replicas);

@@ -55,7 +55,8 @@ public sealed class UpgradeVersion
     public static bool IsCustom(string text)
     {
         UpgradeVersion version = Parse(text);
-        return version._numbers.Length is >= 1 and <= 3 && text.All(static letter => char.IsAsciiDigit(letter) || letter == '.');
+        return version._numbers.Length is >= 1 and <= 3
+            && text.All(static character => char.IsAsciiDigit(character) || character == '.');
     }
 
     /// <summary>

@@ -32,14 +32,14 @@ namespace RaftSim.Autopilot;
 /// </remarks>
 /// <param name="recorded">The record in the configuration before the change.</param>
 /// <param name="servers">The servers of that configuration.</param>
-/// <param name="missed">Its absent voters.</param>
-/// <param name="givenUp">Its retired voters, latest last.</param>
+/// <param name="absentVoters">Its absent voters.</param>
+/// <param name="retired">Its retired voters, latest last.</param>
 /// <param name="state">The current state of the leader's autopilot, which has the versions and tags.</param>
 internal sealed class UpgradeVoters(
     UpgradeStart recorded,
     IReadOnlyList<RaftServer> servers,
-    IReadOnlyList<ServerId> missed,
-    IReadOnlyList<ServerId> givenUp,
+    IReadOnlyList<ServerId> absentVoters,
+    IReadOnlyList<ServerId> retired,
     AutopilotState? state)
 {
     private readonly int _voters = AutopilotEngine.VoterCount(servers);
@@ -61,7 +61,7 @@ internal sealed class UpgradeVoters(
         }
 
         bool hasVersion = !string.IsNullOrEmpty(read.Version);
-        if (hasVersion && IsUnderWay(UpgradeVersion.Parse(read.Version), servers))
+        if (hasVersion && IsInProgress(UpgradeVersion.Parse(read.Version), servers))
         {
             return read;
         }
@@ -79,7 +79,7 @@ internal sealed class UpgradeVoters(
 
     // An upgrade is in progress while some servers are older than its target version, and others may run that version. If none
     // does, the cluster has been rolled back since. Non-voters that this leader has not heard from are ignored.
-    private static bool IsUnderWay(UpgradeVersion target, IReadOnlyList<PolicyServer> servers)
+    private static bool IsInProgress(UpgradeVersion target, IReadOnlyList<PolicyServer> servers)
     {
         return servers.Any(IsOlder) && servers.Any(server => !IsOlder(server) && (server.IsKnown || server.Votes));
 
@@ -109,7 +109,7 @@ internal sealed class UpgradeVoters(
     /// <param name="view">All servers.</param>
     /// <param name="ready">The newer servers that are healthy voters or can be promoted now.</param>
     /// <param name="couldTakeOver">Whether they are enough to be promoted.</param>
-    public static bool AreShort(PolicyView view, int ready, bool couldTakeOver) =>
+    public static bool HasShortfall(PolicyView view, int ready, bool couldTakeOver) =>
         view.Eligible.All(static server => server.Zone.Length == 0)
         && ready < NeededToDemote(view)
         && (AreMissing(view) || (couldTakeOver && view.Eligible.Any(static server => server.Votes && !server.IsTarget)));
@@ -120,55 +120,55 @@ internal sealed class UpgradeVoters(
     // ---- Updating the record for a configuration change
 
     /// <summary>Returns the record after a change that does not affect the voter set, such as a new address.</summary>
-    public VoterNote Unchanged() => new(Carried(_voters), givenUp);
+    public UpgradeRecord Unchanged() => new(CarryOver(_voters), retired);
 
     /// <summary>Returns the record after a server is added. It starts as a non-voter.</summary>
-    public VoterNote Added(ServerId server, bool isReplica)
+    public UpgradeRecord Added(ServerId server, bool isReplica)
     {
-        UpgradeStart start = Carried(_voters);
-        if (!givenUp.Contains(server))
+        UpgradeStart start = CarryOver(_voters);
+        if (!retired.Contains(server))
         {
             // An absent voter that returns as a read replica will never vote again.
-            return new(isReplica && missed.Contains(server) ? Without(server, start) : start, givenUp);
+            return new(isReplica && absentVoters.Contains(server) ? Without(server, start) : start, retired);
         }
 
-        List<ServerId> others = [.. givenUp];
+        List<ServerId> others = [.. retired];
         others.Remove(server);
         return new(isReplica ? start : start with { Voters = Read(start, _voters).Voters + 1 }, others);
     }
 
     /// <summary>Returns the record after a promotion.</summary>
-    public VoterNote Promoted()
+    public UpgradeRecord Promoted()
     {
         // A voter beyond the target count replaces the earliest retired voter.
-        UpgradeStart start = Carried(_voters + 1);
+        UpgradeStart start = CarryOver(_voters + 1);
         bool isExtra = _voters >= Math.Max(start.Voters, recorded.Voters);
-        return new(start, isExtra ? [.. givenUp.Skip(1)] : givenUp);
+        return new(start, isExtra ? [.. retired.Skip(1)] : retired);
     }
 
     /// <summary>Returns the record after autopilot demotes a server.</summary>
-    public VoterNote Demoted(ServerId server) => new(WithoutReplica(server, Carried(_voters)), givenUp);
+    public UpgradeRecord Demoted(ServerId server) => new(WithoutReplica(server, CarryOver(_voters)), retired);
 
     /// <summary>Returns the record after a server is removed, or an operator retires one that was removed before.</summary>
     /// <param name="server">The server.</param>
-    /// <param name="isWanted">Whether an operator or the server itself requested the removal.</param>
-    public VoterNote Removed(ServerId server, bool isWanted)
+    /// <param name="isRequested">Whether an operator or the server itself requested the removal.</param>
+    public UpgradeRecord Removed(ServerId server, bool isRequested)
     {
         // The first voter to be removed may be the first one that reboots for an upgrade. So a record begins here.
         UpgradeStart start = IsVoter(server) && Upgrade.Voters == 0
             ? new(Math.Max(recorded.Voters, _voters), "")
-            : Carried(_voters);
-        if (!isWanted)
+            : CarryOver(_voters);
+        if (!isRequested)
         {
-            return new(WithoutReplica(server, start), givenUp);
+            return new(WithoutReplica(server, start), retired);
         }
 
-        UpgradeStart less = IsVoter(server) || missed.Contains(server) ? Without(server, start) : start;
-        return new(less, less.Voters < start.Voters ? [.. givenUp, server] : givenUp);
+        UpgradeStart reduced = IsVoter(server) || absentVoters.Contains(server) ? Without(server, start) : start;
+        return new(reduced, reduced.Voters < start.Voters ? [.. retired, server] : retired);
     }
 
     /// <summary>Returns whether a server still counts, as an absent voter, if it is removed and may return.</summary>
-    public bool WouldMiss(ServerId server) => IsVoter(server) && !IsReplica(server);
+    public bool CountsWhileAbsent(ServerId server) => IsVoter(server) && !IsReplica(server);
 
     // The current upgrade; the default if the leader knows that no upgrade is in progress.
     private UpgradeStart Upgrade
@@ -191,16 +191,16 @@ internal sealed class UpgradeVoters(
 
     // The record to carry over if there are this many voters after the change. Outside of an upgrade it lasts only while voters
     // are missing.
-    private UpgradeStart Carried(int voters) => Upgrade switch
+    private UpgradeStart CarryOver(int voters) => Upgrade switch
     {
         { Voters: > 0 } upgrade => upgrade,
         _ => voters < recorded.Voters ? new(recorded.Voters, "") : default,
     };
 
     // Decrements the target count, unless the other servers are enough to take the place of this one.
-    private UpgradeStart Without(ServerId gone, UpgradeStart start)
+    private UpgradeStart Without(ServerId removed, UpgradeStart start)
     {
-        int others = servers.Count(server => server.Id != gone && !IsReplica(server.Id));
+        int others = servers.Count(server => server.Id != removed && !IsReplica(server.Id));
         return others < start.Voters ? start with { Voters = start.Voters - 1 } : start;
     }
 
@@ -217,5 +217,5 @@ internal sealed class UpgradeVoters(
 
 /// <summary>What a change of the configuration stores for <see cref="UpgradeVoters"/>.</summary>
 /// <param name="Start">The record; 0 voters means that no record is stored.</param>
-/// <param name="GivenUp">The retired voters, latest last.</param>
-internal readonly record struct VoterNote(UpgradeStart Start, IReadOnlyList<ServerId> GivenUp);
+/// <param name="Retired">The retired voters, latest last.</param>
+internal readonly record struct UpgradeRecord(UpgradeStart Start, IReadOnlyList<ServerId> Retired);

@@ -33,22 +33,23 @@ internal readonly record struct VoteCount(int Voters, int Alive, int Healthy)
         new(Voters + vote, Alive + (isAlive ? vote : 0), Healthy + (isHealthy ? vote : 0));
 
     /// <summary>Returns why a voter must not be demoted; none if it may be.</summary>
-    public Why WhyNotDemoted(bool isHealthy) => WhyNoMajority(Healthy - (isHealthy ? 1 : 0), "healthy");
+    public DecisionReason CheckDemotion(bool isHealthy) => CheckMajority(Healthy - (isHealthy ? 1 : 0), "healthy");
 
     /// <summary>Returns why a dead voter must not be removed; none if it may be.</summary>
-    public Why WhyNotRemoved(ulong minQuorum)
+    public DecisionReason CheckRemoval(ulong minQuorum)
     {
-        Why kept = AutopilotEngine.WhyVoterIsKept(Voters, AutopilotEngine.RemovalBudget(Voters), Voters, minQuorum);
+        DecisionReason blocked =
+            AutopilotEngine.CheckVoterRemoval(Voters, AutopilotEngine.RemovalBudget(Voters), Voters, minQuorum);
 
         // The budget does not imply this: of 5 voters with 3 dead, it allows two removals, but after the first one only
         // 2 of 4 are alive.
-        return !kept.IsNone ? kept : WhyNoMajority(Alive, "alive");
+        return !blocked.IsNone ? blocked : CheckMajority(Alive, "alive");
     }
 
-    private Why WhyNoMajority(int good, string condition) =>
-        good >= AutopilotEngine.Quorum(Voters - 1)
-            ? Why.None
+    private DecisionReason CheckMajority(int count, string condition) =>
+        count >= AutopilotEngine.Quorum(Voters - 1)
+            ? DecisionReason.None
             : new(ReasonCode.NoMajority, string.Create(
                 CultureInfo.InvariantCulture,
-                $"only {good} of the {Voters - 1} remaining voters would be {condition}, which is not a majority"));
+                $"only {count} of the {Voters - 1} remaining voters would be {condition}, which is not a majority"));
 }

@@ -1,7 +1,7 @@
 namespace RaftSim.Autopilot;
 
 /// <summary>A planned promotion or demotion, and the reason for it.</summary>
-internal readonly record struct WantedChange(PolicyServer Server, Why Reason);
+internal readonly record struct SuffrageChange(PolicyServer Server, DecisionReason Reason);
 
 /// <summary>Decides which servers of a group should vote. Rules a to e of docs/AUTOPILOT.md, "Redundancy zones".</summary>
 internal sealed class VoterGoal
@@ -9,24 +9,24 @@ internal sealed class VoterGoal
     private readonly SortedSet<ServerId> _extra = [];
 
     // Computed lazily: it is needed only when a healthy server is to be demoted, but states are computed all the time.
-    private Lazy<(PolicyServer? ToCome, int Tolerance)>? _later;
+    private Lazy<(PolicyServer? NextCandidate, int Tolerance)>? _onceStable;
 
     /// <summary>
     /// The servers to promote, in this order. A change without a reason is made because the server is stable.
     /// </summary>
-    public List<WantedChange> Promote { get; } = [];
+    public List<SuffrageChange> Promote { get; } = [];
 
     /// <summary>
     /// A healthy server that will be promoted as soon as it is stable; <see langword="null"/> if there is no such server. Until
     /// then, the servers that are to be demoted may still be needed.
     /// </summary>
-    public PolicyServer? ToCome => _later?.Value.ToCome;
+    public PolicyServer? NextCandidate => _onceStable?.Value.NextCandidate;
 
     /// <summary>The failure tolerance after all these changes, once every healthy server has become stable.</summary>
-    public int Tolerance => _later?.Value.Tolerance ?? 0;
+    public int Tolerance => _onceStable?.Value.Tolerance ?? 0;
 
     /// <summary>The servers to demote, in this order: the dead first.</summary>
-    public List<WantedChange> Demote { get; } = [];
+    public List<SuffrageChange> Demote { get; } = [];
 
     /// <summary>Whether a server votes, or is to vote, in place of a lost zone.</summary>
     public bool IsExtra(ServerId server) => _extra.Contains(server);
@@ -40,24 +40,24 @@ internal sealed class VoterGoal
     {
         PolicyServer[] servers = [.. pool];
         VoterGoal goal = Plan(servers, config);
-        if (Array.Exists(servers, IsYetToCome))
+        if (Array.Exists(servers, IsStabilizing))
         {
-            goal._later = new(() => Later(servers, config));
+            goal._onceStable = new(() => PlanOnceStable(servers, config));
         }
 
         return goal;
     }
 
-    private static bool IsYetToCome(PolicyServer server) =>
+    private static bool IsStabilizing(PolicyServer server) =>
         server is { Votes: false, IsHealthy: true, IsStable: false, IsKnown: true };
 
-    private static (PolicyServer? ToCome, int Tolerance) Later(PolicyServer[] pool, AutopilotConfig config)
+    private static (PolicyServer? NextCandidate, int Tolerance) PlanOnceStable(PolicyServer[] pool, AutopilotConfig config)
     {
-        PolicyServer[] later = [.. pool.Select(static server => server with { IsStable = server.IsHealthy })];
-        VoterGoal plan = Plan(later, config);
-        SortedSet<ServerId> coming = [.. plan.Promote.Select(static change => change.Server.Id)];
-        PolicyServer? first = Array.Find(pool, server => IsYetToCome(server) && coming.Contains(server.Id));
-        return (first, plan.ToleranceOf(later));
+        PolicyServer[] stabilized = [.. pool.Select(static server => server with { IsStable = server.IsHealthy })];
+        VoterGoal plan = Plan(stabilized, config);
+        SortedSet<ServerId> promoted = [.. plan.Promote.Select(static change => change.Server.Id)];
+        PolicyServer? first = Array.Find(pool, server => IsStabilizing(server) && promoted.Contains(server.Id));
+        return (first, plan.ToleranceOf(stabilized));
     }
 
     private static VoterGoal Plan(PolicyServer[] pool, AutopilotConfig config)
@@ -77,10 +77,10 @@ internal sealed class VoterGoal
 
     private int ToleranceOf(PolicyServer[] pool)
     {
-        SortedSet<ServerId> leaving = [.. Demote.Select(static change => change.Server.Id)];
+        SortedSet<ServerId> demoted = [.. Demote.Select(static change => change.Server.Id)];
         PolicyServer[] voters =
         [
-            .. pool.Where(server => server.Votes && !leaving.Contains(server.Id)),
+            .. pool.Where(server => server.Votes && !demoted.Contains(server.Id)),
             .. Promote.Select(static change => change.Server),
         ];
         return AutopilotEngine.FailureTolerance(voters.Length, voters.Count(static server => server.IsHealthy));
@@ -92,10 +92,10 @@ internal sealed class VoterGoal
         Promote.AddRange(pool
             .Where(static server => server.IsCandidate)
             .OrderBy(static server => server.Id)
-            .Select(static server => new WantedChange(server, Why.None)));
+            .Select(static server => new SuffrageChange(server, DecisionReason.None)));
     }
 
-    private void PlanZones(IReadOnlyList<PolicyServer> pool, bool areCleanedUp)
+    private void PlanZones(IReadOnlyList<PolicyServer> pool, bool cleansUpDead)
     {
         // A server without a zone counts as its own zone and has no substitute.
         PromoteAll(pool.Where(static server => server.Zone.Length == 0));
@@ -103,18 +103,18 @@ internal sealed class VoterGoal
         foreach (ZonePlan zone in zones)
         {
             zone.Promote(Promote);
-            zone.DemoteDead(Demote, areCleanedUp);
+            zone.DemoteDead(Demote, cleansUpDead);
         }
 
-        StandIn(zones);
+        PlanExtraVoters(zones);
     }
 
     // While a zone is lost, an extra server of another zone votes in its place. An extra voter that exists already is
     // demoted only when the zone has a voter again.
-    private void StandIn(ZonePlan[] zones)
+    private void PlanExtraVoters(ZonePlan[] zones)
     {
         int toKeep = zones.Count(static zone => zone.HasNoVoter);
-        int wanted = zones.Count(static zone => zone.IsLost);
+        int lostZones = zones.Count(static zone => zone.IsLost);
         var surplus = new List<PolicyServer>(zones.SelectMany(static zone => zone.Surplus));
         surplus.Sort(static (left, right) => AutopilotEngine.CompareVoters(left.State, right.State));
         for (int i = 0; i < surplus.Count; i++)
@@ -129,7 +129,7 @@ internal sealed class VoterGoal
             }
         }
 
-        for (int missing = wanted - _extra.Count; missing > 0; missing--)
+        for (int missing = lostZones - _extra.Count; missing > 0; missing--)
         {
             if (zones.Where(static zone => zone.Standbys.Count > 0).MaxBy(static zone => zone.Standbys.Count) is not { } zone)
             {

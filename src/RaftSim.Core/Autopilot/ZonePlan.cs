@@ -39,7 +39,7 @@ internal sealed class ZonePlan
     public bool IsLost => _servers.All(static server => !server.IsHealthy)
         && (_servers.Any(static server => server.Votes) || _servers.All(static server => !server.IsAlive));
 
-    public void Promote(List<WantedChange> changes)
+    public void Promote(List<SuffrageChange> changes)
     {
         if (_successor is not null)
         {
@@ -52,17 +52,17 @@ internal sealed class ZonePlan
     /// voters of a lost zone that membership does not consider alive: the last server of a zone is never removed, but it must not
     /// count against the quorum either.
     /// </summary>
-    public void DemoteDead(List<WantedChange> changes, bool areCleanedUp)
+    public void DemoteDead(List<SuffrageChange> changes, bool cleansUpDead)
     {
-        string heir = (_voter ?? _successor)?.Name ?? "";
+        string replacement = (_voter ?? _successor)?.Name ?? "";
         foreach (PolicyServer server in _servers.Where(static server => server.Votes && !server.IsHealthy))
         {
-            if (heir.Length > 0)
+            if (replacement.Length > 0)
             {
                 changes.Add(new(server, new(ReasonCode.Unhealthy,
-                    $"it is not healthy, and {heir} is the voter of zone {_name}")));
+                    $"it is not healthy, and {replacement} is the voter of zone {_name}")));
             }
-            else if (areCleanedUp && IsLost && !server.IsAlive)
+            else if (cleansUpDead && IsLost && !server.IsAlive)
             {
                 changes.Add(new(server, new(ReasonCode.ZoneIsLost, $"zone {_name} is lost")));
             }

@@ -67,7 +67,7 @@ public sealed class Configuration
     public const int AbsentMax = 32;
 
     // For up to this many servers, a linear search is faster than a dictionary.
-    private const int FewMax = 8;
+    private const int LinearSearchMax = 8;
 
     private readonly ConfiguredServer[] _servers;
 
@@ -98,7 +98,7 @@ public sealed class Configuration
             VoterCount += server.Suffrage == Suffrage.Voter ? 1 : 0;
         }
 
-        if (_servers.Length > FewMax)
+        if (_servers.Length > LinearSearchMax)
         {
             _positions = Enumerable.Range(0, _servers.Length).ToFrozenDictionary(i => _servers[i].Id);
         }

@@ -58,7 +58,7 @@ public readonly record struct ConfigurationChange(
     /// For <see cref="ConfigurationChangeKind.Remove"/>: whether the server is excluded from an upgrade's target voter count, so
     /// that <see cref="AbsentServer.IsMissed"/> stays false even for a voter. Autopilot decides this.
     /// </summary>
-    internal bool IsNotMissed { get; init; }
+    internal bool IsUncounted { get; init; }
 
     /// <summary>
     /// For <see cref="ConfigurationChangeKind.AddNonVoter"/>: the <see cref="ConfiguredServer.JoinedAs"/> of the new server.

@@ -65,7 +65,7 @@ internal sealed class ConfigurationHistory
     /// <summary>
     /// Discards the configurations that were no longer in effect at <paramref name="index"/>; they are not needed any more.
     /// </summary>
-    public void ForgetBefore(LogIndex index)
+    public void DiscardBefore(LogIndex index)
     {
         while (_entries.Count > 1 && _entries[1].Index <= index)
         {

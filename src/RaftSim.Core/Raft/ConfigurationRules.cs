@@ -32,8 +32,8 @@ public static class ConfigurationRules
 
         if (i < 0)
         {
-            bool isGivenUp = change is { Kind: ConfigurationChangeKind.Remove, MayReturn: false };
-            if (!isGivenUp || configuration.FindAbsent(change.Server) is null)
+            bool isPermanent = change is { Kind: ConfigurationChangeKind.Remove, MayReturn: false };
+            if (!isPermanent || configuration.FindAbsent(change.Server) is null)
             {
                 return ProposeResult.UnknownServer;
             }
@@ -62,7 +62,7 @@ public static class ConfigurationRules
                     [.. configuration.Servers[..i], .. configuration.Servers[(i + 1)..]],
                     change,
                     change.MayReturn
-                        ? With(configuration.Absent, configuration.Servers[i], change.IsNotMissed) : configuration.Absent);
+                        ? With(configuration.Absent, configuration.Servers[i], change.IsUncounted) : configuration.Absent);
                 return ProposeResult.Accepted;
             default:
                 throw new ArgumentException($"{change.Kind} is not a valid kind of change", nameof(change));
@@ -171,7 +171,7 @@ public static class ConfigurationRules
             GivenUp = [.. change.GivenUp.Skip(change.GivenUp.Count - Configuration.AbsentMax)],
         };
 
-    private static AbsentServer[] With(IReadOnlyList<AbsentServer> absent, in ConfiguredServer removed, bool isNotMissed)
+    private static AbsentServer[] With(IReadOnlyList<AbsentServer> absent, in ConfiguredServer removed, bool isUncounted)
     {
         AbsentServer[] all =
         [
@@ -180,7 +180,7 @@ public static class ConfigurationRules
             {
                 Address = removed.Address,
                 JoinedAs = removed.JoinedAs,
-                IsMissed = removed.Suffrage == Suffrage.Voter && !isNotMissed,
+                IsMissed = removed.Suffrage == Suffrage.Voter && !isUncounted,
             },
         ];
         return all[Math.Max(0, all.Length - Configuration.AbsentMax)..];

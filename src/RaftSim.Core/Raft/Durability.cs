@@ -6,7 +6,7 @@ namespace RaftSim.Raft;
 /// </summary>
 internal sealed class Durability(LogIndex recoveredLast)
 {
-    private Batch[] _underWay = new Batch[8];
+    private Batch[] _inFlight = new Batch[8];
     private int _start;
     private int _count;
     private bool _hardStateIsDirty;
@@ -38,10 +38,10 @@ internal sealed class Durability(LogIndex recoveredLast)
     public bool HardStateIsDirty => _hardStateIsDirty;
 
     /// <summary>The batch that must be durable before a message with the current term and vote may be sent.</summary>
-    public ulong AfterHardState => _hardStateIsDirty ? Issued + 1 : _hardStateSequence;
+    public ulong HardStateBarrier => _hardStateIsDirty ? Issued + 1 : _hardStateSequence;
 
     /// <summary>Whether the current term and vote are durable.</summary>
-    public bool HardStateIsDurable => AfterHardState <= Durable;
+    public bool HardStateIsDurable => HardStateBarrier <= Durable;
 
     /// <summary>Whether there is anything to write, given the last index of the log.</summary>
     public bool HasWork(LogIndex last) => _hardStateIsDirty || TruncateFrom is not null || RestartAt is not null
@@ -50,14 +50,14 @@ internal sealed class Durability(LogIndex recoveredLast)
     /// <summary>
     /// Returns the batch that must be durable before the entries up to <paramref name="match"/> may be acknowledged.
     /// </summary>
-    public ulong AfterEntries(LogIndex match)
+    public ulong EntriesBarrier(LogIndex match)
     {
         if (match <= DurableIndex)
         {
-            return AfterHardState;
+            return HardStateBarrier;
         }
 
-        return match < FirstUnwritten ? Math.Max(Issued, AfterHardState) : Issued + 1;
+        return match < FirstUnwritten ? Math.Max(Issued, HardStateBarrier) : Issued + 1;
     }
 
     /// <summary>Records that the term or the vote changed.</summary>
@@ -79,7 +79,7 @@ internal sealed class Durability(LogIndex recoveredLast)
         DurableIndex = LogIndex.Min(DurableIndex, from.Previous);
         for (int i = 0; i < _count; i++)
         {
-            ref Batch batch = ref _underWay[(_start + i) % _underWay.Length];
+            ref Batch batch = ref _inFlight[(_start + i) % _inFlight.Length];
             batch.Last = LogIndex.Min(batch.Last, from.Previous);
         }
     }
@@ -97,7 +97,7 @@ internal sealed class Durability(LogIndex recoveredLast)
         DurableIndex = start.Index;
         for (int i = 0; i < _count; i++)
         {
-            _underWay[(_start + i) % _underWay.Length].Last = start.Index;
+            _inFlight[(_start + i) % _inFlight.Length].Last = start.Index;
         }
     }
 
@@ -106,13 +106,13 @@ internal sealed class Durability(LogIndex recoveredLast)
     /// </summary>
     public ulong Issue(LogIndex last)
     {
-        if (_count == _underWay.Length)
+        if (_count == _inFlight.Length)
         {
             Grow();
         }
 
         Issued++;
-        _underWay[(_start + _count++) % _underWay.Length] = new Batch { Sequence = Issued, Last = last };
+        _inFlight[(_start + _count++) % _inFlight.Length] = new Batch { Sequence = Issued, Last = last };
         FirstUnwritten = last.Next;
         TruncateFrom = null;
         RestartAt = null;
@@ -136,12 +136,12 @@ internal sealed class Durability(LogIndex recoveredLast)
             return false;
         }
 
-        while (_count > 0 && _underWay[_start].Sequence <= sequence)
+        while (_count > 0 && _inFlight[_start].Sequence <= sequence)
         {
-            LogIndex last = _underWay[_start].Last;
+            LogIndex last = _inFlight[_start].Last;
             Invariant.Require(last >= DurableIndex, "the durable index must not decrease");
             DurableIndex = last;
-            _start = (_start + 1) % _underWay.Length;
+            _start = (_start + 1) % _inFlight.Length;
             _count--;
         }
 
@@ -151,13 +151,13 @@ internal sealed class Durability(LogIndex recoveredLast)
 
     private void Grow()
     {
-        var larger = new Batch[_underWay.Length * 2];
+        var larger = new Batch[_inFlight.Length * 2];
         for (int i = 0; i < _count; i++)
         {
-            larger[i] = _underWay[(_start + i) % _underWay.Length];
+            larger[i] = _inFlight[(_start + i) % _inFlight.Length];
         }
 
-        _underWay = larger;
+        _inFlight = larger;
         _start = 0;
     }
 

@@ -54,10 +54,10 @@ public interface IConsensus
     internal bool IsReplaying => false;
 
     /// <summary>Whether committed entries are deferred until earlier ones are applied.</summary>
-    internal bool IsHoldingCommitted => false;
+    internal bool HasApplyBacklog => false;
 
     /// <summary>Whether a leader can append commands now. While it cannot, the server queues them in their order.</summary>
-    internal bool HasRoom => true;
+    internal bool HasCapacity => true;
 
     /// <summary>
     /// On the leader of an engine with its own list of voters: a promotion or demotion that an earlier leader has committed in

@@ -15,10 +15,10 @@ internal sealed class Inflights(int appendsMax, long bytesMax = long.MaxValue)
     public int Count { get; private set; }
 
     /// <summary>Whether an Append must be acknowledged before another one may be sent.</summary>
-    public bool IsFull => Count == appendsMax || Room <= 0;
+    public bool IsFull => Count == appendsMax || FreeBytes <= 0;
 
     /// <summary>The remaining byte budget; negative if the last Append was too large.</summary>
-    public long Room => bytesMax - _bytes;
+    public long FreeBytes => bytesMax - _bytes;
 
     /// <summary>Records that another Append was sent. Its last index is higher than that of the previous one.</summary>
     public void Add(LogIndex last, long bytes = 0)

@@ -8,7 +8,7 @@ namespace RaftSim.Raft;
 internal sealed class LogPages(long bytesMax)
 {
     private readonly List<(LogEntry[] Entries, long Bytes)> _pages = [];
-    private readonly Queue<LogIndex> _wanted = new();
+    private readonly Queue<LogIndex> _requested = new();
     private long _bytes;
     private LogIndex? _reading;
     private bool _isReadStale;
@@ -20,9 +20,9 @@ internal sealed class LogPages(long bytesMax)
     public ReadOnlyMemory<LogEntry> FindOrRequest(LogIndex first)
     {
         ReadOnlyMemory<LogEntry> found = Find(first);
-        if (found.IsEmpty && first != _reading && !_wanted.Contains(first))
+        if (found.IsEmpty && first != _reading && !_requested.Contains(first))
         {
-            _wanted.Enqueue(first);
+            _requested.Enqueue(first);
         }
 
         return found;
@@ -32,7 +32,7 @@ internal sealed class LogPages(long bytesMax)
     public bool TryBeginRead(LogIndex after, LogIndex last, out LogIndex first)
     {
         first = default;
-        while (_reading is null && _wanted.TryDequeue(out first))
+        while (_reading is null && _requested.TryDequeue(out first))
         {
             if (first > after && first <= last && Find(first).IsEmpty)
             {

@@ -6,15 +6,15 @@ namespace RaftSim.Raft;
 /// </summary>
 internal sealed class Outbox
 {
-    private RaftMessage[] _free = new RaftMessage[16];
+    private RaftMessage[] _sendable = new RaftMessage[16];
     private RaftMessage[] _taken = new RaftMessage[16];
-    private Held[] _held = new Held[16];
-    private int _freeCount;
+    private DeferredMessage[] _deferred = new DeferredMessage[16];
+    private int _sendableCount;
     private int _takenCount;
-    private int _heldCount;
+    private int _deferredCount;
 
     /// <summary>Whether there is no message that may be sent now.</summary>
-    public bool IsEmpty => _freeCount == 0;
+    public bool IsEmpty => _sendableCount == 0;
 
     /// <summary>
     /// Queues a message that must not be sent before batch <paramref name="after"/> is durable. All batches up to
@@ -24,16 +24,16 @@ internal sealed class Outbox
     {
         if (after <= durable)
         {
-            Free(message);
+            AddSendable(message);
         }
         else if (!TryMerge(message, after))
         {
-            if (_heldCount == _held.Length)
+            if (_deferredCount == _deferred.Length)
             {
-                Array.Resize(ref _held, _heldCount * 2);
+                Array.Resize(ref _deferred, _deferredCount * 2);
             }
 
-            _held[_heldCount++] = new Held { Message = message, After = after };
+            _deferred[_deferredCount++] = new DeferredMessage { Message = message, After = after };
         }
     }
 
@@ -41,26 +41,26 @@ internal sealed class Outbox
     public void Release(ulong durable)
     {
         int kept = 0;
-        for (int i = 0; i < _heldCount; i++)
+        for (int i = 0; i < _deferredCount; i++)
         {
-            if (_held[i].After <= durable)
+            if (_deferred[i].After <= durable)
             {
-                Free(_held[i].Message);
+                AddSendable(_deferred[i].Message);
             }
             else
             {
-                _held[kept++] = _held[i];
+                _deferred[kept++] = _deferred[i];
             }
         }
 
-        _heldCount = kept;
+        _deferredCount = kept;
     }
 
     /// <summary>
     /// Drops the deferred messages. Called when the term changes: a reply from the old term may refer to entries that the new
     /// leader replaces before they were ever written. Dropping is safe because any message may be lost anyway.
     /// </summary>
-    public void DropHeld() => _heldCount = 0;
+    public void DropDeferred() => _deferredCount = 0;
 
     /// <summary>
     /// Makes replies about entries after <paramref name="last"/> wait for the next batch, because batch
@@ -68,12 +68,12 @@ internal sealed class Outbox
     /// </summary>
     public void Postpone(ulong sequence, LogIndex last)
     {
-        for (int i = 0; i < _heldCount; i++)
+        for (int i = 0; i < _deferredCount; i++)
         {
-            ref Held held = ref _held[i];
-            if (held.After == sequence && IsMatch(held.Message) && held.Message.Index > last)
+            ref DeferredMessage item = ref _deferred[i];
+            if (item.After == sequence && IsAppendAck(item.Message) && item.Message.Index > last)
             {
-                held.After = sequence + 1;
+                item.After = sequence + 1;
             }
         }
     }
@@ -83,30 +83,30 @@ internal sealed class Outbox
     {
         // An old Append would keep its entries in memory.
         Array.Clear(_taken, 0, _takenCount);
-        (_free, _taken) = (_taken, _free);
-        (_takenCount, _freeCount) = (_freeCount, 0);
+        (_sendable, _taken) = (_taken, _sendable);
+        (_takenCount, _sendableCount) = (_sendableCount, 0);
         return _taken.AsSpan(0, _takenCount);
     }
 
-    private static bool IsMatch(in RaftMessage message) => message is { Kind: RaftMessageKind.AppendReply, Reject: false };
+    private static bool IsAppendAck(in RaftMessage message) => message is { Kind: RaftMessageKind.AppendReply, Reject: false };
 
     // Coalesces replies that wait for the same batch: the latest heartbeat reply and the highest acknowledgement subsume the
     // others. This keeps replies from piling up behind a full or slow disk.
     private bool TryMerge(in RaftMessage message, ulong after)
     {
-        if (!IsMatch(message) && message.Kind != RaftMessageKind.HeartbeatReply)
+        if (!IsAppendAck(message) && message.Kind != RaftMessageKind.HeartbeatReply)
         {
             return false;
         }
 
-        for (int i = _heldCount - 1; i >= 0; i--)
+        for (int i = _deferredCount - 1; i >= 0; i--)
         {
-            ref Held held = ref _held[i];
-            if (held.After == after && held.Message.Kind == message.Kind && !held.Message.Reject && held.Message.To == message.To
-                && held.Message.Term == message.Term && held.Message.AddedAt == message.AddedAt)
+            ref DeferredMessage item = ref _deferred[i];
+            if (item.After == after && item.Message.Kind == message.Kind && !item.Message.Reject && item.Message.To == message.To
+                && item.Message.Term == message.Term && item.Message.AddedAt == message.AddedAt)
             {
-                bool isLater = (message.Index, message.Round).CompareTo((held.Message.Index, held.Message.Round)) > 0;
-                held.Message = isLater ? message : held.Message;
+                bool isLater = (message.Index, message.Round).CompareTo((item.Message.Index, item.Message.Round)) > 0;
+                item.Message = isLater ? message : item.Message;
                 return true;
             }
         }
@@ -114,17 +114,17 @@ internal sealed class Outbox
         return false;
     }
 
-    private void Free(in RaftMessage message)
+    private void AddSendable(in RaftMessage message)
     {
-        if (_freeCount == _free.Length)
+        if (_sendableCount == _sendable.Length)
         {
-            Array.Resize(ref _free, _freeCount * 2);
+            Array.Resize(ref _sendable, _sendableCount * 2);
         }
 
-        _free[_freeCount++] = message;
+        _sendable[_sendableCount++] = message;
     }
 
-    private struct Held
+    private struct DeferredMessage
     {
         public RaftMessage Message;
         public ulong After;

@@ -18,7 +18,7 @@ internal sealed class Progress(
     public int Position { get; set; }
 
     /// <summary>Whether the server may need a message, because it has replied or could not be reached.</summary>
-    public bool IsTouched { get; set; }
+    public bool IsDirty { get; set; }
 
     /// <summary>
     /// The index of the entry that added the server. Replies with another index date from before it was removed and
@@ -42,16 +42,16 @@ internal sealed class Progress(
     public MonoTime LastContact { get; private set; } = now;
 
     /// <summary>Whether the server has replied in this term.</summary>
-    public bool HasAnswered { get; private set; }
+    public bool HasReplied { get; private set; }
 
     /// <summary>The latest heartbeat round that the server has acknowledged.</summary>
-    public ulong HeardRound { get; private set; }
+    public ulong AckedRound { get; private set; }
 
     /// <summary>Whether the server was in the majority that confirmed the latest confirmed round.</summary>
     public bool HasConfirmed { get; set; }
 
     /// <summary>While probing: whether an Append is awaiting its reply.</summary>
-    public bool IsProbeOut { get; private set; }
+    public bool IsProbeInFlight { get; private set; }
 
     /// <summary>Whether to send an empty Append to find out if a message was lost.</summary>
     public bool IsPingDue { get; private set; }
@@ -59,22 +59,22 @@ internal sealed class Progress(
     /// <summary>The highest commit index that the server learns from the Appends sent so far.</summary>
     public LogIndex CommitSent { get; private set; }
 
-    /// <summary>Whether the server waits for the commit index. See <see cref="RaftOptions.HoldsCommitBack"/>.</summary>
+    /// <summary>Whether the server waits for the commit index. See <see cref="RaftOptions.PiggybacksCommit"/>.</summary>
     public bool AwaitsCommit { get; set; }
 
     /// <summary>Whether the next entries may be sent now.</summary>
     public bool MaySend => State switch
     {
-        ProgressState.Probe => !IsProbeOut,
+        ProgressState.Probe => !IsProbeInFlight,
         ProgressState.Replicate => !_inflights.IsFull,
         _ => false,
     };
 
     /// <summary>Records that the server replied in this term.</summary>
-    public void Heard(MonoTime at)
+    public void RecordContact(MonoTime at)
     {
         LastContact = at;
-        HasAnswered = true;
+        HasReplied = true;
     }
 
     /// <summary>
@@ -88,7 +88,7 @@ internal sealed class Progress(
         CommitSent = LogIndex.Max(CommitSent, LogIndex.Min(commit, last));
         if (State == ProgressState.Probe)
         {
-            IsProbeOut = true;
+            IsProbeInFlight = true;
         }
         else if (count > 0)
         {
@@ -107,18 +107,18 @@ internal sealed class Progress(
             return false;
         }
 
-        bool isNews = index > Match;
+        bool hasAdvanced = index > Match;
         Match = index;
         Next = LogIndex.Max(Next, index.Next);
         _inflights.FreeThrough(index);
-        if (State == ProgressState.Probe || (State == ProgressState.Snapshot && isNews))
+        if (State == ProgressState.Probe || (State == ProgressState.Snapshot && hasAdvanced))
         {
             State = ProgressState.Replicate;
             Next = index.Next;
-            IsProbeOut = false;
+            IsProbeInFlight = false;
         }
 
-        return isNews;
+        return hasAdvanced;
     }
 
     /// <summary>
@@ -134,12 +134,12 @@ internal sealed class Progress(
 
     /// <summary>
     /// Records a rejection. If the leader was replicating to the server, it now probes right after the match index. If it was
-    /// already probing, it continues right after <paramref name="meeting"/>, but never before the match index.
+    /// already probing, it continues right after <paramref name="matchHint"/>, but never before the match index.
     /// </summary>
-    public void Rejected(LogIndex meeting)
+    public void Rejected(LogIndex matchHint)
     {
-        Probe(State == ProgressState.Replicate ? Match : LogIndex.Max(meeting, Match));
-        IsProbeOut = false;
+        Probe(State == ProgressState.Replicate ? Match : LogIndex.Max(matchHint, Match));
+        IsProbeInFlight = false;
     }
 
     /// <summary>
@@ -153,7 +153,7 @@ internal sealed class Progress(
             Probe(Match);
         }
 
-        IsProbeOut = true;
+        IsProbeInFlight = true;
     }
 
     /// <summary>Records that the server was offered a snapshot (§5.3).</summary>
@@ -161,7 +161,7 @@ internal sealed class Progress(
     {
         State = ProgressState.Snapshot;
         IsPingDue = false;
-        IsProbeOut = false;
+        IsProbeInFlight = false;
         CommitSent = LogIndex.Zero;
         _inflights.Clear();
     }
@@ -170,26 +170,26 @@ internal sealed class Progress(
     /// Records a heartbeat reply. If the server lags and has made no progress since the previous reply, an Append or its reply
     /// may have been lost. An empty Append finds out, and costs little if nothing was lost.
     /// </summary>
-    public void HeartbeatAnswered(ulong round, LogIndex lastIndex)
+    public void RecordHeartbeatReply(ulong round, LogIndex lastIndex)
     {
-        HeardRound = Math.Max(HeardRound, round);
-        bool isStill = Match == _matchAtHeartbeat && Match < lastIndex;
+        AckedRound = Math.Max(AckedRound, round);
+        bool isStalled = Match == _matchAtHeartbeat && Match < lastIndex;
         _matchAtHeartbeat = Match;
 
         // Offer a snapshot again after every reply: the offer may have been lost, and the offered snapshot may have been deleted
         // since.
         IsPingDue |= State switch
         {
-            ProgressState.Probe => IsProbeOut,
-            ProgressState.Replicate => isStill,
+            ProgressState.Probe => IsProbeInFlight,
+            ProgressState.Replicate => isStalled,
             _ => true,
         };
     }
 
-    private void Probe(LogIndex meeting)
+    private void Probe(LogIndex matchHint)
     {
         State = ProgressState.Probe;
-        Next = meeting.Next;
+        Next = matchHint.Next;
         CommitSent = LogIndex.Zero;
         _inflights.Clear();
     }

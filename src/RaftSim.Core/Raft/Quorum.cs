@@ -19,7 +19,7 @@ internal static class Quorum
         Invariant.Require(!values.IsEmpty, "a quorum needs at least one voter");
         if (values.Length <= InsertionSortMax)
         {
-            SortFew(values);
+            InsertionSort(values);
         }
         else
         {
@@ -30,7 +30,7 @@ internal static class Quorum
         return values[values.Length - Of(values.Length)];
     }
 
-    private static void SortFew<T>(Span<T> values)
+    private static void InsertionSort<T>(Span<T> values)
         where T : struct, IComparable<T>
     {
         for (int i = 1; i < values.Length; i++)

@@ -96,7 +96,7 @@ internal sealed class RaftLog(LogBudget budget)
     }
 
     /// <summary>Initializes an empty log with entries that are only on disk.</summary>
-    public void Adopt(UnloadedLog log)
+    public void AppendUnloaded(UnloadedLog log)
     {
         _unloaded.Append(log.Runs);
         (LastIndex, LastTerm) = log.Last;

@@ -4,12 +4,12 @@ namespace RaftSim.Raft;
 public sealed partial class RaftNode
 {
     private MonoTime _electionDeadline;
-    private MonoTime _hurriesUntil;
+    private MonoTime _fastElectionUntil;
 
     // Identifies the current leaderless period in pre-vote requests: the time at which it began.
     private ulong _leaderlessRound;
     private MonoTime _quorumDeadline;
-    private OwnDiskWatch _ownDisk = new(default);
+    private LeaderDiskMonitor _diskMonitor = new(default);
     private MonoTime[] _contacts = new MonoTime[8];
 
     /// <summary>
@@ -32,7 +32,7 @@ public sealed partial class RaftNode
 
     // §4.2.3: while a leader is alive, a request for votes comes from a server that is partitioned or was removed. Acting on it
     // would depose a working leader. A request from the leader itself means that it no longer leads.
-    private bool IsDisturbance(in RaftMessage message)
+    private bool IsDisruptive(in RaftMessage message)
     {
         if (message.Kind is not (RaftMessageKind.PreVote or RaftMessageKind.Vote) || message.Term <= _term)
         {
@@ -42,11 +42,11 @@ public sealed partial class RaftNode
         if (message.From == _leader)
         {
             SetLeader(default);
-            _votesBarredUntil = null;
+            _votesBlockedUntil = null;
         }
 
         // An election that the leader requested is not disruptive: it is a leadership transfer.
-        return !message.IsTransfer && (_role == RaftRole.Leader || AreVotesBarred
+        return !message.IsTransfer && (_role == RaftRole.Leader || AreVotesBlocked
             || (!_leader.IsNone && _leaderContact is { } contact && _now - contact < _options.ElectionTimeout));
     }
 
@@ -59,7 +59,7 @@ public sealed partial class RaftNode
 
     // Called when the leader was silent for an election timeout. A server that cannot campaign only clears its known leader;
     // otherwise one removed without knowing it would keep contacting a dead leader forever.
-    private void LoseLeader()
+    private void HandleElectionTimeout()
     {
         if (MayCampaign)
         {
@@ -76,22 +76,22 @@ public sealed partial class RaftNode
     /// for others, and campaigns after a short random time. A wrong report deposes no leader, because no server wins an
     /// election before a majority has lost the leader (§9.6).
     /// </summary>
-    internal void NoteStopped(ServerId server, MonoTime now)
+    internal void ReportStopped(ServerId server, MonoTime now)
     {
         SetNow(now);
-        if (_role == RaftRole.Follower && server == _leader && !AreVotesBarred)
+        if (_role == RaftRole.Follower && server == _leader && !AreVotesBlocked)
         {
             SetLeader(default);
-            _hurriesUntil = _now + _options.ElectionTimeout;
-            Hurry(Duration.Zero);
+            _fastElectionUntil = _now + _options.ElectionTimeout;
+            ShortenElectionTimer(Duration.Zero);
         }
     }
 
     // For one election timeout after the leader's process has exited, a failed election is retried within a few heartbeat
     // intervals.
-    private void Hurry(Duration delayMin)
+    private void ShortenElectionTimer(Duration delayMin)
     {
-        if (_now < _hurriesUntil)
+        if (_now < _fastElectionUntil)
         {
             Duration delay = _prng.Between(delayMin, _options.HeartbeatInterval * 4);
             _electionDeadline = MonoTime.Min(_electionDeadline, _now + delay);
@@ -105,7 +105,7 @@ public sealed partial class RaftNode
         SetRole(RaftRole.PreCandidate);
         SetLeader(default);
         ResetElectionTimer();
-        Hurry(_options.HeartbeatInterval);
+        ShortenElectionTimer(_options.HeartbeatInterval);
         _votes.Begin(_configurations.Latest);
         _votes.Grant(_options.Self);
         if (_votes.IsWon)
@@ -122,7 +122,7 @@ public sealed partial class RaftNode
     {
         // A vote for itself is a vote, too. The election timer is long enough to keep this server from voting before its lease
         // promise expires.
-        Invariant.Require(isTransfer || !AreVotesBarred, "a server that has promised not to vote must not campaign");
+        Invariant.Require(isTransfer || !AreVotesBlocked, "a server that has promised not to vote must not campaign");
         SetRole(RaftRole.Candidate);
         SetTerm(_term.Next, _options.Self);
 
@@ -192,9 +192,9 @@ public sealed partial class RaftNode
     private void HandleVote(in RaftMessage message)
     {
         // A vote that was already granted stays valid, even if the server has since promised not to vote.
-        bool isBarred = AreVotesBarred && !message.IsTransfer;
-        bool isFree = _vote == message.From || (_vote.IsNone && _leader.IsNone && !isBarred);
-        bool grant = isFree && IsUpToDate(message);
+        bool isBlocked = AreVotesBlocked && !message.IsTransfer;
+        bool canVote = _vote == message.From || (_vote.IsNone && _leader.IsNone && !isBlocked);
+        bool grant = canVote && IsUpToDate(message);
         if (grant)
         {
             if (_vote.IsNone)
@@ -218,7 +218,7 @@ public sealed partial class RaftNode
         else if (_role == RaftRole.Candidate)
         {
             // The votes are split, or another server has a newer log.
-            Hurry(Duration.Zero);
+            ShortenElectionTimer(Duration.Zero);
         }
     }
 
@@ -245,9 +245,9 @@ public sealed partial class RaftNode
         SyncProgress();
         _heartbeatDeadline = _now + _options.HeartbeatInterval;
         _quorumDeadline = _now + _options.ElectionTimeout;
-        _ownDisk = new(_options.ElectionTimeout);
+        _diskMonitor = new(_options.ElectionTimeout);
         _isLeaseForfeited = false;
-        _waitingBytes.Clear();
+        _unappliedBytes.Clear();
 
         // §3.6.2, §6.4: entries from earlier terms are committed together with the first entry of this term, so append
         // one immediately.
@@ -257,7 +257,7 @@ public sealed partial class RaftNode
 
     private void BecomeFollower(Term term)
     {
-        bool hasLed = _role == RaftRole.Leader;
+        bool wasLeader = _role == RaftRole.Leader;
         SetRole(RaftRole.Follower);
         SetLeader(default);
         if (term > _term)
@@ -265,7 +265,7 @@ public sealed partial class RaftNode
             SetTerm(term, default);
         }
 
-        if (hasLed)
+        if (wasLeader)
         {
             _ledUntil = _now;
             EndTransfer();
@@ -300,7 +300,7 @@ public sealed partial class RaftNode
             AdvanceCommit();
         }
 
-        _ownDisk.Compare(_durability.DurableIndex, match, _now);
+        _diskMonitor.Compare(_durability.DurableIndex, match, _now);
     }
 
     // Whether a write is in progress, and a quorum needs entries that are no longer in memory.
@@ -331,7 +331,7 @@ public sealed partial class RaftNode
             "the term must not decrease, and a vote must not change within a term");
         if (term > _term)
         {
-            _outbox.DropHeld();
+            _outbox.DropDeferred();
             _changes |= RaftChanges.Term;
         }
 

@@ -4,7 +4,7 @@ namespace RaftSim.Raft;
 // why no read is stale, and under which conditions, see docs/RAFT.md, "Leases".
 public sealed partial class RaftNode
 {
-    private readonly Duration _leaseSpan;
+    private readonly Duration _leaseDuration;
 
     // On the leader: the heartbeat round that renews the lease (0 for none), and when it was sent. The leader tracks one round at
     // a time; a reply to a later round counts for it, too.
@@ -14,14 +14,14 @@ public sealed partial class RaftNode
     private bool _isLeaseForfeited;
 
     // On every server: the time until which it has promised not to vote.
-    private MonoTime? _votesBarredUntil;
+    private MonoTime? _votesBlockedUntil;
 
     // §6.4.1: there is no lease during a transfer, because the servers that granted the lease may elect the target at any time.
     private bool HoldsLease => _now < _leaseUntil && _transferTarget.IsNone;
 
     // §6.4.1: a server that hears from a leader grants no vote for an election timeout, whatever else it receives in the
     // meantime. A newer term clears its known leader, but the leader still relies on the promise.
-    private bool AreVotesBarred => _now < _votesBarredUntil;
+    private bool AreVotesBlocked => _now < _votesBlockedUntil;
 
     // ---- Leader ----
 
@@ -47,11 +47,11 @@ public sealed partial class RaftNode
 
     // §6.4.1: the lease starts when the round was sent. The other servers count from when it arrived, which was later. The time
     // at which their replies arrived proves nothing.
-    private void RenewLease(ulong heard)
+    private void RenewLease(ulong ackedRound)
     {
-        if (_leaseRound != 0 && heard >= _leaseRound)
+        if (_leaseRound != 0 && ackedRound >= _leaseRound)
         {
-            _leaseUntil = _isLeaseForfeited ? null : _leaseRoundAt + _leaseSpan;
+            _leaseUntil = _isLeaseForfeited ? null : _leaseRoundAt + _leaseDuration;
             _leaseRound = 0;
         }
     }
@@ -76,11 +76,11 @@ public sealed partial class RaftNode
 
     // Also called at startup, because promises are not persisted: the server cannot know whether or when it made one before it
     // stopped.
-    private void BarVotes()
+    private void BlockVotes()
     {
         if (_options.ReadLease)
         {
-            _votesBarredUntil = _now + _options.ElectionTimeout;
+            _votesBlockedUntil = _now + _options.ElectionTimeout;
         }
     }
 }

@@ -11,7 +11,7 @@ public sealed partial class RaftNode
     private readonly Inflights _unapplied;
     private ReadOnlyMemory<LogEntry>[] _writeSlices = new ReadOnlyMemory<LogEntry>[4];
     private ReadOnlyMemory<LogEntry>[] _committedSlices = new ReadOnlyMemory<LogEntry>[4];
-    private LogIndex _handedOut;
+    private LogIndex _delivered;
 
     /// <summary>Returns the effects that the host must execute; false if there is nothing to do.</summary>
     public bool TryTakeReady(out Ready ready)
@@ -28,7 +28,7 @@ public sealed partial class RaftNode
         // durable. Otherwise a snapshot could survive a crash that loses the term, and this server could then follow a stale
         // leader that does not yet know that it was deposed.
         bool isTermDurable = _durability.HardStateIsDurable;
-        bool hasCommitted = isTermDurable && !NextToHandOut().IsEmpty;
+        bool hasCommitted = isTermDurable && !NextToDeliver().IsEmpty;
         bool hasOffer = isTermDurable && _offer is not null;
         if (!hasWrite && !hasCommitted && _outbox.IsEmpty && _readsReadyCount == 0 && !hasOffer)
         {
@@ -58,13 +58,13 @@ public sealed partial class RaftNode
         if (_role == RaftRole.Leader && FindProgress(server) is { } p)
         {
             p.AwaitsCommit = true;
-            Touch(p);
+            MarkDirty(p);
         }
     }
 
     // A message must not be sent before the term in it is durable. A leader's term was durable before it led, so its messages
     // never wait.
-    private void Post(in RaftMessage message) => _outbox.Post(message, _durability.AfterHardState, _durability.Durable);
+    private void Post(in RaftMessage message) => _outbox.Post(message, _durability.HardStateBarrier, _durability.Durable);
 
     // Puts everything since the last batch into one batch: this is the group commit.
     private LogBatch TakeBatch()
@@ -122,28 +122,28 @@ public sealed partial class RaftNode
     {
         int count = 0;
         Array.Clear(_committedSlices);
-        while (NextToHandOut() is { IsEmpty: false } slice)
+        while (NextToDeliver() is { IsEmpty: false } slice)
         {
             Add(ref _committedSlices, count++, slice);
-            _handedOut += (ulong)slice.Length;
-            _unapplied.Add(_handedOut, LogBudget.CostOf(slice.Span));
+            _delivered += (ulong)slice.Length;
+            _unapplied.Add(_delivered, LogBudget.CostOf(slice.Span));
         }
 
         return _committedSlices.AsSpan(0, count);
     }
 
     // Returns no entries while the apply window is full (backpressure), or while the next ones are being read from disk.
-    private ReadOnlyMemory<LogEntry> NextToHandOut()
+    private ReadOnlyMemory<LogEntry> NextToDeliver()
     {
-        LogIndex last = _options.HandsOutOnlyDurable ? LogIndex.Min(_commit, _durability.DurableIndex) : _commit;
-        if (_handedOut >= last || _unapplied.Room <= 0)
+        LogIndex last = _options.DeliversOnlyDurable ? LogIndex.Min(_commit, _durability.DurableIndex) : _commit;
+        if (_delivered >= last || _unapplied.FreeBytes <= 0)
         {
             return default;
         }
 
-        ReadOnlyMemory<LogEntry> slice = _log.Slice(_handedOut.Next, last);
-        long room = _unapplied.Room;
-        return room >= _options.Budget.Page ? slice : slice[..CountWithin(slice.Span, ref room, isFirst: true)];
+        ReadOnlyMemory<LogEntry> slice = _log.Slice(_delivered.Next, last);
+        long freeBytes = _unapplied.FreeBytes;
+        return freeBytes >= _options.Budget.Page ? slice : slice[..CountWithin(slice.Span, ref freeBytes, isFirst: true)];
     }
 
     private static void Add(ref ReadOnlyMemory<LogEntry>[] slices, int position, ReadOnlyMemory<LogEntry> slice)

@@ -15,13 +15,13 @@ public sealed partial class RaftNode
     internal bool HasRoom => _log.BytesAfter(_durability.DurableIndex) < _options.Budget.Window;
 
     /// <inheritdoc/>
-    bool IConsensus.HasRoom => HasRoom;
+    bool IConsensus.HasCapacity => HasRoom;
 
     /// <summary>Whether this server is the leader and has delivered a committed entry of its term.</summary>
-    internal bool HasHandedOutThisTerm => _role == RaftRole.Leader && _handedOut >= _termStart;
+    internal bool HasDeliveredThisTerm => _role == RaftRole.Leader && _delivered >= _termStart;
 
     /// <summary>Whether committed entries wait for the state machine or the disk before they are delivered.</summary>
-    bool IConsensus.IsHoldingCommitted => _handedOut < _commit;
+    bool IConsensus.HasApplyBacklog => _delivered < _commit;
 
     /// <summary>The last index whose entry is only on disk; <see cref="EntryAt"/> returns later ones.</summary>
     internal LogIndex UnloadedThrough => _log.UnloadedThrough;

@@ -4,14 +4,14 @@ namespace RaftSim.Raft;
 public sealed partial class RaftNode
 {
     // For this long after a read round has gone to all servers, further rounds go only to the majority that replied first.
-    private static readonly Duration _narrowSpan = Duration.Milliseconds(5);
+    private static readonly Duration _quorumOnlyPeriod = Duration.Milliseconds(5);
 
     // Heartbeat round numbers increase monotonically for the lifetime of this node, so a reply can never be mistaken for the
     // reply to a later round.
     private ulong _readRound;
     private ulong _confirmedRound;
     private bool _isReadRoundDue;
-    private MonoTime _narrowUntil;
+    private MonoTime _quorumOnlyUntil;
     private readonly Queue<WaitingRead> _waitingReads = new();
     private ReadReady[] _readsReady = new ReadReady[4];
     private int _readsReadyCount;
@@ -47,7 +47,7 @@ public sealed partial class RaftNode
         // know of.
         if (HoldsLease)
         {
-            Answer(new ReadReady(context, _commit));
+            Output(new ReadReady(context, _commit));
             return ProposeResult.Accepted;
         }
 
@@ -72,7 +72,7 @@ public sealed partial class RaftNode
         }
 
         SetNow(now);
-        Answer(new ReadReady(context, _commit));
+        Output(new ReadReady(context, _commit));
         return ProposeResult.Accepted;
     }
 
@@ -85,15 +85,15 @@ public sealed partial class RaftNode
             return;
         }
 
-        if (_now >= _narrowUntil)
+        if (_now >= _quorumOnlyUntil)
         {
-            _narrowUntil = _now + _narrowSpan;
+            _quorumOnlyUntil = _now + _quorumOnlyPeriod;
             SendHeartbeats();
             return;
         }
 
         // One of these servers may have failed since, so the regular heartbeat comes early.
-        _heartbeatDeadline = MonoTime.Min(_heartbeatDeadline, _narrowUntil);
+        _heartbeatDeadline = MonoTime.Min(_heartbeatDeadline, _quorumOnlyUntil);
         NextReadRound();
         foreach (Progress p in _progress)
         {
@@ -125,25 +125,25 @@ public sealed partial class RaftNode
             return;
         }
 
-        ulong heard = ReachedByMajority(ref _rounds, _readRound, static p => p.HeardRound);
-        if (heard > _confirmedRound)
+        ulong ackedRound = ReachedByMajority(ref _rounds, _readRound, static p => p.AckedRound);
+        if (ackedRound > _confirmedRound)
         {
-            _confirmedRound = heard;
+            _confirmedRound = ackedRound;
             foreach (Progress p in _progress)
             {
-                p.HasConfirmed = p.IsVoter && p.HeardRound >= heard;
+                p.HasConfirmed = p.IsVoter && p.AckedRound >= ackedRound;
             }
         }
 
-        RenewLease(heard);
+        RenewLease(ackedRound);
         while (_waitingReads.TryPeek(out WaitingRead read) && read.Round <= _confirmedRound)
         {
             _waitingReads.Dequeue();
-            Answer(read.Answer);
+            Output(read.Output);
         }
     }
 
-    private void Answer(in ReadReady read)
+    private void Output(in ReadReady read)
     {
         if (_readsReadyCount == _readsReady.Length)
         {
@@ -166,8 +166,8 @@ public sealed partial class RaftNode
         _readsReadyCount = 0;
         _isReadRoundDue = false;
         _confirmedRound = _readRound;
-        _narrowUntil = default;
+        _quorumOnlyUntil = default;
     }
 
-    private readonly record struct WaitingRead(ulong Round, ReadReady Answer);
+    private readonly record struct WaitingRead(ulong Round, ReadReady Output);
 }

@@ -52,7 +52,7 @@ public sealed partial class RaftNode
     }
 
     // §4.2.1: a server that is far behind must not vote yet; otherwise commits would wait for it.
-    private bool IsCaughtUp(ServerId server) => FindProgress(server) is { HasAnswered: true, State: ProgressState.Replicate } p
+    private bool IsCaughtUp(ServerId server) => FindProgress(server) is { HasReplied: true, State: ProgressState.Replicate } p
         && _log.LastIndex - p.Match <= _options.PromoteLagMax;
 
     // §4.1: a configuration takes effect as soon as it is in the log.
@@ -90,9 +90,9 @@ public sealed partial class RaftNode
                 continue;
             }
 
-            if (_progress.Find(p => p.Id == id) is { } known)
+            if (_progress.Find(p => p.Id == id) is { } existing)
             {
-                known.IsVoter = server.Suffrage == Suffrage.Voter;
+                existing.IsVoter = server.Suffrage == Suffrage.Voter;
             }
             else
             {
@@ -104,11 +104,11 @@ public sealed partial class RaftNode
         for (int i = 0; i < _progress.Count; i++)
         {
             _progress[i].Position = i;
-            _progress[i].IsTouched = false;
+            _progress[i].IsDirty = false;
             _progressOf[configuration.IndexOf(_progress[i].Id)] = _progress[i];
         }
 
-        _touched.Clear();
+        _dirty.Clear();
         _sentUpTo = default;
     }
 
@@ -119,7 +119,7 @@ public sealed partial class RaftNode
         {
             // Send the other servers what they still lack. The successor commits the removal with the first entry of its term.
             SendAppends();
-            HandOver();
+            TransferToSuccessor();
             BecomeFollower(_term);
         }
     }

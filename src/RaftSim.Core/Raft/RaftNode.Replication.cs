@@ -4,7 +4,7 @@ namespace RaftSim.Raft;
 public sealed partial class RaftNode
 {
     private LogIndex[] _matches = new LogIndex[8];
-    private readonly List<Progress> _touched = [];
+    private readonly List<Progress> _dirty = [];
     private (LogIndex Last, LogIndex Start, LogIndex Commit) _sentUpTo;
     private LogIndex _termStart;
     private MonoTime _heartbeatDeadline;
@@ -58,29 +58,29 @@ public sealed partial class RaftNode
                 SendAppends(p);
             }
         }
-        else if (_touched.Count > 0)
+        else if (_dirty.Count > 0)
         {
-            _touched.Sort(static (left, right) => left.Position.CompareTo(right.Position));
-            foreach (Progress p in _touched)
+            _dirty.Sort(static (left, right) => left.Position.CompareTo(right.Position));
+            foreach (Progress p in _dirty)
             {
                 SendAppends(p);
             }
         }
 
-        foreach (Progress p in _touched)
+        foreach (Progress p in _dirty)
         {
-            p.IsTouched = false;
+            p.IsDirty = false;
         }
 
-        _touched.Clear();
+        _dirty.Clear();
     }
 
-    private void Touch(Progress p)
+    private void MarkDirty(Progress p)
     {
-        if (!p.IsTouched)
+        if (!p.IsDirty)
         {
-            p.IsTouched = true;
-            _touched.Add(p);
+            p.IsDirty = true;
+            _dirty.Add(p);
         }
     }
 
@@ -113,9 +113,9 @@ public sealed partial class RaftNode
             }
         }
 
-        bool isCommitNews = (p.AwaitsCommit || !_options.HoldsCommitBack) && p.State == ProgressState.Replicate && p.MaySend
+        bool hasNewCommit = (p.AwaitsCommit || !_options.PiggybacksCommit) && p.State == ProgressState.Replicate && p.MaySend
             && LogIndex.Min(_commit, p.Next.Previous) > p.CommitSent;
-        if (p.IsPingDue || isCommitNews)
+        if (p.IsPingDue || hasNewCommit)
         {
             SendAppend(p, entries: default);
         }
@@ -158,7 +158,7 @@ public sealed partial class RaftNode
 
     private void HandleAppendReply(in RaftMessage message)
     {
-        if (!TryHear(message, out Progress? p) || message.Index > _log.LastIndex)
+        if (!TryAcceptReply(message, out Progress? p) || message.Index > _log.LastIndex)
         {
             return;
         }
@@ -185,24 +185,24 @@ public sealed partial class RaftNode
     // lacked. Its log has no newer term up to there, so the leader skips its own entries with newer terms.
     private void HandleRejection(Progress p, in RaftMessage message)
     {
-        LogIndex meeting = _log.LastWithTermAtMost(LogIndex.Min(message.Hint, message.Index), message.LogTerm);
-        if (meeting < message.Index)
+        LogIndex matchHint = _log.LastWithTermAtMost(LogIndex.Min(message.Hint, message.Index), message.LogTerm);
+        if (matchHint < message.Index)
         {
-            p.Rejected(meeting);
+            p.Rejected(matchHint);
         }
     }
 
     private void HandleHeartbeatReply(in RaftMessage message)
     {
-        if (TryHear(message, out Progress? p))
+        if (TryAcceptReply(message, out Progress? p))
         {
-            p.HeartbeatAnswered(message.Round, _log.LastIndex);
+            p.RecordHeartbeatReply(message.Round, _log.LastIndex);
             ConfirmReads();
             AdvanceTransferTo(p);
         }
     }
 
-    private bool TryHear(in RaftMessage message, [System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out Progress? p)
+    private bool TryAcceptReply(in RaftMessage message, [System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out Progress? p)
     {
         p = _role == RaftRole.Leader ? FindProgress(message.From) : null;
 
@@ -212,8 +212,8 @@ public sealed partial class RaftNode
             return false;
         }
 
-        p.Heard(_now);
-        Touch(p);
+        p.RecordContact(_now);
+        MarkDirty(p);
         return true;
     }
 
@@ -240,7 +240,7 @@ public sealed partial class RaftNode
 
     // Returns whether the message comes from the leader of this term. A term cannot have two leaders; if it seems to,
     // one of the senders is faulty.
-    private bool Follow(ServerId leader)
+    private bool TryFollow(ServerId leader)
     {
         if (_role == RaftRole.Leader || (!_leader.IsNone && _leader != leader))
         {
@@ -251,15 +251,15 @@ public sealed partial class RaftNode
         SetLeader(leader);
         _leaderContact = _now;
         _ledUntil = null;
-        _hurriesUntil = default;
-        BarVotes();
+        _fastElectionUntil = default;
+        BlockVotes();
         ResetElectionTimer();
         return true;
     }
 
     private void HandleHeartbeat(in RaftMessage message)
     {
-        if (!Follow(message.From))
+        if (!TryFollow(message.From))
         {
             return;
         }
@@ -275,7 +275,7 @@ public sealed partial class RaftNode
     private void HandleAppend(in RaftMessage message)
     {
         ReadOnlySpan<LogEntry> entries = message.Entries.Span;
-        if (!AreConsecutive(entries, message.Index, message.LogTerm, message.Term) || !Follow(message.From))
+        if (!AreConsecutive(entries, message.Index, message.LogTerm, message.Term) || !TryFollow(message.From))
         {
             return;
         }
@@ -299,7 +299,7 @@ public sealed partial class RaftNode
         // §3.5, consistency check: logs match up to an entry that has the same index and term in both.
         if (!_log.Has(previous))
         {
-            Refuse(message, previous);
+            RejectAppend(message, previous);
             return;
         }
 
@@ -322,7 +322,7 @@ public sealed partial class RaftNode
         Acknowledge(message, match);
     }
 
-    private void Refuse(in RaftMessage append, in LogPosition missing)
+    private void RejectAppend(in RaftMessage append, in LogPosition missing)
     {
         LogIndex hint = _log.LastWithTermAtMost(missing.Index, missing.Term);
         if (hint < _log.Start.Index)
@@ -347,7 +347,7 @@ public sealed partial class RaftNode
             Kind = RaftMessageKind.AppendReply, From = _options.Self, To = leader, Disk = disk, Term = _term,
             Index = match, AddedAt = addedAt,
         };
-        _outbox.Post(reply, _durability.AfterEntries(match), _durability.Durable);
+        _outbox.Post(reply, _durability.EntriesBarrier(match), _durability.Durable);
     }
 
     private static bool AreConsecutive(ReadOnlySpan<LogEntry> entries, LogIndex previous, Term previousTerm, Term termMax)

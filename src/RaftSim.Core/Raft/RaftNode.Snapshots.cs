@@ -14,7 +14,7 @@ public sealed partial class RaftNode
     /// </summary>
     public SnapshotHandle DescribeSnapshot(LogIndex index)
     {
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(index, _handedOut);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(index, _delivered);
         ArgumentOutOfRangeException.ThrowIfLessThan(index, _applied);
 
         // Use the membership at that index, not the latest one, which may still be rolled back (canonical/raft issue 250).
@@ -34,7 +34,7 @@ public sealed partial class RaftNode
         if (snapshot.Last.Index > SnapshotEnd.Index)
         {
             _snapshot = snapshot;
-            _configurations.ForgetBefore(snapshot.Last.Index);
+            _configurations.DiscardBefore(snapshot.Last.Index);
             CompactLog();
         }
     }
@@ -52,7 +52,7 @@ public sealed partial class RaftNode
             return;
         }
 
-        AdoptSnapshot(snapshot);
+        ApplySnapshot(snapshot);
         if (_role != RaftRole.Leader && !_leader.IsNone)
         {
             Acknowledge(_leader, default, snapshot.Last.Index, AddedAt);
@@ -66,7 +66,7 @@ public sealed partial class RaftNode
         _configurations.Latest.TryFind(_options.Self, out ConfiguredServer self) ? self.AddedAt : default;
 
     // Entries after the snapshot are kept if they continue it. Entries that contradict it were never committed (§5.2).
-    private void AdoptSnapshot(SnapshotHandle snapshot)
+    private void ApplySnapshot(SnapshotHandle snapshot)
     {
         _snapshot = snapshot;
         if (_log.Has(snapshot.Last))
@@ -76,18 +76,18 @@ public sealed partial class RaftNode
         else
         {
             bool isShorter = _log.LastIndex > snapshot.Last.Index;
-            RestartBehind(snapshot);
+            RestartLogAfter(snapshot);
             _commit = snapshot.Last.Index;
             _changes |= RaftChanges.Commit | RaftChanges.Appended | (isShorter ? RaftChanges.Truncated : RaftChanges.None);
             ConfigurationChanged();
         }
 
-        _handedOut = LogIndex.Max(_handedOut, snapshot.Last.Index);
+        _delivered = LogIndex.Max(_delivered, snapshot.Last.Index);
         _applied = LogIndex.Max(_applied, snapshot.Last.Index);
         CompactLog();
     }
 
-    private void RestartBehind(SnapshotHandle snapshot)
+    private void RestartLogAfter(SnapshotHandle snapshot)
     {
         _log.Restart(snapshot.Last);
         _durability.Restarted(snapshot.Last);
@@ -137,7 +137,7 @@ public sealed partial class RaftNode
 
     private void HandleSnapshot(in RaftMessage message)
     {
-        if (message.LogTerm > message.Term || message.LogTerm == Term.Zero || !Follow(message.From))
+        if (message.LogTerm > message.Term || message.LogTerm == Term.Zero || !TryFollow(message.From))
         {
             return;
         }
@@ -176,7 +176,7 @@ public sealed partial class RaftNode
         if (recovered.Snapshot is { } snapshot)
         {
             _snapshot = snapshot;
-            _commit = _applied = _handedOut = snapshot.Last.Index;
+            _commit = _applied = _delivered = snapshot.Last.Index;
             _configurations.Restart(snapshot.ConfigurationIndex, _options.Codec.Decode(snapshot.Configuration));
         }
 
@@ -184,7 +184,7 @@ public sealed partial class RaftNode
             "a snapshot must cover the entries before the start of the log");
         if (recovered.Unloaded is { } unloaded)
         {
-            _log.Adopt(unloaded);
+            _log.AppendUnloaded(unloaded);
         }
 
         foreach (LogEntry entry in recovered.Entries)
@@ -204,7 +204,7 @@ public sealed partial class RaftNode
         {
             // The server stopped after storing the snapshot, but before restarting the log after it. The snapshot is
             // newer (§5.2).
-            RestartBehind(_snapshot);
+            RestartLogAfter(_snapshot);
         }
     }
 }

@@ -15,7 +15,7 @@ public sealed partial class RaftNode
         LastTerm = _log.LastTerm,
         DurableIndex = _durability.DurableIndex,
         Commit = _commit,
-        HandedOut = _handedOut,
+        HandedOut = _delivered,
         Applied = _applied,
         HasCommittedThisTerm = HasCommittedThisTerm,
         Configuration = _configurations.Latest,
@@ -27,7 +27,7 @@ public sealed partial class RaftNode
     };
 
     /// <summary>Whether anything that the checkers inspect differs from an earlier status of this node.</summary>
-    internal bool HasMovedSince(in RaftStatus status) => _role != status.Role
+    internal bool HasChangedSince(in RaftStatus status) => _role != status.Role
         || _term != status.Term
         || _commit != status.Commit
         || _log.LastIndex != status.LastIndex
@@ -83,7 +83,7 @@ public sealed partial class RaftNode
         for (int i = 0; i < statuses.Length; i++)
         {
             Progress p = _progress[i];
-            statuses[i] = new(p.Id, p.State, p.Match, p.Next, p.HasAnswered ? p.LastContact : null);
+            statuses[i] = new(p.Id, p.State, p.Match, p.Next, p.HasReplied ? p.LastContact : null);
         }
 
         return statuses;

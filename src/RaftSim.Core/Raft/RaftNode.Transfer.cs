@@ -33,7 +33,7 @@ public sealed partial class RaftNode
         }
 
         ServerId chosen = target ?? FindSuccessor()?.Id ?? default;
-        ProposeResult result = JudgeTarget(chosen, isNamed: target is not null);
+        ProposeResult result = ValidateTarget(chosen, isExplicit: target is not null);
         if (result != ProposeResult.Accepted)
         {
             return Refused(result, chosen);
@@ -44,11 +44,11 @@ public sealed partial class RaftNode
         return new ProposeOutcome(ProposeResult.Accepted, LogIndex.Zero, _term, chosen);
     }
 
-    private ProposeResult JudgeTarget(ServerId target, bool isNamed)
+    private ProposeResult ValidateTarget(ServerId target, bool isExplicit)
     {
         if (target.IsNone)
         {
-            return isNamed ? ProposeResult.UnknownServer : ProposeResult.NoSuccessor;
+            return isExplicit ? ProposeResult.UnknownServer : ProposeResult.NoSuccessor;
         }
 
         if (!_configurations.Latest.Contains(target))
@@ -70,7 +70,7 @@ public sealed partial class RaftNode
         Progress? best = null;
         foreach (Progress p in _progress)
         {
-            bool isInContact = p.HasAnswered && _now - p.LastContact < _options.ElectionTimeout;
+            bool isInContact = p.HasReplied && _now - p.LastContact < _options.ElectionTimeout;
             if (p.IsVoter && isInContact && (best is null || p.Match > best.Match))
             {
                 best = p;
@@ -101,7 +101,7 @@ public sealed partial class RaftNode
 
     // Asks a successor to campaign when this leader steps down voluntarily (removed, demoted or stalled disk), so that the
     // cluster need not wait for an election timeout.
-    private void HandOver()
+    private void TransferToSuccessor()
     {
         if (FindSuccessor() is { } successor)
         {

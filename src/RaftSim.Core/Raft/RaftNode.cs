@@ -8,11 +8,11 @@ namespace RaftSim.Raft;
 public sealed partial class RaftNode : IConsensus
 {
     // No correct server gets near this term or index. A larger number in a message would only cause an overflow.
-    private const ulong NumberMax = 1UL << 62;
+    private const ulong TermOrIndexMax = 1UL << 62;
 
     private readonly RaftOptions _options;
     private readonly Prng _prng;
-    private readonly WaitingBytes _waitingBytes = new();
+    private readonly UnappliedBytesLimiter _unappliedBytes = new();
     private readonly RaftLog _log;
     private readonly ConfigurationHistory _configurations = new();
     private readonly VoteTally _votes = new();
@@ -44,7 +44,7 @@ public sealed partial class RaftNode : IConsensus
         ArgumentNullException.ThrowIfNull(prng);
         options.Validate();
         _options = options;
-        _leaseSpan = options.LeaseSpan;
+        _leaseDuration = options.LeaseDuration;
         _prng = prng;
         _now = now;
         _term = recovered.HardState.Term;
@@ -63,7 +63,7 @@ public sealed partial class RaftNode : IConsensus
 
         _changes = RaftChanges.None;
         ResetElectionTimer();
-        BarVotes();
+        BlockVotes();
     }
 
     /// <summary>The latest time at which <see cref="Tick"/> must be called.</summary>
@@ -74,7 +74,7 @@ public sealed partial class RaftNode : IConsensus
             if (_role == RaftRole.Leader)
             {
                 return MonoTime.Min(
-                    MonoTime.Min(_heartbeatDeadline, _quorumDeadline), MonoTime.Min(_ownDisk.Deadline, _transferDeadline));
+                    MonoTime.Min(_heartbeatDeadline, _quorumDeadline), MonoTime.Min(_diskMonitor.Deadline, _transferDeadline));
             }
 
             return !_leader.IsNone || MayCampaign ? _electionDeadline : MonoTime.Never;
@@ -129,7 +129,7 @@ public sealed partial class RaftNode : IConsensus
         }
         else if (_now >= _electionDeadline)
         {
-            LoseLeader();
+            HandleElectionTimeout();
         }
     }
 
@@ -141,9 +141,9 @@ public sealed partial class RaftNode : IConsensus
         }
 
         if (_role == RaftRole.Leader
-            && (_now >= _ownDisk.Deadline || _ownDisk.Hangs(_durability.DurableIndex, IsMajorityWaitingForDisk(), _now)))
+            && (_now >= _diskMonitor.Deadline || _diskMonitor.IsHung(_durability.DurableIndex, IsMajorityWaitingForDisk(), _now)))
         {
-            HandOver();
+            TransferToSuccessor();
             BecomeFollower(_term);
         }
 
@@ -165,19 +165,19 @@ public sealed partial class RaftNode : IConsensus
     public void Step(in RaftMessage message, MonoTime now)
     {
         SetNow(now);
-        if (!IsPlausible(message) || IsDisturbance(message))
+        if (!IsValid(message) || IsDisruptive(message))
         {
             return;
         }
 
         // Dissertation §3.3: a server adopts a newer term and rejects an older one. The term of a pre-vote is only hypothetical.
-        if (message.Term > _term && !IsHypothetical(message))
+        if (message.Term > _term && !HasPreVoteTerm(message))
         {
             BecomeFollower(message.Term);
         }
         else if (message.Term < _term)
         {
-            AnswerOldTerm(message);
+            RejectStaleTerm(message);
             return;
         }
 
@@ -237,9 +237,9 @@ public sealed partial class RaftNode : IConsensus
         }
 
         // Entries that wait for this server's own disk or state machine count, too.
-        LogIndex settled = LogIndex.Min(LogIndex.Min(_commit, _applied), _durability.DurableIndex);
-        bool isFull = _log.LastIndex - settled + (ulong)batch.Length > (ulong)_options.UncommittedEntriesMax
-            || _waitingBytes.IsFullAfter(settled);
+        LogIndex completed = LogIndex.Min(LogIndex.Min(_commit, _applied), _durability.DurableIndex);
+        bool isFull = _log.LastIndex - completed + (ulong)batch.Length > (ulong)_options.UncommittedEntriesMax
+            || _unappliedBytes.IsFullAfter(completed);
         if (isFull && !batch[0].Unblocks)
         {
             return Refused(ProposeResult.Busy, _options.Self);
@@ -249,7 +249,7 @@ public sealed partial class RaftNode : IConsensus
         for (int i = 0; i < batch.Length; i++)
         {
             AppendToLog(new LogEntry(_log.LastIndex.Next, _term, EntryKind.Command, batch[i].Payload));
-            _waitingBytes.Add(_log.LastIndex, batch[i].Payload.Length);
+            _unappliedBytes.Add(_log.LastIndex, batch[i].Payload.Length);
         }
 
         return new ProposeOutcome(ProposeResult.Accepted, first, _term, default);
@@ -259,10 +259,10 @@ public sealed partial class RaftNode : IConsensus
     public void Applied(LogIndex through, MonoTime now)
     {
         SetNow(now);
-        Invariant.Require(through <= _handedOut, "only entries that were delivered can be applied");
+        Invariant.Require(through <= _delivered, "only entries that were delivered can be applied");
         _applied = LogIndex.Max(_applied, through);
         _unapplied.FreeThrough(through);
-        _configurations.ForgetBefore(_applied);
+        _configurations.DiscardBefore(_applied);
     }
 
     /// <summary>Reports that every batch up to <paramref name="sequence"/> is durable.</summary>
@@ -283,7 +283,7 @@ public sealed partial class RaftNode : IConsensus
         else if (_role == RaftRole.Leader)
         {
             AdvanceCommit();
-            _ownDisk.Compare(_durability.DurableIndex, written: default, _now);
+            _diskMonitor.Compare(_durability.DurableIndex, written: default, _now);
         }
     }
 
@@ -294,7 +294,7 @@ public sealed partial class RaftNode : IConsensus
         if (_role == RaftRole.Leader && FindProgress(server) is { } p)
         {
             p.Unreachable();
-            Touch(p);
+            MarkDirty(p);
         }
     }
 
@@ -308,7 +308,7 @@ public sealed partial class RaftNode : IConsensus
     public void Campaign(MonoTime now)
     {
         SetNow(now);
-        if (_role == RaftRole.Follower && _leader.IsNone && MayCampaign && !AreVotesBarred)
+        if (_role == RaftRole.Follower && _leader.IsNone && MayCampaign && !AreVotesBlocked)
         {
             BecomePreCandidate();
         }
@@ -317,10 +317,10 @@ public sealed partial class RaftNode : IConsensus
     // Keeps time from running backwards, even if the host passes an earlier time.
     private void SetNow(MonoTime now) => _now = MonoTime.Max(_now, now);
 
-    private bool IsPlausible(in RaftMessage message)
+    private bool IsValid(in RaftMessage message)
     {
         if (message.To != _options.Self || message.From.IsNone || message.From == _options.Self
-            || message.Term.Value is 0 or > NumberMax || message.Index.Value > NumberMax)
+            || message.Term.Value is 0 or > TermOrIndexMax || message.Index.Value > TermOrIndexMax)
         {
             return false;
         }
@@ -332,12 +332,12 @@ public sealed partial class RaftNode : IConsensus
             || _configurations.Latest.Contains(message.From);
     }
 
-    private static bool IsHypothetical(in RaftMessage message) => message.Kind == RaftMessageKind.PreVote
+    private static bool HasPreVoteTerm(in RaftMessage message) => message.Kind == RaftMessageKind.PreVote
         || message is { Kind: RaftMessageKind.PreVoteReply, Reject: false };
 
     // Dissertation §3.3: a stale leader or candidate learns the newer term from the reply. With pre-vote and leader stickiness,
     // this is also the only way to rejoin for a server whose term is ahead of the cluster's.
-    private void AnswerOldTerm(in RaftMessage message)
+    private void RejectStaleTerm(in RaftMessage message)
     {
         switch (message.Kind)
         {
@@ -365,7 +365,7 @@ public sealed partial class RaftNode : IConsensus
 
     // Returns the highest value that a majority of the voters has reached. A leader counts itself only while it is a voter
     // (§4.2.2). The buffer is reused so that handling a reply allocates nothing.
-    private T ReachedByMajority<T>(ref T[] buffer, T own, Func<Progress, T> reached)
+    private T ReachedByMajority<T>(ref T[] buffer, T local, Func<Progress, T> reached)
         where T : struct, IComparable<T>
     {
         if (buffer.Length < _progress.Count + 1)
@@ -376,7 +376,7 @@ public sealed partial class RaftNode : IConsensus
         int count = 0;
         if (_configurations.Latest.IsVoter(_options.Self))
         {
-            buffer[count++] = own;
+            buffer[count++] = local;
         }
 
         foreach (Progress p in _progress)

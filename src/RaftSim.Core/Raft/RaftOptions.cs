@@ -19,7 +19,7 @@ public sealed record RaftOptions
 
     // Clocks advance in ticks, of at most 100 ns on the systems that .NET runs on, so a measured time span may be off
     // by one tick at each end.
-    private static readonly Duration _clockTicks = Duration.Microseconds(1);
+    private static readonly Duration _clockResolutionMargin = Duration.Microseconds(1);
 
     /// <summary>The ID of this server.</summary>
     public required ServerId Self { get; init; }
@@ -99,7 +99,7 @@ public sealed record RaftOptions
     /// Whether a new commit index is piggybacked on the next Append or heartbeat, except for servers that need it earlier. This
     /// saves a message and its reply for each commit. For callers of <see cref="RaftNode.AnnounceCommit"/>.
     /// </summary>
-    internal bool HoldsCommitBack { get; init; }
+    internal bool PiggybacksCommit { get; init; }
 
     /// <summary>The memory budget for the log. With a limit, the host must serve <see cref="RaftNode.TryTakeRead"/>.</summary>
     internal LogBudget Budget { get; init; } = LogBudget.Unlimited;
@@ -108,7 +108,7 @@ public sealed record RaftOptions
     internal Func<LogIndex, LogEntry>? UnloadedEntryAt { get; init; }
 
     /// <summary>Whether committed entries are delivered only once they are durable in the local log.</summary>
-    internal bool HandsOutOnlyDurable { get; init; }
+    internal bool DeliversOnlyDurable { get; init; }
 
     /// <summary>The identity of this server's data directory. Default: none, so that only its server ID identifies it.</summary>
     internal DiskId Disk { get; init; }
@@ -118,8 +118,8 @@ public sealed record RaftOptions
     /// <see cref="ElectionTimeout"/> ends on the fastest allowed one. Source: dissertation §6.4.1, with the drift bound
     /// applied to both clocks.
     /// </summary>
-    internal Duration LeaseSpan => new Duration((long)((Int128)ElectionTimeout.Nanos
-        * (Million - ClockDriftPpmMax) / (Million + ClockDriftPpmMax))) - _clockTicks;
+    internal Duration LeaseDuration => new Duration((long)((Int128)ElectionTimeout.Nanos
+        * (Million - ClockDriftPpmMax) / (Million + ClockDriftPpmMax))) - _clockResolutionMargin;
 
     /// <summary>Throws <see cref="ArgumentException"/> with the value and the rule if a setting is out of range.</summary>
     public void Validate()

@@ -113,7 +113,7 @@ public readonly struct ServerInput
     private ServerInput(ServerInputKind kind, ulong number, object? body)
     {
         Kind = kind;
-        Number = number;
+        Id = number;
         Body = body;
     }
 
@@ -127,7 +127,7 @@ public readonly struct ServerInput
     /// <summary>For a disk operation: its result.</summary>
     public DiskCompletion Completion { get; }
 
-    internal ulong Number { get; }
+    internal ulong Id { get; }
 
     internal object? Body { get; }
 
@@ -171,5 +171,5 @@ public readonly struct ServerInput
         new(ServerInputKind.Requested, requestId, request);
 
     /// <summary>A job waits for a leadership session.</summary>
-    internal static ServerInput TenureWanted(ITenureHolder holder) => new(ServerInputKind.TenureWanted, 0, holder);
+    internal static ServerInput TenureWanted(ILeadershipSessionHolder holder) => new(ServerInputKind.TenureWanted, 0, holder);
 }

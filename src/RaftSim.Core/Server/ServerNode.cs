@@ -35,14 +35,14 @@ public sealed class ServerNode
     private readonly Discovery _discovery;
     private readonly MessageGate _gate;
     private readonly Leadership _leadership;
-    private readonly Tenures _tenures;
+    private readonly LeadershipSessions _tenures;
     private readonly SkipAgreement _skips;
     private readonly StatusChanges _changes;
     private readonly Reads _reads;
     private readonly Queries _queries;
     private readonly FollowerReads _followerReads;
     private readonly RequestRouter _requests;
-    private readonly Waits _waits;
+    private readonly WaiterRegistry _waits;
 
     /// <summary>
     /// Starts to read the data directory. If an option is out of range, it throws an <see cref="ArgumentException"/> that names
@@ -90,29 +90,29 @@ public sealed class ServerNode
         disk = _disk = new WatchedDisk(disk);
         _self = new ThisServer(options, engine, now)
         {
-            Machine = apply.Machine, FreeBytes = () => disk.FreeBytes, DiskSilenceAt = _disk.SilenceAt,
+            Machine = apply.Machine, FreeBytes = () => disk.FreeBytes, DiskStallAt = _disk.StallAt,
         };
         _events = new Reporter(_self, events);
-        Identities identities = new(prng.Derive(IdentityStream));
+        IdGenerator identities = new(prng.Derive(IdentityStream));
         _members = new MemberDirectory(_self, _events, identities.FirstRound);
         _outbox = new ServerOutbox(_self, _members, transport);
-        Departure departure = new(_self, _events);
-        Callers callers = new(_events, _outbox, departure);
+        GracefulLeave departure = new(_self, _events);
+        ClientRequests callers = new(_events, _outbox, departure);
         _shutdown = new Shutdown(_self, _events, callers, departure);
         _log = new DurableLog(_self, _events, _shutdown, identities, disk);
-        _reports = new StatusReports(_self, _members, _outbox, _log, new OwnChecksums(_self, _events, apply));
+        _reports = new StatusReports(_self, _members, _outbox, _log, new LocalChecksums(_self, _events, apply));
         Compatibility compatibility = new(_self, _members, callers);
 
-        LostWrites lostWrites = new(_self, callers.Pending);
+        InDoubtWrites lostWrites = new(_self, callers.Pending);
         _applier = new Applier(_self, _events, callers, lostWrites, apply);
         _snapshots = new Snapshots(_self, _events, identities, _outbox, callers, _shutdown, _log, _applier, _applier.Gate, disk);
 
         _discovery = new Discovery(_self, _events, identities, _members, _outbox, _log, departure, compatibility);
-        _gate = new MessageGate(_self, _events, _members, _outbox, _discovery.Strays, _discovery.Twins);
+        _gate = new MessageGate(_self, _events, _members, _outbox, _discovery.Misrouted, _discovery.Duplicates);
         _leadership = new Leadership(
             _self, _events, identities, _members, _outbox, callers, _reports, _applier, compatibility, _discovery);
         _changes = new StatusChanges(_self, _events, _members, _leadership.Autopilot);
-        _tenures = new Tenures(_self, identities, _applier, _leadership.Proposer);
+        _tenures = new LeadershipSessions(_self, identities, _applier, _leadership.Proposer);
         _skips = new SkipAgreement(
             _self, _events, identities, _members, _shutdown, _applier.Gate, _discovery.Announcer, _leadership.Proposer,
             _snapshots.Sender.IsWaitingBefore);
@@ -125,7 +125,7 @@ public sealed class ServerNode
         _requests = new RequestRouter(
             _self, _events, identities, _outbox, callers, departure, _log, _applier, lostWrites, compatibility, _reads, table,
             _followerReads);
-        _waits = new Waits(_self, _events, _applier);
+        _waits = new WaiterRegistry(_self, _events, _applier);
         _log.Open();
     }
 
@@ -199,7 +199,7 @@ public sealed class ServerNode
         // Inputs come before timers: after a pause, unread heartbeats must be handled before the election timer fires.
         if (_self.HasConsensus)
         {
-            MeetDeadlines(now);
+            RunTimers(now);
         }
 
         if (now >= _requests.NextDeadline)
@@ -209,10 +209,10 @@ public sealed class ServerNode
 
         if (_self.HasConsensus)
         {
-            CarryOut(now);
+            ExecuteEffects(now);
         }
 
-        _waits.AnswerDue(now);
+        _waits.CompleteReady(now);
         if (_shutdown.Advance(now))
         {
             _log.MarkIfIdle();
@@ -253,29 +253,29 @@ public sealed class ServerNode
 
             // The log and the snapshots share the disk. The ticket shows which of them started the operation.
             case ServerInputKind.DiskCompleted when (input.Completion.Ticket & SnapshotStore.TicketBit) != 0:
-                _disk.NoteCompleted();
+                _disk.RecordCompletion();
                 _snapshots.Complete(input.Completion, now);
                 StartIfRecovered(now);
                 break;
             case ServerInputKind.DiskCompleted:
-                _disk.NoteCompleted();
+                _disk.RecordCompletion();
                 _log.Complete(input.Completion);
                 HandleLogEvents(now);
                 break;
             case ServerInputKind.Applied:
-                _applier.HandleApplied(new LogIndex(input.Number), (IReadOnlyList<ApplyResult>)input.Body!, now);
+                _applier.HandleApplied(new LogIndex(input.Id), (IReadOnlyList<ApplyResult>)input.Body!, now);
                 break;
             case ServerInputKind.Requested when input.Body is WaitRequest wait:
-                _waits.Accept(input.Number, wait, now);
+                _waits.Accept(input.Id, wait, now);
                 break;
             case ServerInputKind.Requested:
-                _requests.Accept(input.Number, (ServerRequest)input.Body!, now);
+                _requests.Accept(input.Id, (ServerRequest)input.Body!, now);
                 break;
             case ServerInputKind.Queried:
-                _queries.Complete(input.Number, (QueryResult)input.Body!);
+                _queries.Complete(input.Id, (QueryResult)input.Body!);
                 break;
             case ServerInputKind.SnapshotStep:
-                _snapshots.HandleStep(input.Number, (SnapshotOpResult)input.Body!, now);
+                _snapshots.HandleStep(input.Id, (SnapshotOpResult)input.Body!, now);
                 StartIfRecovered(now);
                 break;
             case ServerInputKind.StopRequested:
@@ -283,10 +283,10 @@ public sealed class ServerNode
                 _tenures.Stop();
                 break;
             case ServerInputKind.TenureWanted:
-                _tenures.Add((ITenureHolder)input.Body!);
+                _tenures.Add((ILeadershipSessionHolder)input.Body!);
                 break;
             case ServerInputKind.Refused:
-                _members.NoteRefusedConnection(new ServerAddress((string)input.Body!), now);
+                _members.RecordRefusedConnection(new ServerAddress((string)input.Body!), now);
                 break;
             case ServerInputKind.None:
                 break;
@@ -297,12 +297,12 @@ public sealed class ServerNode
 
     private void Receive(in Envelope received, MonoTime now)
     {
-        if (!_self.HasConsensus || _log.IsForming || !_gate.IsForThisServer(received, now))
+        if (!_self.HasConsensus || _log.IsBootstrapping || !_gate.IsForThisServer(received, now))
         {
             return;
         }
 
-        if (_gate.OtherSpellingOf(received) is { IsNone: false } configured)
+        if (_gate.EquivalentAddressOf(received) is { IsNone: false } configured)
         {
             Dispatch(received with { FromAddress = configured }, now);
         }
@@ -330,7 +330,7 @@ public sealed class ServerNode
                 HandleAnnouncement(envelope, (Announcement)body!, now);
                 break;
             case ServerMessageKind.StatsRequest:
-                _reports.AnswerStats(envelope, (StatsRequest)body!, now);
+                _reports.RespondWithStats(envelope, (StatsRequest)body!, now);
                 break;
             case ServerMessageKind.StatsReply:
                 _leadership.Autopilot.HandleStats(envelope, (StatsReply)body!, now);
@@ -348,7 +348,7 @@ public sealed class ServerNode
                 _snapshots.Fetcher.HandleChunk(envelope, (SnapshotChunk)body!, now);
                 break;
             default:
-                _events.RefuseOnce(EventAction.AcceptMessage, ReasonCode.UnknownMessage,
+                _events.ReportRefusal(EventAction.AcceptMessage, ReasonCode.UnknownMessage,
                     $"a message of an unknown kind came from {envelope.FromAddress}", envelope.From);
                 break;
         }
@@ -356,14 +356,14 @@ public sealed class ServerNode
 
     private void HandleAnnouncement(in Envelope envelope, Announcement announcement, MonoTime now)
     {
-        _skips.Hear(envelope, announcement);
-        switch (_discovery.Hear(envelope, announcement, now))
+        _skips.HandleAnnouncement(envelope, announcement);
+        switch (_discovery.HandleAnnouncement(envelope, announcement, now))
         {
             case AnnouncementOutcome.FromMember:
                 _leadership.Autopilot.Driver.ServerAnnounced(envelope.From);
                 break;
-            case AnnouncementOutcome.FromOutsider:
-                _leadership.Welcome(envelope, announcement, now);
+            case AnnouncementOutcome.FromNonMember:
+                _leadership.HandleNonMember(envelope, announcement, now);
                 break;
             case AnnouncementOutcome.FormsCluster:
                 HandleLogEvents(now);
@@ -371,7 +371,7 @@ public sealed class ServerNode
         }
     }
 
-    private void MeetDeadlines(MonoTime now)
+    private void RunTimers(MonoTime now)
     {
         if (now >= _self.Raft.NextDeadline)
         {
@@ -384,40 +384,40 @@ public sealed class ServerNode
         }
 
         _snapshots.Fetcher.RetryIfDue(now);
-        _log.RetrySpaceIfDue(now);
+        _log.RetryFullDiskIfDue(now);
     }
 
     // Executes the output of the consensus module, and loops until no component causes further output.
-    private void CarryOut(MonoTime now)
+    private void ExecuteEffects(MonoTime now)
     {
-        bool isSettling;
+        bool resolvedLostWrites;
         do
         {
-            _requests.NoteLeader(now);
+            _requests.RecordLeader(now);
             if (_leadership.TryChangeTerm(now))
             {
-                _requests.NoteOwnTerm(_leadership.Term, now);
+                _requests.OnLeadershipChanged(_leadership.Term, now);
             }
 
-            _shutdown.HandOverIfStopping(now);
-            _leadership.Transfers.Settle(now);
+            _shutdown.TransferIfStopping(now);
+            _leadership.Transfers.Advance(now);
             while (!_self.IsFailed && _self.Raft.TryTakeReady(out Ready ready))
             {
-                CarryOut(ready, now);
+                ExecuteEffects(ready, now);
             }
 
             _changes.Report(now);
-            isSettling = _requests.SettleLostWrites(now);
+            resolvedLostWrites = _requests.ResolveInDoubtWrites(now);
         }
-        while (!_self.IsFailed && (Lead(now) || _tenures.Advance(now) || _skips.Advance(now) || isSettling));
+        while (!_self.IsFailed && (RunLeaderDuties(now) || _tenures.Advance(now) || _skips.Advance(now) || resolvedLostWrites));
 
         _followerReads.Advance(now);
-        _snapshots.DoWhatIsDue(now);
-        _log.Flush(_snapshots.IsStubOwed);
+        _snapshots.RunDueWork(now);
+        _log.Flush(_snapshots.IsStubPending);
         HandleLogEvents(now);
     }
 
-    private void CarryOut(in Ready ready, MonoTime now)
+    private void ExecuteEffects(in Ready ready, MonoTime now)
     {
         if (ready.Write is { } batch)
         {
@@ -430,7 +430,7 @@ public sealed class ServerNode
             _applier.Commit(slice.Span);
         }
 
-        if (_applier.Outdated is { } outdated)
+        if (_applier.FatalError is { } outdated)
         {
             _shutdown.Fail(outdated);
             return;
@@ -448,11 +448,11 @@ public sealed class ServerNode
 
         // Reads come after the committed entries, because a read must find those applied.
         _applier.Flush(now);
-        _requests.AnswerReads();
+        _requests.ServeConfirmedReads();
     }
 
     // Returns true if something was done that may have produced new output from the consensus module.
-    private bool Lead(MonoTime now)
+    private bool RunLeaderDuties(MonoTime now)
     {
         if (_leadership.Term is null || _self.Raft.Role != RaftRole.Leader)
         {
@@ -461,12 +461,12 @@ public sealed class ServerNode
         }
 
         bool acted = _leadership.TryBecomeReady(now) && _requests.AdvanceWaiting(now);
-        return _leadership.Act(now) || acted;
+        return _leadership.RunDueWork(now) || acted;
     }
 
     private void HandleLogEvents(MonoTime now)
     {
-        while (_log.TryReachMilestone(now, out RecoveredState? formed))
+        while (_log.TryAdvanceStartup(now, out RecoveredState? formed))
         {
             if (formed is null)
             {
@@ -474,7 +474,7 @@ public sealed class ServerNode
             }
             else
             {
-                StartAsFounder(formed, now);
+                StartAfterBootstrap(formed, now);
             }
         }
     }
@@ -500,7 +500,7 @@ public sealed class ServerNode
     }
 
     // Starts the consensus module again after this server has written the first configuration.
-    private void StartAsFounder(RecoveredState formed, MonoTime now)
+    private void StartAfterBootstrap(RecoveredState formed, MonoTime now)
     {
         _self.EnterCluster(formed.Cluster, isSaved: true);
         StartConsensus(formed, now);
@@ -516,12 +516,12 @@ public sealed class ServerNode
         ServerOptions options = _self.Options;
 
         // The offline tools see only its log, so a crash must not leave an on-disk state ahead of that.
-        RaftOptions own = options.Raft with
+        RaftOptions raftOptions = options.Raft with
         {
-            Self = Id, Disk = Disk, HoldsCommitBack = true, HandsOutOnlyDurable = _self.HasStateOnDisk,
+            Self = Id, Disk = Disk, PiggybacksCommit = true, DeliversOnlyDurable = _self.HasStateOnDisk,
         };
         IConsensus raft = _engine?.Start(new ConsensusStart(options, Id, Disk, recovered, now) { AddressOf = _members.AddressOf })
-            ?? new RaftNode(own, recovered, _prng.Derive(RaftStream), now);
+            ?? new RaftNode(raftOptions, recovered, _prng.Derive(RaftStream), now);
         _self.Start(raft, now);
         _changes.Start();
         _members.Start(now);

@@ -245,7 +245,7 @@ public sealed record ServerOptions
     internal bool HasLogMemoryBytes { get; private init; }
 
     /// <summary>Whether it is one of several initial peers that bootstrap a cluster.</summary>
-    internal bool IsFounder => Peers is { Count: > 1 };
+    internal bool IsInitialServer => Peers is { Count: > 1 };
 
     /// <summary>
     /// With <see cref="IStateMachine.IsAddedLater"/>: whether the server stops at a command that belongs to another state
@@ -266,7 +266,7 @@ public sealed record ServerOptions
     /// <summary>
     /// Receives the ID of each request and its command ID in the log, so that the simulator can correlate them.
     /// </summary>
-    internal Action<ulong, CommandId>? Accepted { get; init; }
+    internal Action<ulong, CommandId>? OnRequestAccepted { get; init; }
 
     /// <summary>
     /// Throws an <see cref="ArgumentException"/> that names the value and the rule if a setting is out of range.
@@ -337,10 +337,10 @@ public sealed record ServerOptions
     private void CheckJoin(SettingProblems problems)
     {
         IReadOnlyList<ServerAddress> join = Join ?? [];
-        problems.Check(!WaitToJoin || !IsFounder, nameof(WaitToJoin), WaitToJoin,
+        problems.Check(!WaitToJoin || !IsInitialServer, nameof(WaitToJoin), WaitToJoin,
             $"must not be given together with {nameof(Peers)}: a server joins a cluster or forms one");
         problems.Check(join.All(static address => !address.IsNone), nameof(Join), string.Join(", ", join), "must not be empty");
-        problems.Check(join.Count == 0 || IsFounder || join.Any(address => !address.IsSameAs(Address)), nameof(Join),
+        problems.Check(join.Count == 0 || IsInitialServer || join.Any(address => !address.IsSameAs(Address)), nameof(Join),
             string.Join(", ", join), "must name a server other than this one");
     }
 

@@ -2,27 +2,27 @@ using System.Buffers.Binary;
 
 namespace RaftSim.Storage;
 
-/// <summary>Reads the values in the body of a frame. Past the end it returns zeros and sets <see cref="IsBroken"/>.</summary>
+/// <summary>Reads the values in the body of a frame. Past the end it returns zeros and sets <see cref="IsOverrun"/>.</summary>
 internal ref struct BodyReader(ReadOnlySpan<byte> body)
 {
-    private ReadOnlySpan<byte> _left = body;
+    private ReadOnlySpan<byte> _remaining = body;
 
-    internal bool IsBroken { get; private set; }
+    internal bool IsOverrun { get; private set; }
 
-    internal readonly int Left => _left.Length;
+    internal readonly int Remaining => _remaining.Length;
 
-    internal readonly bool IsAtEnd => !IsBroken && _left.IsEmpty;
+    internal readonly bool IsAtEnd => !IsOverrun && _remaining.IsEmpty;
 
     internal ReadOnlySpan<byte> Bytes(int count)
     {
-        if (count < 0 || count > _left.Length)
+        if (count < 0 || count > _remaining.Length)
         {
-            IsBroken = true;
+            IsOverrun = true;
             return default;
         }
 
-        ReadOnlySpan<byte> bytes = _left[..count];
-        _left = _left[count..];
+        ReadOnlySpan<byte> bytes = _remaining[..count];
+        _remaining = _remaining[count..];
         return bytes;
     }
 

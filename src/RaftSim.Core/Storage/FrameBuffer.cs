@@ -9,9 +9,9 @@ namespace RaftSim.Storage;
 internal sealed class FrameBuffer
 {
     // A buffer that grew beyond this size for a large batch is released instead of kept forever.
-    private const int KeptBytesMax = 4 << 20;
-    private const int FirstBytes = 16 << 10;
-    private const int EntryHeadBytes = sizeof(ulong) + sizeof(byte) + sizeof(uint);
+    private const int RetainedBytesMax = 4 << 20;
+    private const int InitialBytes = 16 << 10;
+    private const int EntryHeaderBytes = sizeof(ulong) + sizeof(byte) + sizeof(uint);
 
     private readonly List<Frame> _frames = [];
     private byte[] _bytes = [];
@@ -45,7 +45,7 @@ internal sealed class FrameBuffer
         int start = _length;
         if (_bytes.Length - start < frameLength)
         {
-            long doubled = Math.Max(FirstBytes, Math.Min(_bytes.Length * 2L, Array.MaxLength));
+            long doubled = Math.Max(InitialBytes, Math.Min(_bytes.Length * 2L, Array.MaxLength));
             Array.Resize(ref _bytes, Math.Max(checked(start + frameLength), (int)doubled));
         }
 
@@ -56,12 +56,12 @@ internal sealed class FrameBuffer
         _frames.Add(new(start, frameLength, bodyLength, batch.Sequence, entries, after));
     }
 
-    /// <summary>Returns how many frames fit into <paramref name="room"/> bytes, and how many bytes they need.</summary>
-    internal int CountThatFit(long room, out int bytes)
+    /// <summary>Returns how many frames fit into <paramref name="available"/> bytes, and how many bytes they need.</summary>
+    internal int CountThatFit(long available, out int bytes)
     {
         int count = 0;
         bytes = 0;
-        for (int i = _next; i < _frames.Count && _frames[i].Length <= room - bytes; i++)
+        for (int i = _next; i < _frames.Count && _frames[i].Length <= available - bytes; i++)
         {
             bytes += _frames[i].Length;
             count++;
@@ -71,7 +71,7 @@ internal sealed class FrameBuffer
     }
 
     /// <summary>Records the locations of the first frames, which are about to be written at an offset of a segment.</summary>
-    internal void Place(int count, ulong segment, long offset, LogExtents extents)
+    internal void RecordExtents(int count, ulong segment, long offset, LogExtents extents)
     {
         for (int i = _next; i < _next + count; i++)
         {
@@ -119,7 +119,7 @@ internal sealed class FrameBuffer
         _frames.Clear();
         _length = 0;
         _next = 0;
-        if (_bytes.Length > KeptBytesMax)
+        if (_bytes.Length > RetainedBytesMax)
         {
             _bytes = [];
         }
@@ -140,7 +140,7 @@ internal sealed class FrameBuffer
             entries += slice.Length;
             foreach (ref readonly LogEntry entry in slice.Span)
             {
-                length += EntryHeadBytes + entry.Payload.Length;
+                length += EntryHeaderBytes + entry.Payload.Length;
             }
         }
 
@@ -217,8 +217,8 @@ internal sealed class FrameBuffer
                 BinaryPrimitives.WriteUInt64LittleEndian(body[at..], entry.Term.Value);
                 body[at + 8] = (byte)entry.Kind;
                 BinaryPrimitives.WriteInt32LittleEndian(body[(at + 9)..], entry.Payload.Length);
-                entry.Payload.Span.CopyTo(body[(at + EntryHeadBytes)..]);
-                at += EntryHeadBytes + entry.Payload.Length;
+                entry.Payload.Span.CopyTo(body[(at + EntryHeaderBytes)..]);
+                at += EntryHeaderBytes + entry.Payload.Length;
             }
         }
     }

@@ -15,7 +15,7 @@ internal readonly record struct LogCheckpoint(ClusterId Cluster, HardState HardS
     /// The last index that a snapshot must cover for the log to start here. If the term at the end is not known, that includes
     /// the next entry, which replaced the first one that was truncated. The log then starts after it.
     /// </summary>
-    internal LogIndex HeldThrough =>
+    internal LogIndex CoveredThrough =>
         Last.Index > LogIndex.Zero && Last.Term == Term.Zero ? Last.Index.Next : Last.Index;
 
     /// <summary>

@@ -15,7 +15,7 @@ internal sealed class LogExtents(long extentBytesMax)
     private readonly List<LogExtent> _extents = [];
 
     // Whether the last extent ends with replaced entries, so that no frame may be added to it.
-    private bool _isCut;
+    private bool _isTruncated;
 
     /// <summary>
     /// Records the next frame. It replaces everything from its first index on; if it has no entries, its last index is lower.
@@ -24,7 +24,7 @@ internal sealed class LogExtents(long extentBytesMax)
     {
         while (_extents is [.., var replaced] && replaced.Last >= frame.First)
         {
-            _isCut = true;
+            _isTruncated = true;
             _extents.RemoveAt(_extents.Count - 1);
             if (replaced.First < frame.First)
             {
@@ -37,7 +37,7 @@ internal sealed class LogExtents(long extentBytesMax)
             return;
         }
 
-        if (!_isCut && _extents is [.., var last] && last.Segment == frame.Segment && last.Last.Next == frame.First
+        if (!_isTruncated && _extents is [.., var last] && last.Segment == frame.Segment && last.Last.Next == frame.First
             && frame.End - last.Offset <= extentBytesMax)
         {
             _extents[^1] = last with { End = frame.End, Last = frame.Last };
@@ -45,7 +45,7 @@ internal sealed class LogExtents(long extentBytesMax)
         else
         {
             _extents.Add(frame);
-            _isCut = false;
+            _isTruncated = false;
         }
     }
 

@@ -158,19 +158,19 @@ internal static class LogFormat
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[72..], before.HardState.Term.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[80..], before.Last.Index.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[88..], before.Last.Term.Value);
-        BinaryPrimitives.WriteUInt16LittleEndian(bytes[96..], (ushort)FileHead.WriteId(bytes[ServerIdOffset..], header.Id));
-        int vote = FileHead.WriteId(bytes[VoteOffset..], before.HardState.Vote);
+        BinaryPrimitives.WriteUInt16LittleEndian(bytes[96..], (ushort)FileHeader.WriteId(bytes[ServerIdOffset..], header.Id));
+        int vote = FileHeader.WriteId(bytes[VoteOffset..], before.HardState.Vote);
         BinaryPrimitives.WriteUInt16LittleEndian(bytes[98..], (ushort)vote);
-        FileHead.Seal(bytes, SegmentMagic, Version);
+        FileHeader.Seal(bytes, SegmentMagic, Version);
     }
 
     /// <summary>Reads the header of a segment; returns null if it is valid, or the validation error.</summary>
     internal static string? ReadSegmentHeader(ReadOnlySpan<byte> bytes, out SegmentHeader header)
     {
         header = default;
-        if (FileHead.Check(bytes, SegmentHeaderBytes, SegmentMagic, Version, "log segment") is { } broken)
+        if (FileHeader.Check(bytes, SegmentHeaderBytes, SegmentMagic, Version, "log segment") is { } error)
         {
-            return broken;
+            return error;
         }
 
         int idLength = BinaryPrimitives.ReadUInt16LittleEndian(bytes[96..]);
@@ -181,10 +181,10 @@ internal static class LogFormat
         }
 
         HardState hard = new(
-            new(BinaryPrimitives.ReadUInt64LittleEndian(bytes[72..])), FileHead.ReadId(bytes[VoteOffset..], voteLength));
+            new(BinaryPrimitives.ReadUInt64LittleEndian(bytes[72..])), FileHeader.ReadId(bytes[VoteOffset..], voteLength));
         header = new(
             BinaryPrimitives.ReadUInt64LittleEndian(bytes[16..]),
-            FileHead.ReadId(bytes[ServerIdOffset..], idLength),
+            FileHeader.ReadId(bytes[ServerIdOffset..], idLength),
             new(BinaryPrimitives.ReadUInt64LittleEndian(bytes[24..]), BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..])),
             BinaryPrimitives.ReadUInt64LittleEndian(bytes[40..]),
             BinaryPrimitives.ReadInt64LittleEndian(bytes[48..]),
@@ -200,9 +200,9 @@ internal static class LogFormat
     // Covers the frame's offset and everything in its header except the magic and the checksum itself.
     private static uint HeaderChecksum(ReadOnlySpan<byte> frame, uint salt, long offset)
     {
-        Span<byte> place = stackalloc byte[sizeof(long)];
-        BinaryPrimitives.WriteInt64LittleEndian(place, offset);
-        return Crc32C.Compute(frame[8..], Crc32C.Compute(place, salt));
+        Span<byte> offsetBytes = stackalloc byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64LittleEndian(offsetBytes, offset);
+        return Crc32C.Compute(frame[8..], Crc32C.Compute(offsetBytes, salt));
     }
 
     private static bool HasNumber(FileId file, string suffix)

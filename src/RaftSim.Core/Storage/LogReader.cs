@@ -15,7 +15,7 @@ public sealed class LogReader
 {
     private readonly IDisk _disk;
     private readonly SegmentChain _chain;
-    private readonly LogPlaces _places = new();
+    private readonly FrameLocator _locator = new();
     private readonly List<LogSegment> _segments = [];
     private readonly List<FileId> _unfinished = [];
     private readonly SnapshotPrefix _manifest = new();
@@ -23,7 +23,7 @@ public sealed class LogReader
     private SnapshotHeader? _snapshot;
     private SnapshotReading? _snapshotRead;
     private ulong _chunk;
-    private long _content;
+    private long _contentBytes;
     private DiskOpKind _step = DiskOpKind.List;
     private ulong _ticket;
     private byte[] _bytes = [];
@@ -71,17 +71,17 @@ public sealed class LogReader
         {
             FileId file = _isAtSnapshot ? _snapshotFile!.Value : default;
             file = _isAtSnapshot || _step == DiskOpKind.List ? file : _chain.File;
-            End(new(file, 0, $"{_step} failed: {completion.Status}: {completion.Detail ?? "no detail given"}"));
+            Finish(new(file, 0, $"{_step} failed: {completion.Status}: {completion.Detail ?? "no detail given"}"));
             return;
         }
 
         switch (_step)
         {
             case DiskOpKind.List:
-                Listed(completion.Files.Span);
+                OnListed(completion.Files.Span);
                 break;
             case DiskOpKind.Size:
-                Sized(completion.Length);
+                OnSized(completion.Length);
                 break;
             case DiskOpKind.Read when _isAtSnapshot:
                 ReadSnapshot((int)completion.Length);
@@ -92,7 +92,7 @@ public sealed class LogReader
         }
     }
 
-    private void Listed(ReadOnlySpan<FileId> files)
+    private void OnListed(ReadOnlySpan<FileId> files)
     {
         foreach (FileId file in files)
         {
@@ -105,18 +105,18 @@ public sealed class LogReader
         _snapshotFile = SnapshotFormat.Latest(files);
         if (!_chain.AcceptNames(files) || _chain.Count == 0)
         {
-            End(_chain.Damage);
+            Finish(_chain.Corruption);
             return;
         }
 
         Submit(DiskOpKind.Size);
     }
 
-    private void Sized(long length)
+    private void OnSized(long length)
     {
         if (!_chain.AcceptLength(length))
         {
-            End(_chain.Damage);
+            Finish(_chain.Corruption);
             return;
         }
 
@@ -133,29 +133,29 @@ public sealed class LogReader
     {
         ReadOnlySpan<byte> bytes = _bytes.AsSpan(0, _length);
         FileId file = _chain.File;
-        bool isGood = _chain.AcceptSegment(
-            bytes, read, out SegmentHeader header, out SegmentEnd end, offset => _places.Add(file, offset, _chain.Replay));
-        if (!isGood)
+        bool isValid = _chain.AcceptSegment(
+            bytes, read, out SegmentHeader header, out SegmentEnd end, offset => _locator.Add(file, offset, _chain.Replay));
+        if (!isValid)
         {
-            End(_chain.Damage);
+            Finish(_chain.Corruption);
             return;
         }
 
         ulong first = header.FirstOrdinal;
         ulong frames = _chain.Replay.NextOrdinal - first + (end.Continued ? 1u : 0);
-        int behind = end.Offset + (end.Continued ? LogFormat.FrameHeaderBytes : 0);
-        int rest = bytes[behind..].LastIndexOfAnyExcept((byte)0) + 1;
-        _segments.Add(new(file, _length, frames, first, end.SyncedThrough, end.Offset, rest, end.Damage ?? ""));
+        int tailStart = end.Offset + (end.Continued ? LogFormat.FrameHeaderBytes : 0);
+        int tailBytes = bytes[tailStart..].LastIndexOfAnyExcept((byte)0) + 1;
+        _segments.Add(new(file, _length, frames, first, end.SyncedThrough, end.Offset, tailBytes, end.Corruption ?? ""));
         _bytesRead += _length;
         _syncedThrough = Math.Max(_syncedThrough, end.SyncedThrough);
         if (!_chain.IsLast)
         {
-            _chain.GoOn();
+            _chain.MoveNext();
             Submit(DiskOpKind.Size);
         }
         else if (_snapshotFile is null)
         {
-            EndWith(LogIndex.Zero);
+            FinishWithSnapshot(LogIndex.Zero);
         }
         else
         {
@@ -170,11 +170,11 @@ public sealed class LogReader
         ReadOnlySpan<byte> bytes = _bytes.AsSpan(0, read);
         if (_snapshot is not { } header)
         {
-            string? wrong = SnapshotFormat.ReadHeader(bytes, out header)
-                ?? SnapshotFormat.Misplaced(header, file, _chain.Id, _chain.Disk);
-            if (wrong is not null)
+            string? headerError = SnapshotFormat.ReadHeader(bytes, out header)
+                ?? SnapshotFormat.CheckOwnership(header, file, _chain.Id, _chain.Disk);
+            if (headerError is not null)
             {
-                End(new(file, 0, wrong));
+                Finish(new(file, 0, headerError));
                 return;
             }
 
@@ -183,16 +183,16 @@ public sealed class LogReader
             return;
         }
 
-        string? broken = SnapshotFormat.CheckChunk(bytes, header.Snapshot, _chunk, out int length, out bool isLast);
-        if (broken is not null)
+        string? error = SnapshotFormat.CheckChunk(bytes, header.Snapshot, _chunk, out int length, out bool isLast);
+        if (error is not null)
         {
-            End(new(file, SnapshotFormat.OffsetOf(header.Snapshot, _chunk), broken));
+            Finish(new(file, SnapshotFormat.OffsetOf(header.Snapshot, _chunk), error));
             return;
         }
 
         _chunk++;
         _bytesRead += length;
-        _content += length - SnapshotFormat.ChunkHeaderBytes;
+        _contentBytes += length - SnapshotFormat.ChunkHeaderBytes;
         _manifest.Consume(_bytes.AsSpan(SnapshotFormat.ChunkHeaderBytes, length - SnapshotFormat.ChunkHeaderBytes));
         if (!isLast)
         {
@@ -200,14 +200,14 @@ public sealed class LogReader
             return;
         }
 
-        if (!_manifest.IsWhole)
+        if (!_manifest.IsComplete)
         {
-            End(new(file, SnapshotFormat.OffsetOf(header.Snapshot, 0), _manifest.Broken ?? SnapshotPrefix.Short));
+            Finish(new(file, SnapshotFormat.OffsetOf(header.Snapshot, 0), _manifest.Error ?? SnapshotPrefix.TruncatedError));
             return;
         }
 
-        _snapshotRead = new(file, header.Snapshot, _chunk, _content, _manifest.Bytes);
-        EndWith(header.Snapshot.Last.Index);
+        _snapshotRead = new(file, header.Snapshot, _chunk, _contentBytes, _manifest.Bytes);
+        FinishWithSnapshot(header.Snapshot.Last.Index);
     }
 
     private static int ChunkBytesOf(in SnapshotHeader header) =>
@@ -222,16 +222,16 @@ public sealed class LogReader
     }
 
     // Finishes reading. If the log lacks its first entries, a snapshot must cover them.
-    private void EndWith(LogIndex snapshot)
+    private void FinishWithSnapshot(LogIndex snapshot)
     {
         LogIndex start = _chain.Replay.ToState().LogStart.Index;
-        End(start <= snapshot ? null : new(_segments[0].File, 0, RecoveredState.MissingBefore(start, snapshot)));
+        Finish(start <= snapshot ? null : new(_segments[0].File, 0, RecoveredState.LogGapMessage(start, snapshot)));
     }
 
-    private void End(LogDamage? damage)
+    private void Finish(LogDamage? corruption)
     {
         _bytes = [];
-        Result = new(_places)
+        Result = new(_locator)
         {
             Id = _chain.Id,
             Disk = _chain.Disk,
@@ -241,7 +241,7 @@ public sealed class LogReader
             Unfinished = _unfinished,
             Frames = _chain.Replay.NextOrdinal - 1,
             SyncedThrough = _syncedThrough,
-            Damage = damage,
+            Damage = corruption,
         };
     }
 

@@ -37,10 +37,10 @@ public sealed record SnapshotReading(
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LogReading
 {
-    private readonly LogPlaces _places;
+    private readonly FrameLocator _locations;
     private LogOutline? _outline;
 
-    internal LogReading(LogPlaces places) => _places = places;
+    internal LogReading(FrameLocator locator) => _locations = locator;
 
     /// <summary>The server that the log belongs to; none if there is no log.</summary>
     public required ServerId Id { get; init; }
@@ -106,7 +106,7 @@ public sealed class LogReading
     /// <summary>Describes a corrupt entry, with the file and the offset of the frame that contains it.</summary>
     public LogDamage DamageAt(LogIndex index, string rule)
     {
-        (FileId file, int offset) = _places.Find(index);
+        (FileId file, int offset) = _locations.Find(index);
         return new(file, offset, $"entry {index}: {rule}");
     }
 
@@ -123,28 +123,28 @@ public sealed class LogReading
 }
 
 /// <summary>Finds the frame that contains an entry.</summary>
-internal sealed class LogPlaces
+internal sealed class FrameLocator
 {
-    private readonly List<(LogIndex First, FileId File, int Offset)> _places = [];
+    private readonly List<(LogIndex First, FileId File, int Offset)> _locations = [];
 
     /// <summary>Records the location of a frame that was just applied.</summary>
     internal void Add(FileId file, int offset, LogReplay replay)
     {
-        while (_places.Count > 0 && _places[^1].First >= replay.AppendedFrom)
+        while (_locations.Count > 0 && _locations[^1].First >= replay.AppendedFrom)
         {
-            _places.RemoveAt(_places.Count - 1);
+            _locations.RemoveAt(_locations.Count - 1);
         }
 
         if (replay.AppendedFrom <= replay.LastIndex)
         {
-            _places.Add((replay.AppendedFrom, file, offset));
+            _locations.Add((replay.AppendedFrom, file, offset));
         }
     }
 
     /// <summary>Returns the file and offset of the frame that contains an entry of the log.</summary>
     internal (FileId File, int Offset) Find(LogIndex index)
     {
-        int i = _places.FindLastIndex(place => place.First <= index);
-        return i < 0 ? default : (_places[i].File, _places[i].Offset);
+        int i = _locations.FindLastIndex(location => location.First <= index);
+        return i < 0 ? default : (_locations[i].File, _locations[i].Offset);
     }
 }

@@ -6,7 +6,7 @@ namespace RaftSim.Storage;
 /// <param name="paging">Limits the entries that are loaded; null to load all.</param>
 internal sealed class LogReplay(LogPaging? paging = null)
 {
-    private const int EntryHeadBytes = sizeof(ulong) + sizeof(byte) + sizeof(uint);
+    private const int EntryHeaderBytes = sizeof(ulong) + sizeof(byte) + sizeof(uint);
 
     // All entries while they fit the memory budget. After that only the always-loaded ones; the outline describes all.
     private readonly List<LogEntry> _entries = [];
@@ -19,7 +19,7 @@ internal sealed class LogReplay(LogPaging? paging = null)
 
     // The position before the first entry. The term is 0 if it is not known.
     private LogPosition _start;
-    private LogIndex _startsAnewBehind;
+    private LogIndex _restartedAfter;
 
     /// <summary>Called for every entry as it is appended, even one that is replaced later.</summary>
     internal Action<LogEntry>? Visit { get; set; }
@@ -74,15 +74,15 @@ internal sealed class LogReplay(LogPaging? paging = null)
     internal string? Apply(in FrameHeader header, ReadOnlySpan<byte> body)
     {
         AppendedFrom = LastIndex.Next;
-        string? broken = header.Kind == FrameKind.Batch ? ApplyBatch(body) : null;
-        if (broken is null)
+        string? error = header.Kind == FrameKind.Batch ? ApplyBatch(body) : null;
+        if (error is null)
         {
             LastBatch = header.Kind == FrameKind.Batch ? header.Ordinal : LastBatch;
             NextOrdinal = header.Ordinal + 1;
             FrameBytes = LogFormat.FrameBytes(header.BodyLength);
         }
 
-        return broken;
+        return error;
     }
 
     private string? ApplyBatch(ReadOnlySpan<byte> body)
@@ -116,24 +116,24 @@ internal sealed class LogReplay(LogPaging? paging = null)
         if (parts.HasFlag(FrameBuffer.Parts.RestartAt))
         {
             Restart(new(new(reader.UInt64()), new(reader.UInt64())));
-            _startsAnewBehind = _start.Index;
+            _restartedAfter = _start.Index;
         }
 
-        if (parts.HasFlag(FrameBuffer.Parts.TruncateFrom) && Cut(new(reader.UInt64())) is { } wrong)
+        if (parts.HasFlag(FrameBuffer.Parts.TruncateFrom) && Truncate(new(reader.UInt64())) is { } truncateError)
         {
-            return wrong;
+            return truncateError;
         }
 
         AppendedFrom = LastIndex.Next;
-        string? broken = parts.HasFlag(FrameBuffer.Parts.Entries) ? ApplyEntries(ref reader) : null;
-        return broken ?? (reader.IsAtEnd ? null : "the length of the batch does not match its parts");
+        string? error = parts.HasFlag(FrameBuffer.Parts.Entries) ? ApplyEntries(ref reader) : null;
+        return error ?? (reader.IsAtEnd ? null : "the length of the batch does not match its parts");
     }
 
-    private string? Cut(LogIndex from)
+    private string? Truncate(LogIndex from)
     {
-        if (from <= _startsAnewBehind || from > LastIndex.Next)
+        if (from <= _restartedAfter || from > LastIndex.Next)
         {
-            return $"the log goes from index {_startsAnewBehind.Next} to {LastIndex} and cannot be truncated at {from}";
+            return $"the log goes from index {_restartedAfter.Next} to {LastIndex} and cannot be truncated at {from}";
         }
 
         if (from <= _start.Index)
@@ -172,8 +172,8 @@ internal sealed class LogReplay(LogPaging? paging = null)
             return $"entry {first} follows entry {LastIndex}";
         }
 
-        long payloadBytesLeft = Math.Max(0, reader.Left - ((long)count * EntryHeadBytes));
-        for (int i = 0; i < count && !reader.IsBroken; i++)
+        long payloadBytesLeft = Math.Max(0, reader.Remaining - ((long)count * EntryHeaderBytes));
+        for (int i = 0; i < count && !reader.IsOverrun; i++)
         {
             Term term = new(reader.UInt64());
             EntryKind kind = (EntryKind)reader.Byte();
@@ -207,7 +207,7 @@ internal sealed class LogReplay(LogPaging? paging = null)
         _count++;
         Visit?.Invoke(new(LastIndex, term, kind, payload.ToArray()));
         _outline?.Append(LastIndex, term, payload.Length);
-        if (_outline is null || paging!.IsLandmark(kind, payload))
+        if (_outline is null || paging!.IsAlwaysLoaded(kind, payload))
         {
             _entries.Add(new(LastIndex, term, kind, _copier.Copy(payload)));
         }
@@ -217,7 +217,7 @@ internal sealed class LogReplay(LogPaging? paging = null)
     {
         LogOutline outline = _outline = new();
         _entries.ForEach(entry => outline.Append(entry.Index, entry.Term, entry.Payload.Length));
-        _entries.RemoveAll(entry => !paging!.IsLandmark(entry.Kind, entry.Payload.Span));
+        _entries.RemoveAll(entry => !paging!.IsAlwaysLoaded(entry.Kind, entry.Payload.Span));
         _entries.TrimExcess();
     }
 }

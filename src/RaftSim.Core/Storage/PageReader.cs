@@ -42,17 +42,18 @@ internal sealed class PageReader(long pageBytesMax)
         for (int at = 0; _next <= _last;)
         {
             ReadOnlySpan<byte> rest = _bytes.AsSpan(at, length - at);
-            string? damage = LogFormat.TryReadFrameHeader(rest, salt, _extent.Offset + at, out FrameHeader header)
+            string? corruption = LogFormat.TryReadFrameHeader(rest, salt, _extent.Offset + at, out FrameHeader header)
                 ? SegmentReader.CheckBody(rest, header)
                 : "the checksum of the frame header does not match";
-            if (damage is not null)
+            if (corruption is not null)
             {
-                return new LogDamage(LogFormat.NameOf(_extent.Segment), _extent.Offset + at, $"{damage}; entry {_next} is lost");
+                return new LogDamage(
+                    LogFormat.NameOf(_extent.Segment), _extent.Offset + at, $"{corruption}; entry {_next} is lost");
             }
 
             if (header.Kind == FrameKind.Batch)
             {
-                TakeEntries(new BodyReader(rest.Slice(LogFormat.FrameHeaderBytes, header.BodyLength)));
+                DecodeEntries(new BodyReader(rest.Slice(LogFormat.FrameHeaderBytes, header.BodyLength)));
             }
 
             at += LogFormat.FrameBytes(header.BodyLength);
@@ -75,7 +76,7 @@ internal sealed class PageReader(long pageBytesMax)
     }
 
     // The content of the frame is valid: this process wrote it, or validated it at startup.
-    private void TakeEntries(BodyReader reader)
+    private void DecodeEntries(BodyReader reader)
     {
         var parts = (FrameBuffer.Parts)reader.Byte();
         if (!parts.HasFlag(FrameBuffer.Parts.Entries))

@@ -20,7 +20,7 @@ public readonly record struct LogDamage(FileId File, long Offset, string Rule)
 internal sealed class SegmentChain(ServerId requested = default, LogPaging? paging = null)
 {
     private readonly List<ulong> _numbers = [];
-    private int _at;
+    private int _current;
     private SegmentEnd _lastEnd;
 
     /// <summary>The state read so far.</summary>
@@ -33,19 +33,19 @@ internal sealed class SegmentChain(ServerId requested = default, LogPaging? pagi
     internal DiskId Disk { get; private set; }
 
     /// <summary>Why the log is rejected; null if it is not.</summary>
-    internal LogDamage? Damage { get; private set; }
+    internal LogDamage? Corruption { get; private set; }
 
     /// <summary>The number of segments.</summary>
     internal int Count => _numbers.Count;
 
     /// <summary>The segment to read next.</summary>
-    internal FileId File => LogFormat.NameOf(_numbers[_at]);
+    internal FileId File => LogFormat.NameOf(_numbers[_current]);
 
     /// <summary>The number of that segment.</summary>
-    internal ulong Number => _numbers[_at];
+    internal ulong Number => _numbers[_current];
 
     /// <summary>Whether that segment is the last one.</summary>
-    internal bool IsLast => _at == _numbers.Count - 1;
+    internal bool IsLast => _current == _numbers.Count - 1;
 
     /// <summary>Validates the file names; returns false if the log is rejected.</summary>
     internal bool AcceptNames(ReadOnlySpan<FileId> files)
@@ -61,7 +61,7 @@ internal sealed class SegmentChain(ServerId requested = default, LogPaging? pagi
         _numbers.Sort();
         if (_numbers.Count == 0 && SnapshotFormat.Latest(files) is { } snapshot)
         {
-            return Refuse(snapshot, 0, "there is a snapshot, but no log: term and vote are lost");
+            return Reject(snapshot, 0, "there is a snapshot, but no log: term and vote are lost");
         }
 
         // The first segments may be missing: they are deleted once a snapshot covers them. The check that a snapshot
@@ -72,7 +72,7 @@ internal sealed class SegmentChain(ServerId requested = default, LogPaging? pagi
             if (_numbers[i] != expected)
             {
                 FileId next = LogFormat.NameOf(_numbers[i]);
-                return Refuse(LogFormat.NameOf(expected), 0, $"the segment is missing, but there is {next}");
+                return Reject(LogFormat.NameOf(expected), 0, $"the segment is missing, but there is {next}");
             }
         }
 
@@ -81,7 +81,7 @@ internal sealed class SegmentChain(ServerId requested = default, LogPaging? pagi
 
     /// <summary>Validates the length of the current segment; returns false if the log is rejected.</summary>
     internal bool AcceptLength(long length) =>
-        length <= Array.MaxLength || Refuse(File, 0, $"a length of {length} bytes is too large for a segment");
+        length <= Array.MaxLength || Reject(File, 0, $"a length of {length} bytes is too large for a segment");
 
     /// <summary>
     /// Validates and replays the bytes of the current segment, <paramref name="read"/> of which could be read; returns false if
@@ -94,7 +94,7 @@ internal sealed class SegmentChain(ServerId requested = default, LogPaging? pagi
         end = default;
         if (read != bytes.Length)
         {
-            return Refuse(File, read, $"the file has {bytes.Length} bytes, but reading stopped here");
+            return Reject(File, read, $"the file has {bytes.Length} bytes, but reading stopped here");
         }
 
         if (!CheckHeader(bytes, out header))
@@ -113,27 +113,27 @@ internal sealed class SegmentChain(ServerId requested = default, LogPaging? pagi
     }
 
     /// <summary>Moves on to the next segment.</summary>
-    internal void GoOn() => _at++;
+    internal void MoveNext() => _current++;
 
     private bool CheckHeader(ReadOnlySpan<byte> bytes, out SegmentHeader header)
     {
         // A segment gets its final name only after it is complete, so its header is never torn.
-        string? broken = LogFormat.ReadSegmentHeader(bytes, out header);
-        if (broken is not null)
+        string? error = LogFormat.ReadSegmentHeader(bytes, out header);
+        if (error is not null)
         {
-            return Refuse(File, 0, broken);
+            return Reject(File, 0, error);
         }
 
-        if (header.Number != _numbers[_at])
+        if (header.Number != _numbers[_current])
         {
-            return Refuse(File, 0, $"the segment inside is number {header.Number}: the file was renamed");
+            return Reject(File, 0, $"the segment inside is number {header.Number}: the file was renamed");
         }
 
-        if (_at == 0)
+        if (_current == 0)
         {
             if (!requested.IsNone && requested != header.Id)
             {
-                return Refuse(File, 0, $"this folder belongs to server {header.Id}, not to the requested server {requested}");
+                return Reject(File, 0, $"this folder belongs to server {header.Id}, not to the requested server {requested}");
             }
 
             Id = header.Id;
@@ -145,57 +145,57 @@ internal sealed class SegmentChain(ServerId requested = default, LogPaging? pagi
         }
         else if (header.Id != Id || header.Disk != Disk)
         {
-            return Refuse(
+            return Reject(
                 File, 0,
                     $"the segment belongs to server {header.Id}, disk {header.Disk}, but the log to server {Id}, disk {Disk}");
         }
 
         if (header.FirstOrdinal != Replay.NextOrdinal)
         {
-            string what = $"frame {Replay.NextOrdinal} is expected, but {File} begins with {header.FirstOrdinal}";
-            return _at == 0
-                ? Refuse(File, 0, what)
-                : Refuse(
-                    LogFormat.NameOf(_numbers[_at - 1]),
+            string detail = $"frame {Replay.NextOrdinal} is expected, but {File} begins with {header.FirstOrdinal}";
+            return _current == 0
+                ? Reject(File, 0, detail)
+                : Reject(
+                    LogFormat.NameOf(_numbers[_current - 1]),
                     _lastEnd.Offset,
-                    $"{_lastEnd.Damage ?? "the frames end"}; {what}, which proves that all earlier frames were synced");
+                    $"{_lastEnd.Corruption ?? "the frames end"}; {detail}, which proves that all earlier frames were synced");
         }
 
         LogIndex before = header.Before.Last.Index;
         return before == Replay.LastIndex
-            || Refuse(File, 0, $"it continues a log that ends at {before}, not at {Replay.LastIndex}");
+            || Reject(File, 0, $"it continues a log that ends at {before}, not at {Replay.LastIndex}");
     }
 
     private bool CheckEnd(in SegmentEnd end, int length)
     {
-        if (end.Broken is not null)
+        if (end.Violation is not null)
         {
-            return Refuse(File, end.Offset, end.Broken);
+            return Reject(File, end.Offset, end.Violation);
         }
 
         if (end.FilledTo > length)
         {
-            return Refuse(File, length, $"the file ends here, but {end.FilledTo} bytes had been synced");
+            return Reject(File, length, $"the file ends here, but {end.FilledTo} bytes had been synced");
         }
 
         // Never truncate synced data, because other servers rely on it. The cluster could lose acknowledged writes.
         if (end.SyncedThrough >= Replay.NextOrdinal)
         {
-            string what = end.Damage ?? "there are only zeros";
-            return Refuse(
+            string detail = end.Corruption ?? "there are only zeros";
+            return Reject(
                 File,
                 end.Offset,
-                $"{what}; frame {Replay.NextOrdinal} belongs here, and offset {end.Witness} records that everything up to "
+                $"{detail}; frame {Replay.NextOrdinal} belongs here, and offset {end.ProofOffset} records that everything up to "
                 + $"{end.SyncedThrough} was synced");
         }
 
         return !(end.Continued && IsLast)
-            || Refuse(LogFormat.NameOf(_numbers[_at] + 1), 0, $"the segment is missing, but {File} says it exists");
+            || Reject(LogFormat.NameOf(_numbers[_current] + 1), 0, $"the segment is missing, but {File} says it exists");
     }
 
-    private bool Refuse(FileId file, long offset, string rule)
+    private bool Reject(FileId file, long offset, string rule)
     {
-        Damage = new(file, offset, rule);
+        Corruption = new(file, offset, rule);
         return false;
     }
 }

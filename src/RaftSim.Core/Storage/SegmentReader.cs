@@ -2,17 +2,18 @@ namespace RaftSim.Storage;
 
 /// <summary>The result of reading a segment.</summary>
 /// <param name="Offset">The offset after the last batch or mark.</param>
-/// <param name="Damage">
+/// <param name="Corruption">
 /// The validation error at <paramref name="Offset"/>; null if only zeros follow, or if the file ends there.
 /// </param>
-/// <param name="Broken">The invariant that a frame with valid checksums violates. A crash cannot cause that.</param>
+/// <param name="Violation">The invariant that a frame with valid checksums violates. A crash cannot cause that.</param>
 /// <param name="Continued">Whether the segment records that the log continues in the next one.</param>
-/// <param name="Unproven">The offset of the first frame that the segment does not record as synced.</param>
+/// <param name="UnprovenOffset">The offset of the first frame that the segment does not record as synced.</param>
 /// <param name="SyncedThrough">The highest ordinal that the segment records as synced.</param>
-/// <param name="Witness">The offset at which this is recorded.</param>
+/// <param name="ProofOffset">The offset at which this is recorded.</param>
 /// <param name="FilledTo">The largest file length that the segment records.</param>
 internal readonly record struct SegmentEnd(
-    int Offset, string? Damage, string? Broken, bool Continued, int Unproven, ulong SyncedThrough, int Witness, long FilledTo);
+    int Offset, string? Corruption, string? Violation, bool Continued, int UnprovenOffset, ulong SyncedThrough, int ProofOffset,
+        long FilledTo);
 
 /// <summary>Reads the frames of one segment and examines what follows the last valid one.</summary>
 internal static class SegmentReader
@@ -25,29 +26,29 @@ internal static class SegmentReader
         ReadOnlySpan<byte> bytes, in SegmentHeader segment, LogReplay replay, Action<int>? applied = null)
     {
         uint salt = LogFormat.SaltOf(segment.Disk, segment.Number);
-        Claims claims = new(segment);
+        SyncEvidence evidence = new(segment);
         List<(ulong Ordinal, int Offset)> starts = [];
         int offset = LogFormat.SegmentHeaderBytes;
-        string? damage;
-        string? broken = null;
+        string? corruption;
+        string? violation = null;
         bool continued = false;
         while (true)
         {
-            damage = Check(bytes, offset, salt, replay.NextOrdinal, out FrameHeader header);
-            if (damage is not null || header.Kind == default)
+            corruption = Check(bytes, offset, salt, replay.NextOrdinal, out FrameHeader header);
+            if (corruption is not null || header.Kind == default)
             {
                 break;
             }
 
-            claims.Hear(header, offset);
+            evidence.Observe(header, offset);
             continued = header.Kind == FrameKind.Continued;
             if (continued)
             {
                 break;
             }
 
-            broken = replay.Apply(header, bytes.Slice(offset + LogFormat.FrameHeaderBytes, header.BodyLength));
-            if (broken is not null)
+            violation = replay.Apply(header, bytes.Slice(offset + LogFormat.FrameHeaderBytes, header.BodyLength));
+            if (violation is not null)
             {
                 break;
             }
@@ -57,14 +58,15 @@ internal static class SegmentReader
             offset += LogFormat.FrameBytes(header.BodyLength);
         }
 
-        ScanForClaims(bytes, offset, salt, ref claims);
+        ScanForEvidence(bytes, offset, salt, ref evidence);
         int unproven = offset;
-        for (int i = starts.Count - 1; i >= 0 && starts[i].Ordinal > claims.SyncedThrough; i--)
+        for (int i = starts.Count - 1; i >= 0 && starts[i].Ordinal > evidence.SyncedThrough; i--)
         {
             unproven = starts[i].Offset;
         }
 
-        return new(offset, damage, broken, continued, unproven, claims.SyncedThrough, claims.Witness, claims.FilledTo);
+        return new(
+            offset, corruption, violation, continued, unproven, evidence.SyncedThrough, evidence.ProofOffset, evidence.FilledTo);
     }
 
     // Returns null and a kind for a valid frame, null without a kind if nothing was written here, and otherwise the error.
@@ -73,8 +75,8 @@ internal static class SegmentReader
         ReadOnlySpan<byte> rest = bytes[offset..];
         if (!LogFormat.TryReadFrameHeader(rest, salt, offset, out header))
         {
-            ReadOnlySpan<byte> head = rest[..Math.Min(rest.Length, LogFormat.FrameHeaderBytes)];
-            return head.ContainsAnyExcept((byte)0) ? "the checksum of the frame header does not match" : null;
+            ReadOnlySpan<byte> headerBytes = rest[..Math.Min(rest.Length, LogFormat.FrameHeaderBytes)];
+            return headerBytes.ContainsAnyExcept((byte)0) ? "the checksum of the frame header does not match" : null;
         }
 
         if (header.Ordinal != ordinal || header.Kind is < FrameKind.Batch or > FrameKind.Continued)
@@ -101,7 +103,7 @@ internal static class SegmentReader
 
     // A frame header has its own checksum, which depends on its offset. So a valid header is reliable evidence of what was synced
     // when it was written, even if its body or earlier frames are corrupt.
-    private static void ScanForClaims(ReadOnlySpan<byte> bytes, int offset, uint salt, ref Claims claims)
+    private static void ScanForEvidence(ReadOnlySpan<byte> bytes, int offset, uint salt, ref SyncEvidence evidence)
     {
         while (offset < bytes.Length)
         {
@@ -114,28 +116,28 @@ internal static class SegmentReader
             offset += skip / LogFormat.FrameAlignment * LogFormat.FrameAlignment;
             if (LogFormat.TryReadFrameHeader(bytes[offset..], salt, offset, out FrameHeader header))
             {
-                claims.Hear(header, offset);
+                evidence.Observe(header, offset);
             }
 
             offset += LogFormat.FrameAlignment;
         }
     }
 
-    private struct Claims(in SegmentHeader segment)
+    private struct SyncEvidence(in SegmentHeader segment)
     {
         internal ulong SyncedThrough { get; private set; } = segment.FirstOrdinal - 1;
 
-        internal int Witness { get; private set; }
+        internal int ProofOffset { get; private set; }
 
         internal long FilledTo { get; private set; } = segment.FilledTo;
 
-        internal void Hear(in FrameHeader header, int offset)
+        internal void Observe(in FrameHeader header, int offset)
         {
             FilledTo = Math.Max(FilledTo, header.FilledTo);
             if (header.SyncedThrough > SyncedThrough)
             {
                 SyncedThrough = header.SyncedThrough;
-                Witness = offset;
+                ProofOffset = offset;
             }
         }
     }

@@ -109,8 +109,8 @@ public static class SnapshotFormat
 
     internal static byte[] WriteHeader(in SnapshotHeader header)
     {
-        byte[] head = new byte[HeaderBytes];
-        Span<byte> bytes = head;
+        byte[] buffer = new byte[HeaderBytes];
+        Span<byte> bytes = buffer;
         StoredSnapshot snapshot = header.Snapshot;
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[16..], header.Disk.High);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[24..], header.Disk.Low);
@@ -121,9 +121,9 @@ public static class SnapshotFormat
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[64..], snapshot.Last.Index.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[72..], snapshot.Last.Term.Value);
         BinaryPrimitives.WriteInt32LittleEndian(bytes[80..], snapshot.ChunkBytes);
-        BinaryPrimitives.WriteInt32LittleEndian(bytes[84..], FileHead.WriteId(bytes[ServerIdOffset..], header.Server));
-        FileHead.Seal(bytes, FileMagic, Version);
-        return head;
+        BinaryPrimitives.WriteInt32LittleEndian(bytes[84..], FileHeader.WriteId(bytes[ServerIdOffset..], header.Server));
+        FileHeader.Seal(bytes, FileMagic, Version);
+        return buffer;
     }
 
     /// <summary>
@@ -132,9 +132,9 @@ public static class SnapshotFormat
     internal static string? ReadHeader(ReadOnlySpan<byte> bytes, out SnapshotHeader header)
     {
         header = default;
-        if (FileHead.Check(bytes, HeaderBytes, FileMagic, Version, "snapshot") is { } broken)
+        if (FileHeader.Check(bytes, HeaderBytes, FileMagic, Version, "snapshot") is { } error)
         {
-            return broken;
+            return error;
         }
 
         int length = BinaryPrimitives.ReadInt32LittleEndian(bytes[84..]);
@@ -145,7 +145,7 @@ public static class SnapshotFormat
         }
 
         header = new(
-            FileHead.ReadId(bytes[ServerIdOffset..], length),
+            FileHeader.ReadId(bytes[ServerIdOffset..], length),
             new(Number(bytes, 16), Number(bytes, 24)),
             new(
                 new(Number(bytes, 32), Number(bytes, 40)),
@@ -156,7 +156,7 @@ public static class SnapshotFormat
     }
 
     /// <summary>Returns why a snapshot with a valid header does not belong here; <see langword="null"/> if it does.</summary>
-    internal static string? Misplaced(in SnapshotHeader header, FileId file, ServerId server, DiskId disk)
+    internal static string? CheckOwnership(in SnapshotHeader header, FileId file, ServerId server, DiskId disk)
     {
         LogPosition last = header.Snapshot.Last;
         if (NameOf(last) != file)
@@ -175,11 +175,11 @@ public static class SnapshotFormat
     // Depends on the snapshot and the number of the chunk, so a chunk from elsewhere is never valid here.
     private static uint ChunkChecksum(ReadOnlySpan<byte> chunk, SnapshotId id, ulong number)
     {
-        Span<byte> place = stackalloc byte[24];
-        BinaryPrimitives.WriteUInt64LittleEndian(place, id.High);
-        BinaryPrimitives.WriteUInt64LittleEndian(place[8..], id.Low);
-        BinaryPrimitives.WriteUInt64LittleEndian(place[16..], number);
-        return Crc32C.Compute(chunk[8..], Crc32C.Compute(place));
+        Span<byte> identity = stackalloc byte[24];
+        BinaryPrimitives.WriteUInt64LittleEndian(identity, id.High);
+        BinaryPrimitives.WriteUInt64LittleEndian(identity[8..], id.Low);
+        BinaryPrimitives.WriteUInt64LittleEndian(identity[16..], number);
+        return Crc32C.Compute(chunk[8..], Crc32C.Compute(identity));
     }
 
     private static string NameOf(in LogPosition last, string suffix) => string.Create(

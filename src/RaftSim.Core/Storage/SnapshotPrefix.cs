@@ -7,14 +7,14 @@ namespace RaftSim.Storage;
 /// then the client sessions in the same form, then the state machine's content. The length is untrusted, so the buffer grows only
 /// with the bytes that arrive.
 /// </summary>
-/// <param name="name">The section's name, for <see cref="Broken"/>.</param>
+/// <param name="name">The section's name, for <see cref="Error"/>.</param>
 /// <param name="bytesMax">No server ever writes a longer section, so a larger length means corruption.</param>
-/// <param name="keptMax">A longer section is consumed but discarded.</param>
-internal sealed class SnapshotPrefix(string name = "manifest", int bytesMax = 64 << 20, int keptMax = int.MaxValue)
+/// <param name="retainedMax">A longer section is consumed but discarded.</param>
+internal sealed class SnapshotPrefix(string name = "manifest", int bytesMax = 64 << 20, int retainedMax = int.MaxValue)
 {
     internal const int LengthBytes = sizeof(int);
 
-    internal const string Short = "the snapshot ends inside its manifest";
+    internal const string TruncatedError = "the snapshot ends inside its manifest";
 
     private byte[] _bytes = new byte[LengthBytes];
     private int _length = LengthBytes;
@@ -30,16 +30,16 @@ internal sealed class SnapshotPrefix(string name = "manifest", int bytesMax = 64
     }
 
     /// <summary>Whether the prefix is complete.</summary>
-    internal bool IsWhole { get; private set; }
+    internal bool IsComplete { get; private set; }
 
     /// <summary>The validation error; <see langword="null"/> if nothing has been found so far.</summary>
-    internal string? Broken { get; private set; }
+    internal string? Error { get; private set; }
 
     /// <summary>The prefix without its length; empty until it is complete.</summary>
-    internal ReadOnlyMemory<byte> Bytes => IsWhole ? _bytes.AsMemory(LengthBytes) : default;
+    internal ReadOnlyMemory<byte> Bytes => IsComplete ? _bytes.AsMemory(LengthBytes) : default;
 
     /// <summary>Whether the section is too long to be retained. <see cref="Bytes"/> is then empty.</summary>
-    internal bool IsPassedOver => _length - LengthBytes > keptMax;
+    internal bool IsDiscarded => _length - LengthBytes > retainedMax;
 
     /// <summary>
     /// Consumes the part of the content that belongs to the prefix, or all of it if the prefix is corrupt. Returns how many bytes
@@ -47,36 +47,36 @@ internal sealed class SnapshotPrefix(string name = "manifest", int bytesMax = 64
     /// </summary>
     internal int Consume(ReadOnlySpan<byte> content)
     {
-        int taken = 0;
-        while (!IsWhole && Broken is null && taken < content.Length)
+        int consumed = 0;
+        while (!IsComplete && Error is null && consumed < content.Length)
         {
-            int length = Math.Min(content.Length - taken, _length - _read);
-            if (!IsPassedOver)
+            int length = Math.Min(content.Length - consumed, _length - _read);
+            if (!IsDiscarded)
             {
-                Keep(content.Slice(taken, length));
+                Retain(content.Slice(consumed, length));
             }
 
-            taken += length;
+            consumed += length;
             _read += length;
             if (_read == LengthBytes)
             {
                 int bytes = BinaryPrimitives.ReadInt32LittleEndian(_bytes);
                 if (bytes < 0 || bytes > bytesMax)
                 {
-                    Broken = $"the snapshot's {name} cannot have {bytes} bytes";
+                    Error = $"the snapshot's {name} cannot have {bytes} bytes";
                     break;
                 }
 
                 _length = LengthBytes + bytes;
             }
 
-            IsWhole = _read == _length;
+            IsComplete = _read == _length;
         }
 
-        return Broken is null ? taken : content.Length;
+        return Error is null ? consumed : content.Length;
     }
 
-    private void Keep(ReadOnlySpan<byte> next)
+    private void Retain(ReadOnlySpan<byte> next)
     {
         if (_read + next.Length > _bytes.Length)
         {

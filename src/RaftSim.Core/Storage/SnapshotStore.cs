@@ -80,7 +80,7 @@ public sealed class SnapshotStore
     {
         Step,
         List,
-        Head,
+        Header,
         Chunk,
         Rename,
         Published,
@@ -119,8 +119,8 @@ public sealed class SnapshotStore
         _nextChunk = 0;
         _isLastWritten = _isRenaming = false;
         Submit(new(Purpose.Step, _attempt), DiskOpKind.Create, _writingFile);
-        byte[] head = SnapshotFormat.WriteHeader(new(_server, _identity, snapshot));
-        Submit(new(Purpose.Step, _attempt), DiskOpKind.Write, _writingFile, data: head);
+        byte[] headerBytes = SnapshotFormat.WriteHeader(new(_server, _identity, snapshot));
+        Submit(new(Purpose.Step, _attempt), DiskOpKind.Write, _writingFile, data: headerBytes);
     }
 
     /// <summary>
@@ -130,8 +130,8 @@ public sealed class SnapshotStore
     public void Write(ReadOnlyMemory<byte> chunk)
     {
         Invariant.Require(IsWriting && !_isLastWritten, "chunks must be written in order");
-        string? broken = SnapshotFormat.CheckChunk(chunk.Span, _writing, _nextChunk, out _, out bool isLast);
-        Invariant.Require(broken is null, "only a valid chunk can be written");
+        string? error = SnapshotFormat.CheckChunk(chunk.Span, _writing, _nextChunk, out _, out bool isLast);
+        Invariant.Require(error is null, "only a valid chunk can be written");
         long offset = SnapshotFormat.OffsetOf(_writing, _nextChunk++);
         _isLastWritten = isLast;
         bool isSynced = isLast || offset / SyncBytes != (offset + chunk.Length) / SyncBytes;
@@ -205,20 +205,20 @@ public sealed class SnapshotStore
             return;
         }
 
-        bool isOfWriting = IsWriting && operation.Context.Number == _attempt
+        bool isCurrentWrite = IsWriting && operation.Context.Number == _attempt
             && operation.Context.Purpose is not Purpose.Read;
-        if (completion.Status == DiskStatus.Full && isOfWriting)
+        if (completion.Status == DiskStatus.Full && isCurrentWrite)
         {
             Abandon();
             _events.Enqueue(new(SnapshotStoreEventKind.Full));
         }
-        else if (completion.Status != DiskStatus.Ok && (isOfWriting || !IsForgiven(operation, completion.Status)))
+        else if (completion.Status != DiskStatus.Ok && (isCurrentWrite || !IsIgnorable(operation, completion.Status)))
         {
             Fail($"{operation.File}: {operation.Kind} failed: {completion.Status}: {completion.Detail ?? "no detail given"}");
         }
         else
         {
-            HandleCompletion(operation, completion, isOfWriting);
+            HandleCompletion(operation, completion, isCurrentWrite);
         }
     }
 
@@ -227,35 +227,35 @@ public sealed class SnapshotStore
 
     // Whether a failure is harmless because its attempt was aborted: the file may never have been created, may already be
     // deleted, or the disk may have been full.
-    private static bool IsForgiven(in Operation operation, DiskStatus status) => status switch
+    private static bool IsIgnorable(in Operation operation, DiskStatus status) => status switch
     {
         DiskStatus.NotFound => operation.Kind == DiskOpKind.Delete || SnapshotFormat.IsUnfinished(operation.File),
         DiskStatus.Full => SnapshotFormat.IsUnfinished(operation.File),
         _ => false,
     };
 
-    private void HandleCompletion(in Operation operation, in DiskCompletion completion, bool isOfWriting)
+    private void HandleCompletion(in Operation operation, in DiskCompletion completion, bool isCurrentWrite)
     {
         switch (operation.Context.Purpose)
         {
             case Purpose.List:
-                Listed(completion.Files.Span);
+                OnListed(completion.Files.Span);
                 break;
-            case Purpose.Head:
+            case Purpose.Header:
                 HandleHeader(operation.Context.Buffer, completion.Length);
                 break;
-            case Purpose.Chunk when isOfWriting && _isLastWritten:
+            case Purpose.Chunk when isCurrentWrite && _isLastWritten:
                 _isRenaming = true;
                 Submit(
                     new(Purpose.Rename, _attempt), DiskOpKind.Rename, _writingFile, SnapshotFormat.NameOf(_writing.Last));
                 break;
-            case Purpose.Chunk when isOfWriting:
+            case Purpose.Chunk when isCurrentWrite:
                 _events.Enqueue(new(SnapshotStoreEventKind.Written));
                 break;
-            case Purpose.Rename when isOfWriting:
+            case Purpose.Rename when isCurrentWrite:
                 Submit(new(Purpose.Published, _attempt), DiskOpKind.SyncDirectory);
                 break;
-            case Purpose.Published when isOfWriting:
+            case Purpose.Published when isCurrentWrite:
                 Publish();
                 break;
             case Purpose.Read:
@@ -264,7 +264,7 @@ public sealed class SnapshotStore
         }
     }
 
-    private void Listed(ReadOnlySpan<FileId> files)
+    private void OnListed(ReadOnlySpan<FileId> files)
     {
         FileId? latest = SnapshotFormat.Latest(files);
         foreach (FileId file in files)
@@ -287,16 +287,16 @@ public sealed class SnapshotStore
 
         _currentFile = latest.Value;
         byte[] buffer = new byte[SnapshotFormat.HeaderBytes];
-        Submit(new(Purpose.Head, buffer: buffer), DiskOpKind.Read, _currentFile, buffer: buffer);
+        Submit(new(Purpose.Header, buffer: buffer), DiskOpKind.Read, _currentFile, buffer: buffer);
     }
 
     private void HandleHeader(byte[] buffer, long length)
     {
-        string? broken = SnapshotFormat.ReadHeader(buffer.AsSpan(0, (int)length), out SnapshotHeader header);
-        broken ??= SnapshotFormat.Misplaced(header, _currentFile, _server, _identity);
-        if (broken is not null)
+        string? error = SnapshotFormat.ReadHeader(buffer.AsSpan(0, (int)length), out SnapshotHeader header);
+        error ??= SnapshotFormat.CheckOwnership(header, _currentFile, _server, _identity);
+        if (error is not null)
         {
-            Fail(new LogDamage(_currentFile, 0, broken).ToString());
+            Fail(new LogDamage(_currentFile, 0, error).ToString());
             return;
         }
 
@@ -325,9 +325,9 @@ public sealed class SnapshotStore
     private void HandleChunk(in Context context, long length)
     {
         byte[] buffer = context.Buffer;
-        string? broken = SnapshotFormat.CheckChunk(
+        string? error = SnapshotFormat.CheckChunk(
             buffer.AsSpan(0, (int)length), context.Snapshot, context.Chunk, out int used, out bool isLast);
-        if (broken is null)
+        if (error is null)
         {
             CurrentChunks = isLast && context.Snapshot == Current ? context.Chunk + 1 : CurrentChunks;
             _events.Enqueue(
@@ -335,15 +335,15 @@ public sealed class SnapshotStore
             return;
         }
 
-        LogDamage damage = new(
-            SnapshotFormat.NameOf(context.Snapshot.Last), SnapshotFormat.OffsetOf(context.Snapshot, context.Chunk), broken);
-        _events.Enqueue(new(SnapshotStoreEventKind.Damaged, context.Number, Text: damage.ToString()));
+        LogDamage corruption = new(
+            SnapshotFormat.NameOf(context.Snapshot.Last), SnapshotFormat.OffsetOf(context.Snapshot, context.Chunk), error);
+        _events.Enqueue(new(SnapshotStoreEventKind.Damaged, context.Number, Text: corruption.ToString()));
     }
 
-    private void Fail(string text)
+    private void Fail(string reason)
     {
         _failed = true;
-        _events.Enqueue(new(SnapshotStoreEventKind.Failed, Text: text));
+        _events.Enqueue(new(SnapshotStoreEventKind.Failed, Text: reason));
     }
 
     private void Submit(

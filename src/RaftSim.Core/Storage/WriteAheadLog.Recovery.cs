@@ -3,7 +3,7 @@ namespace RaftSim.Storage;
 public sealed partial class WriteAheadLog
 {
     private SegmentChain _chain = new();
-    private Reading _reading;
+    private RecoveryStep _recoveryStep;
     private byte[] _readBytes = [];
     private int _readLength;
     private bool _previousContinued = true;
@@ -12,7 +12,7 @@ public sealed partial class WriteAheadLog
     private long _previousFilled;
 
     // The steps of recovery. Each one waits for the previous one.
-    private enum Reading : byte
+    private enum RecoveryStep : byte
     {
         List,
         Clean,
@@ -23,27 +23,27 @@ public sealed partial class WriteAheadLog
 
     private void Recover(in DiskCompletion completion)
     {
-        switch (_reading)
+        switch (_recoveryStep)
         {
-            case Reading.List:
-                Listed(completion.Files.Span);
+            case RecoveryStep.List:
+                OnListed(completion.Files.Span);
                 break;
-            case Reading.Clean:
+            case RecoveryStep.Clean:
                 BeginReading();
                 break;
-            case Reading.Size:
-                Sized(completion.Length);
+            case RecoveryStep.Size:
+                OnSized(completion.Length);
                 break;
-            case Reading.Read:
+            case RecoveryStep.Read:
                 ReadSegment(completion.Length);
                 break;
             default:
-                Repaired();
+                OnRepaired();
                 break;
         }
     }
 
-    private void Listed(ReadOnlySpan<FileId> files)
+    private void OnListed(ReadOnlySpan<FileId> files)
     {
         foreach (FileId file in files)
         {
@@ -57,11 +57,11 @@ public sealed partial class WriteAheadLog
         _chain = new(_options.RequestedId, _options.Paging);
         if (!_chain.AcceptNames(files))
         {
-            Refuse();
+            FailRecovery();
             return;
         }
 
-        _reading = Reading.Clean;
+        _recoveryStep = RecoveryStep.Clean;
         Submit(Purpose.Recovery, DiskOpKind.SyncDirectory);
     }
 
@@ -69,7 +69,7 @@ public sealed partial class WriteAheadLog
     {
         if (_chain.Count > 0)
         {
-            _reading = Reading.Size;
+            _recoveryStep = RecoveryStep.Size;
             Submit(Purpose.Recovery, DiskOpKind.Size, _chain.File);
             return;
         }
@@ -79,11 +79,11 @@ public sealed partial class WriteAheadLog
         StartSegment();
     }
 
-    private void Sized(long length)
+    private void OnSized(long length)
     {
         if (!_chain.AcceptLength(length))
         {
-            Refuse();
+            FailRecovery();
             return;
         }
 
@@ -93,20 +93,20 @@ public sealed partial class WriteAheadLog
             _readBytes = new byte[_readLength];
         }
 
-        _reading = Reading.Read;
+        _recoveryStep = RecoveryStep.Read;
         Submit(Purpose.Recovery, DiskOpKind.Read, _chain.File, buffer: _readBytes.AsMemory(0, _readLength));
     }
 
     private void ReadSegment(long length)
     {
-        bool isGood = _chain.AcceptSegment(
-            _readBytes.AsSpan(0, _readLength), length, out SegmentHeader header, out SegmentEnd end, Place);
+        bool isValid = _chain.AcceptSegment(
+            _readBytes.AsSpan(0, _readLength), length, out SegmentHeader header, out SegmentEnd end, RecordExtent);
         Id = _chain.Id;
         Disk = _chain.Disk;
-        _segments.Add((header.Number, header.Before.HeldThrough));
-        if (!isGood)
+        _segments.Add((header.Number, header.Before.CoveredThrough));
+        if (!isValid)
         {
-            Refuse();
+            FailRecovery();
         }
         else if (_chain.IsLast)
         {
@@ -118,12 +118,12 @@ public sealed partial class WriteAheadLog
             _previousNextOrdinal = _chain.Replay.NextOrdinal;
             _previousPosition = end.Offset;
             _previousFilled = _readLength;
-            _chain.GoOn();
+            _chain.MoveNext();
             BeginReading();
         }
     }
 
-    private void Place(int offset)
+    private void RecordExtent(int offset)
     {
         LogReplay replay = _chain.Replay;
         _pages.Extents.Add(new(_chain.Number, offset, offset + replay.FrameBytes, replay.AppendedFrom, replay.LastIndex));
@@ -146,33 +146,33 @@ public sealed partial class WriteAheadLog
         Span<byte> tail = _readBytes.AsSpan(end.Offset, (int)_filled - end.Offset);
         int dirty = end.Offset + tail.LastIndexOfAnyExcept((byte)0) + 1;
         tail.Clear();
-        if (dirty > end.Unproven)
+        if (dirty > end.UnprovenOffset)
         {
-            ReadOnlyMemory<byte> data = _readBytes.AsMemory(end.Unproven, dirty - end.Unproven);
-            Submit(Purpose.Step, DiskOpKind.Write, _file, offset: end.Unproven, data: data);
+            ReadOnlyMemory<byte> data = _readBytes.AsMemory(end.UnprovenOffset, dirty - end.UnprovenOffset);
+            Submit(Purpose.Step, DiskOpKind.Write, _file, offset: end.UnprovenOffset, data: data);
         }
 
         _capacity = _options.SegmentBytes;
         _nextOrdinal = _chain.Replay.NextOrdinal;
         _syncedThrough = _nextOrdinal - 1;
         _lastBatch = _chain.Replay.LastBatch;
-        _claimed = end.SyncedThrough;
+        _recordedSynced = end.SyncedThrough;
         _appended = _written = _chain.Replay.Checkpoint;
-        _reading = Reading.Repair;
+        _recoveryStep = RecoveryStep.Repair;
         Submit(Purpose.Recovery, DiskOpKind.Sync, _file);
     }
 
-    private void Repaired()
+    private void OnRepaired()
     {
         if (!_previousContinued)
         {
             WriteContinued(_number - 1, _previousNextOrdinal, _previousPosition, _previousFilled);
         }
 
-        Opened();
+        OnOpened();
     }
 
-    private void Opened()
+    private void OnOpened()
     {
         _readBytes = [];
         _recovered = _chain.Replay.ToState();
@@ -181,5 +181,5 @@ public sealed partial class WriteAheadLog
         _events.Enqueue(new(WriteAheadLogEventKind.Opened));
     }
 
-    private void Refuse() => Fail($"{_chain.Damage}");
+    private void FailRecovery() => Fail($"{_chain.Corruption}");
 }

@@ -6,8 +6,8 @@ public sealed partial class WriteAheadLog
 {
     // Operations that failed on a full disk, and later ones that depend on them, in order. Nothing becomes durable until they
     // have been retried.
-    private readonly Queue<Operation> _refused = new();
-    private bool _isTriedAgain;
+    private readonly Queue<Operation> _deferred = new();
+    private bool _isRetryRequested;
 
     // In order: a pending operation ran out of space; allocation is suspended until a retry; Full has been reported, and
     // SpaceBack not yet.
@@ -19,8 +19,8 @@ public sealed partial class WriteAheadLog
     public void RetrySpace()
     {
         _waitsForSpace = false;
-        _isTriedAgain = true;
-        RepeatRefused();
+        _isRetryRequested = true;
+        RetryDeferred();
         if (_activation == Activation.Prepare)
         {
             WriteHeader();
@@ -30,13 +30,13 @@ public sealed partial class WriteAheadLog
             // Not while a segment is being started: when the allocation ends, its file must still be the one that is
             // written to.
             Advance();
-            WorkAhead();
+            PreallocateAhead();
         }
     }
 
     // Whether an operation failed only for lack of space. That loses nothing, because space is preallocated. A file that could
     // not be created for lack of space cannot be synced either.
-    private bool IsForWantOfSpace(in Operation operation, DiskStatus status) => operation.Purpose switch
+    private bool IsOutOfSpace(in Operation operation, DiskStatus status) => operation.Purpose switch
     {
         Purpose.Space => status == DiskStatus.Full || (_lacksSpace && status == DiskStatus.NotFound),
         Purpose.Prepare => _lacksSpace && status == DiskStatus.NotFound,
@@ -45,46 +45,46 @@ public sealed partial class WriteAheadLog
     };
 
     // Defers an operation for a retry, because it or an earlier one failed on a full disk.
-    private bool TryHold(in Operation operation, DiskStatus status)
+    private bool TryDefer(in Operation operation, DiskStatus status)
     {
         bool isStep = operation.Purpose is Purpose.Step or Purpose.Mark or Purpose.Activate or Purpose.Flush
             && operation.Kind is DiskOpKind.Write or DiskOpKind.Sync or DiskOpKind.Rename;
-        bool isRefused = operation.Kind is DiskOpKind.Write or DiskOpKind.Rename && status == DiskStatus.Full;
-        bool isAfterRefused = _refused.Count > 0 && status == DiskStatus.Ok && operation.Kind != DiskOpKind.Rename;
-        if (!isStep || _phase != Phase.Open || !(isRefused || isAfterRefused))
+        bool isRejected = operation.Kind is DiskOpKind.Write or DiskOpKind.Rename && status == DiskStatus.Full;
+        bool isAfterRejected = _deferred.Count > 0 && status == DiskStatus.Ok && operation.Kind != DiskOpKind.Rename;
+        if (!isStep || _phase != Phase.Open || !(isRejected || isAfterRejected))
         {
             return false;
         }
 
-        if (_refused.Count == 0)
+        if (_deferred.Count == 0)
         {
-            _isTriedAgain = false;
+            _isRetryRequested = false;
             _waitsForSpace = _isFull = true;
             _events.Enqueue(new(WriteAheadLogEventKind.Full));
         }
 
-        _refused.Enqueue(operation);
+        _deferred.Enqueue(operation);
         return true;
     }
 
     // Retries the deferred operations, but only when nothing else is in progress: an earlier sync could otherwise seem to cover
     // what is written now.
-    private void RepeatRefused()
+    private void RetryDeferred()
     {
-        if (!_isTriedAgain || _operations.Count > 0)
+        if (!_isRetryRequested || _operations.Count > 0)
         {
             return;
         }
 
-        while (_refused.TryDequeue(out Operation operation))
+        while (_deferred.TryDequeue(out Operation operation))
         {
             Submit(operation.Purpose, operation.Kind, operation.File, operation.Target, operation.Offset, data: operation.Data,
-                isRepeated: true);
+                isRetry: true);
         }
     }
 
     // Returns whether there was no space. Frames that fit into existing zeros are still written.
-    private bool NoteSpace()
+    private bool CheckOutOfSpace()
     {
         if (_lacksSpace)
         {
@@ -94,16 +94,16 @@ public sealed partial class WriteAheadLog
             return true;
         }
 
-        NoteSpaceBack();
+        ReportSpaceRecovered();
         return false;
     }
 
-    private void NoteSpaceBack()
+    private void ReportSpaceRecovered()
     {
         if (_isFull)
         {
             _isFull = _waitsForSpace = false;
-            _isTriedAgain = true;
+            _isRetryRequested = true;
             _events.Enqueue(new(WriteAheadLogEventKind.SpaceBack));
         }
     }

@@ -15,7 +15,7 @@ public sealed partial class WriteAheadLog
     private readonly byte[] _headerBytes = new byte[LogFormat.SegmentHeaderBytes];
 
     // All segments, each with the last index that a snapshot must cover for the log to start with that segment.
-    private readonly List<(ulong Number, LogIndex HeldThrough)> _segments = [];
+    private readonly List<(ulong Number, LogIndex CoveredThrough)> _segments = [];
 
     // Segments that are no longer needed and still have to be deleted.
     private readonly Queue<ulong> _released = new();
@@ -34,7 +34,7 @@ public sealed partial class WriteAheadLog
     // The next segment, under its temporary name, and how much of it is durably filled with zeros.
     private FileId _nextFile = LogFormat.UnfinishedNameOf(1);
     private bool _preparing;
-    private bool _isNextMade;
+    private bool _isNextCreated;
     private long _prepared;
     private long _prepareTarget;
     private Activation _activation;
@@ -42,7 +42,7 @@ public sealed partial class WriteAheadLog
     private ulong _nextOrdinal = 1;
     private ulong _syncedThrough;
     private ulong _lastBatch;
-    private ulong _claimed;
+    private ulong _recordedSynced;
     private LogCheckpoint _written;
 
     private bool _flushing;
@@ -68,7 +68,7 @@ public sealed partial class WriteAheadLog
     // Decides what to write next. No other method does.
     private void Advance()
     {
-        if (_phase != Phase.Open || IsHeld || _flushing || _refused.Count > 0 || _activation != Activation.None)
+        if (_phase != Phase.Open || IsPaused || _flushing || _deferred.Count > 0 || _activation != Activation.None)
         {
             return;
         }
@@ -76,9 +76,9 @@ public sealed partial class WriteAheadLog
         if (_writing.IsEmpty)
         {
             _writing.Clear();
-            if (!_gathering.IsEmpty)
+            if (!_queued.IsEmpty)
             {
-                (_writing, _gathering) = (_gathering, _writing);
+                (_writing, _queued) = (_queued, _writing);
             }
         }
 
@@ -116,7 +116,7 @@ public sealed partial class WriteAheadLog
 
     private void WriteFrames(int count, int bytes)
     {
-        _writing.Place(count, _number, _position, _pages.Extents);
+        _writing.RecordExtents(count, _number, _position, _pages.Extents);
         ReadOnlyMemory<byte> data = _writing.Take(
             count, _nextOrdinal, _syncedThrough, _filled, _salt, _position, out FrameBuffer.Frame last);
         Submit(Purpose.Step, DiskOpKind.Write, _file, offset: _position, data: data);
@@ -127,14 +127,14 @@ public sealed partial class WriteAheadLog
         _flushingSequence = last.Sequence;
         _written = last.After;
         _position += bytes;
-        _claimed = _syncedThrough;
+        _recordedSynced = _syncedThrough;
         _fillStep = Math.Max(FillStepBytes, Math.Min(WritesPerFillStep * bytes, _capacity / FillStepsMin));
 
-        WorkAhead();
+        PreallocateAhead();
     }
 
     // Preallocates space right after a write, when no batch is waiting for the disk.
-    private void WorkAhead()
+    private void PreallocateAhead()
     {
         long step = Math.Min(_fillStep, _capacity);
         if (_filled < _capacity && _filled - _position < step / 2)
@@ -147,7 +147,7 @@ public sealed partial class WriteAheadLog
         }
     }
 
-    private void Flushed()
+    private void OnFlushed()
     {
         _flushing = false;
         _markUnsynced = false;
@@ -158,8 +158,8 @@ public sealed partial class WriteAheadLog
     /// <summary>Writes a mark if the log is idle. See <see cref="WriteAheadLogOptions.MarksOnRequest"/>.</summary>
     internal void MarkIfIdle()
     {
-        if (_phase == Phase.Open && !_flushing && _refused.Count == 0 && _activation == Activation.None
-            && _writing.IsEmpty && _gathering.IsEmpty)
+        if (_phase == Phase.Open && !_flushing && _deferred.Count == 0 && _activation == Activation.None
+            && _writing.IsEmpty && _queued.IsEmpty)
         {
             WriteMark();
         }
@@ -170,7 +170,7 @@ public sealed partial class WriteAheadLog
     // waits for the mark, and it is not synced: if it is lost, only that proof is lost.
     private void WriteMark()
     {
-        if (_markInFlight || _lastBatch <= _claimed || _position + (2 * LogFormat.FrameHeaderBytes) > _filled)
+        if (_markInFlight || _lastBatch <= _recordedSynced || _position + (2 * LogFormat.FrameHeaderBytes) > _filled)
         {
             return;
         }
@@ -182,7 +182,7 @@ public sealed partial class WriteAheadLog
         _markUnsynced = true;
         _nextOrdinal++;
         _position += LogFormat.FrameHeaderBytes;
-        _claimed = _syncedThrough;
+        _recordedSynced = _syncedThrough;
     }
 
     private void Fill(long length)
@@ -195,9 +195,9 @@ public sealed partial class WriteAheadLog
         }
     }
 
-    private void Filled()
+    private void OnFilled()
     {
-        if (NoteSpace())
+        if (CheckOutOfSpace())
         {
             // The disk may still have room for a small step.
             _fillStep = FillStepBytes;
@@ -224,9 +224,9 @@ public sealed partial class WriteAheadLog
 
         _preparing = true;
         _prepareTarget = length;
-        if (!_isNextMade)
+        if (!_isNextCreated)
         {
-            _isNextMade = true;
+            _isNextCreated = true;
             Submit(Purpose.Space, DiskOpKind.Create, _nextFile);
         }
 
@@ -234,10 +234,10 @@ public sealed partial class WriteAheadLog
         Submit(Purpose.Prepare, DiskOpKind.Sync, _nextFile);
     }
 
-    private void Prepared()
+    private void OnPrepared()
     {
         _preparing = false;
-        if (NoteSpace())
+        if (CheckOutOfSpace())
         {
             return;
         }
@@ -317,16 +317,16 @@ public sealed partial class WriteAheadLog
 
         _activation = Activation.None;
         EnterSegment(_number + 1);
-        _segments.Add((_number, _written.HeldThrough));
+        _segments.Add((_number, _written.CoveredThrough));
         _position = LogFormat.SegmentHeaderBytes;
         _capacity = Math.Max(
             _options.SegmentBytes, LogFormat.SegmentHeaderBytes + WaitingFrameBytes + LogFormat.FrameHeaderBytes);
         _filled = _prepared;
         _prepared = 0;
-        _isNextMade = false;
+        _isNextCreated = false;
         if (_phase == Phase.Opening)
         {
-            Opened();
+            OnOpened();
         }
     }
 

@@ -28,10 +28,10 @@ public sealed record WriteAheadLogOptions
 
 /// <summary>How much of a log is kept in memory.</summary>
 /// <param name="Budget">The memory for entries.</param>
-/// <param name="IsLandmark">
+/// <param name="IsAlwaysLoaded">
 /// Whether an entry of this kind and payload is always loaded at startup, regardless of the budget.
 /// </param>
-internal sealed record LogPaging(LogBudget Budget, Func<EntryKind, ReadOnlySpan<byte>, bool> IsLandmark);
+internal sealed record LogPaging(LogBudget Budget, Func<EntryKind, ReadOnlySpan<byte>, bool> IsAlwaysLoaded);
 
 /// <summary>The kinds of event that a write-ahead log raises.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -86,7 +86,7 @@ public sealed partial class WriteAheadLog
     private readonly Queue<WriteAheadLogEvent> _events = new();
     private readonly Queue<Operation> _operations = new();
     private FrameBuffer _writing = new();
-    private FrameBuffer _gathering = new();
+    private FrameBuffer _queued = new();
     private ulong _lastTicket;
     private ulong _lastSequence;
     private LogCheckpoint _appended;
@@ -165,7 +165,7 @@ public sealed partial class WriteAheadLog
             "the recovered state is available only between opening and the first append");
 
     /// <summary>While this is set, batches are queued but not written.</summary>
-    internal bool IsHeld { get; set; }
+    internal bool IsPaused { get; set; }
 
     /// <summary>Starts reading. Throws <see cref="InvalidOperationException"/> on a second call.</summary>
     public void Open()
@@ -200,7 +200,7 @@ public sealed partial class WriteAheadLog
         // Apply the same rules as recovery, so that nothing is written that recovery would reject.
         Invariant.Require(batch.Sequence > _lastSequence, "a batch's sequence must be greater than the previous one");
         LogCheckpoint after = _appended.With(batch);
-        _gathering.Add(batch, after);
+        _queued.Add(batch, after);
         _appended = after;
         _lastSequence = batch.Sequence;
         _recovered = null;
@@ -229,7 +229,7 @@ public sealed partial class WriteAheadLog
     /// </summary>
     public void Release(LogIndex through)
     {
-        int keep = _phase == Phase.Open ? _segments.FindLastIndex(segment => segment.HeldThrough <= through) : 0;
+        int keep = _phase == Phase.Open ? _segments.FindLastIndex(segment => segment.CoveredThrough <= through) : 0;
         for (int i = 0; i < keep; i++)
         {
             _released.Enqueue(_segments[i].Number);
@@ -265,16 +265,16 @@ public sealed partial class WriteAheadLog
 
         Operation operation = _operations.Dequeue();
         Invariant.Require(operation.Ticket == completion.Ticket, "a disk must complete operations in the order of submission");
-        if (TryHold(operation, completion.Status))
+        if (TryDefer(operation, completion.Status))
         {
-            RepeatRefused();
+            RetryDeferred();
             return;
         }
 
-        if (_phase == Phase.Open && IsForWantOfSpace(operation, completion.Status))
+        if (_phase == Phase.Open && IsOutOfSpace(operation, completion.Status))
         {
             _lacksSpace |= operation.Purpose == Purpose.Space;
-            _isNextMade &= operation.Kind != DiskOpKind.Create;
+            _isNextCreated &= operation.Kind != DiskOpKind.Create;
         }
         else if (completion.Status != DiskStatus.Ok)
         {
@@ -286,13 +286,13 @@ public sealed partial class WriteAheadLog
             return;
         }
 
-        if (operation is { IsRepeated: true, Kind: DiskOpKind.Write or DiskOpKind.Rename })
+        if (operation is { IsRetry: true, Kind: DiskOpKind.Write or DiskOpKind.Rename })
         {
-            NoteSpaceBack();
+            ReportSpaceRecovered();
         }
 
         HandleCompletion(operation.Purpose, completion);
-        RepeatRefused();
+        RetryDeferred();
         Advance();
     }
 
@@ -307,13 +307,13 @@ public sealed partial class WriteAheadLog
                 Recover(completion);
                 break;
             case Purpose.Flush:
-                Flushed();
+                OnFlushed();
                 break;
             case Purpose.Fill:
-                Filled();
+                OnFilled();
                 break;
             case Purpose.Prepare:
-                Prepared();
+                OnPrepared();
                 break;
             case Purpose.Activate:
                 Activate();
@@ -325,8 +325,8 @@ public sealed partial class WriteAheadLog
                 _isDeleting = false;
                 DeleteReleased();
                 break;
-            case Purpose.Page when _pages.End(Disk, (int)completion.Length) is { } damage:
-                Fail($"{damage}");
+            case Purpose.Page when _pages.End(Disk, (int)completion.Length) is { } corruption:
+                Fail($"{corruption}");
                 break;
         }
     }
@@ -334,11 +334,11 @@ public sealed partial class WriteAheadLog
     private static bool IsStorable(ServerId id) =>
         !id.IsNone && System.Text.Encoding.UTF8.GetByteCount(id.Value) <= Limits.ServerIdBytesMax;
 
-    private void Fail(string text)
+    private void Fail(string reason)
     {
         _phase = Phase.Failed;
         _recovered = null;
-        _events.Enqueue(new(WriteAheadLogEventKind.Failed, Text: text));
+        _events.Enqueue(new(WriteAheadLogEventKind.Failed, Text: reason));
     }
 
     private void Submit(
@@ -350,9 +350,9 @@ public sealed partial class WriteAheadLog
         long length = 0,
         ReadOnlyMemory<byte> data = default,
         Memory<byte> buffer = default,
-        bool isRepeated = false)
+        bool isRetry = false)
     {
-        _operations.Enqueue(new(++_lastTicket, purpose, kind, file, target, offset, data, isRepeated));
+        _operations.Enqueue(new(++_lastTicket, purpose, kind, file, target, offset, data, isRetry));
         _disk.Submit(new(_lastTicket, kind, file, target, offset, length, data, buffer));
     }
 
@@ -364,5 +364,5 @@ public sealed partial class WriteAheadLog
         FileId Target,
         long Offset,
         ReadOnlyMemory<byte> Data,
-        bool IsRepeated);
+        bool IsRetry);
 }

@@ -28,7 +28,7 @@ internal static class AnnouncementMap
             Skips = Skip.Join(announcement.Skips),
             AwaitedSkip = announcement.AwaitedSkip?.ToString() ?? "",
             Applied = announcement.Applied.Value,
-            NotAt = announcement.NotAt.ToString(),
+            NotAt = announcement.MisroutedAddress.ToString(),
         };
         WireText.AddTags(result.Meta, announcement.Meta);
         foreach (PeerIdentity peer in announcement.Met)
@@ -68,10 +68,10 @@ internal static class AnnouncementMap
             Rejection = announcement.Rejection,
             CommandLevel = (int)Math.Min(announcement.CommandLevel, int.MaxValue),
             CodeVersion = (int)Math.Min(announcement.CodeVersion, int.MaxValue),
-            Skips = SkipMap.All(announcement.Skips),
-            AwaitedSkip = announcement.AwaitedSkip.Length == 0 ? null : SkipMap.One(announcement.AwaitedSkip),
+            Skips = SkipMap.ParseList(announcement.Skips),
+            AwaitedSkip = announcement.AwaitedSkip.Length == 0 ? null : SkipMap.Parse(announcement.AwaitedSkip),
             Applied = new(announcement.Applied),
-            NotAt = WireText.Address(announcement.NotAt),
+            MisroutedAddress = WireText.Address(announcement.NotAt),
         };
     }
 

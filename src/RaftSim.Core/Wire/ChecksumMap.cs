@@ -14,7 +14,7 @@ internal static class ChecksumMap
 
     public static Proto.ChecksumSample To(ChecksumSample sample)
     {
-        Proto.ChecksumSample result = new() { Answers = To(sample.Answers), Format = sample.Format };
+        Proto.ChecksumSample result = new() { Answers = To(sample.Results), Format = sample.Format };
         if (sample.State is { } state)
         {
             result.State = state;

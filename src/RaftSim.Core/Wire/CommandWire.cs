@@ -41,7 +41,7 @@ internal static class CommandWire
         (int field, IMessage? body, ReadOnlyMemory<byte>? payload) = Body(command);
         int bodyBytes = body?.CalculateSize() ?? payload!.Value.Length;
         encoded = default;
-        problem = Limits.SizeProblem("command", payload?.Length ?? bodyBytes) ?? "";
+        problem = Limits.SizeError("command", payload?.Length ?? bodyBytes) ?? "";
         if (problem.Length > 0)
         {
             return false;
@@ -71,7 +71,7 @@ internal static class CommandWire
         else
         {
             writer.Header(field, bodyBytes);
-            body.WriteTo(writer.Rest);
+            body.WriteTo(writer.Remaining);
         }
 
         encoded = bytes;
@@ -79,7 +79,7 @@ internal static class CommandWire
     }
 
     /// <summary>Reads a command. Its payload may be a slice of <paramref name="bytes"/>.</summary>
-    public static ClusterCommand Read(ReadOnlyMemory<byte> bytes, TextCache? cache)
+    public static ClusterCommand Read(ReadOnlyMemory<byte> bytes, StringCache? cache)
     {
         ServerId origin = default;
         ulong incarnation = 0, sequence = 0, time = 0, clock = 0, version = 0;
@@ -144,7 +144,7 @@ internal static class CommandWire
             case Tick:
                 return new TickCommand { Id = id, Time = stamp, Clock = at };
             case Skipped:
-                return new SkipCommand(SkipMap.One(Encoding.UTF8.GetString(body.Span))) { Id = id, Time = stamp };
+                return new SkipCommand(SkipMap.Parse(Encoding.UTF8.GetString(body.Span))) { Id = id, Time = stamp };
             case InitializeAutopilot:
                 Proto.AutopilotConfig config = EnvelopeWire.Parse(Proto.AutopilotConfig.Parser, body);
                 return new InitializeAutopilotCommand(AutopilotMap.From(config)) { Id = id, Time = stamp };
@@ -163,7 +163,7 @@ internal static class CommandWire
                 Proto.WriteRecordsRequest write = EnvelopeWire.Parse(Proto.WriteRecordsRequest.Parser, body);
                 return new WriteRecordsCommand(RecordMap.From(write)) { Id = id, Time = stamp };
             case Restore:
-                ReadOnlyMemory<byte> part = TakeOut(Proto.RestoreCommand.PayloadFieldNumber, ref body);
+                ReadOnlyMemory<byte> part = ExtractField(Proto.RestoreCommand.PayloadFieldNumber, ref body);
                 Proto.RestoreCommand restore = EnvelopeWire.Parse(Proto.RestoreCommand.Parser, body);
                 return new RestoreCommand(SnapshotMap.From(restore), part) { Id = id, Time = stamp, Clock = at };
             default:
@@ -173,15 +173,15 @@ internal static class CommandWire
 
     // Returns a bytes field without copying it, as generated code would, and removes it from the message. Used for payloads: the
     // part of a command that comes from the user's program.
-    private static ReadOnlyMemory<byte> TakeOut(int wanted, ref ReadOnlyMemory<byte> message)
+    private static ReadOnlyMemory<byte> ExtractField(int wanted, ref ReadOnlyMemory<byte> message)
     {
         (Range value, int from, int to) = (default, 0, 0);
         ProtoReader reader = new(message.Span);
-        for (int start = 0; reader.Next(out int field); start = reader.At)
+        for (int start = 0; reader.Next(out int field); start = reader.Position)
         {
             if (field == wanted)
             {
-                (value, from, to) = (reader.Bytes(), start, reader.At);
+                (value, from, to) = (reader.Bytes(), start, reader.Position);
             }
             else
             {
@@ -189,9 +189,9 @@ internal static class CommandWire
             }
         }
 
-        ReadOnlyMemory<byte> taken = message[value];
+        ReadOnlyMemory<byte> extracted = message[value];
         message = (byte[])[.. message.Span[..from], .. message.Span[to..]];
-        return taken;
+        return extracted;
     }
 
     private static (int Field, IMessage? Body, ReadOnlyMemory<byte>? Payload) Body(ClusterCommand command) => command switch

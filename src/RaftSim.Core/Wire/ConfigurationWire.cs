@@ -54,17 +54,17 @@ internal static class ConfigurationWire
 
     public static Configuration Decode(ReadOnlyMemory<byte> bytes) => Decode(bytes, static text => text);
 
-    /// <summary>Decodes a configuration. <paramref name="share"/> may intern the strings of ids and addresses.</summary>
-    public static Configuration Decode(ReadOnlyMemory<byte> bytes, Func<string, string> share)
+    /// <summary>Decodes a configuration. <paramref name="intern"/> may intern the strings of ids and addresses.</summary>
+    public static Configuration Decode(ReadOnlyMemory<byte> bytes, Func<string, string> intern)
     {
         try
         {
             Proto.Configuration configuration =
-                EnvelopeWire.Parse(Proto.Configuration.Parser, WireDecoder.Versioned(bytes));
+                EnvelopeWire.Parse(Proto.Configuration.Parser, WireDecoder.StripVersion(bytes));
             WireText.CheckCount(configuration.Servers.Count, "servers");
             WireText.CheckCount(configuration.Absent.Count, "absent servers");
             WireText.CheckCount(configuration.GivenUp.Count, "abandoned servers");
-            return new([.. configuration.Servers.Select(server => From(server, share))])
+            return new([.. configuration.Servers.Select(server => From(server, intern))])
             {
                 Upgrade = configuration.VotersBeforeUpgrade == 0 ? default : new(
                     (int)Math.Min(configuration.VotersBeforeUpgrade, Limits.ConfigurationServersMax),
@@ -79,15 +79,15 @@ internal static class ConfigurationWire
                 GivenUp = [.. configuration.GivenUp.Select(WireText.Id)],
             };
         }
-        catch (Exception fault) when (fault is WireFormatException or ArgumentException)
+        catch (Exception exception) when (exception is WireFormatException or ArgumentException)
         {
-            throw new InvariantException($"a configuration in the log cannot be read: {fault.Message}", fault);
+            throw new InvariantException($"a configuration in the log cannot be read: {exception.Message}", exception);
         }
     }
 
-    private static ConfiguredServer From(Proto.ConfiguredServer server, Func<string, string> share) => new(
-        WireText.Id(share(server.Id)),
-        WireText.Address(share(server.Address)),
+    private static ConfiguredServer From(Proto.ConfiguredServer server, Func<string, string> intern) => new(
+        WireText.Id(intern(server.Id)),
+        WireText.Address(intern(server.Address)),
         new(server.DiskHigh, server.DiskLow),
         EnumMap.From(server.Suffrage),
         new(server.AddedAt))

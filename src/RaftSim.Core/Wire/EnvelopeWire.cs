@@ -56,7 +56,7 @@ internal static class EnvelopeWire
     public static int FieldOf(ServerMessageKind kind) => FirstMessage + (int)kind - 1;
 
     /// <summary>Reads an envelope. Its payloads may be slices of <paramref name="bytes"/>.</summary>
-    public static Envelope Read(ReadOnlyMemory<byte> bytes, TextCache? cache)
+    public static Envelope Read(ReadOnlyMemory<byte> bytes, StringCache? cache)
     {
         ulong clusterHigh = 0, clusterLow = 0, fromHigh = 0, fromLow = 0, toHigh = 0, toLow = 0;
         ServerId from = default, to = default;
@@ -103,7 +103,7 @@ internal static class EnvelopeWire
     }
 
     private static ServerMessage ReadMessage(
-        int field, ReadOnlyMemory<byte> bytes, ServerId from, ServerId to, TextCache? cache)
+        int field, ReadOnlyMemory<byte> bytes, ServerId from, ServerId to, StringCache? cache)
     {
         switch (field == 0 ? ServerMessageKind.None : (ServerMessageKind)(field - FirstMessage + 1))
         {
@@ -137,9 +137,9 @@ internal static class EnvelopeWire
         {
             return parser.ParseFrom(bytes.Span);
         }
-        catch (InvalidProtocolBufferException fault)
+        catch (InvalidProtocolBufferException exception)
         {
-            throw new WireFormatException(fault.Message, fault);
+            throw new WireFormatException(exception.Message, exception);
         }
     }
 }

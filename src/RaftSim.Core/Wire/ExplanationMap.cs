@@ -45,12 +45,12 @@ internal static class ExplanationMap
         return new(result) { Commits = explanation.Commits is { } commits ? From(commits) : null };
     }
 
-    private static Proto.CommitFigures To(CommitFigures commits) => new()
+    private static Proto.CommitFigures To(CommitStats commits) => new()
     {
         Span = commits.Span.Nanos, Count = commits.Count, Total = commits.Total.Nanos, Longest = commits.Longest.Nanos,
     };
 
-    private static CommitFigures From(Proto.CommitFigures commits) =>
+    private static CommitStats From(Proto.CommitFigures commits) =>
         new(new(commits.Span), commits.Count, new(commits.Total), new(commits.Longest));
 
     private static Proto.ServerExplanation To(ServerExplanation server) => new()
@@ -63,7 +63,7 @@ internal static class ExplanationMap
         StableSince = server.Health.StableSince.UnixNanos,
         HealthReason = server.HealthReason,
         Outlook = server.Outlook,
-        IsOwedVote = server.IsOwedVote,
+        IsOwedVote = server.AwaitsPromotion,
     };
 
     private static ServerExplanation From(Proto.ServerExplanation server) => new()
@@ -75,18 +75,18 @@ internal static class ExplanationMap
         Health = new(server.Healthy, new(server.StableSince)),
         HealthReason = server.HealthReason,
         Outlook = server.Outlook,
-        IsOwedVote = server.IsOwedVote,
+        AwaitsPromotion = server.IsOwedVote,
     };
 
-    private static Proto.AutopilotEvent To(PastAutopilotEvent told) => new()
+    private static Proto.AutopilotEvent To(PastAutopilotEvent pastEvent) => new()
     {
-        Time = told.Time.UnixNanos,
-        Kind = EnumMap.To(told.Kind),
-        Server = told.Server.ToString(),
-        Name = told.Name,
-        Text = told.Text,
+        Time = pastEvent.Time.UnixNanos,
+        Kind = EnumMap.To(pastEvent.Kind),
+        Server = pastEvent.Server.ToString(),
+        Name = pastEvent.Name,
+        Text = pastEvent.Text,
     };
 
-    private static PastAutopilotEvent From(Proto.AutopilotEvent told) => new(
-        new(told.Time), EnumMap.From(told.Kind), WireText.Id(told.Server), told.Name, told.Text);
+    private static PastAutopilotEvent From(Proto.AutopilotEvent pastEvent) => new(
+        new(pastEvent.Time), EnumMap.From(pastEvent.Kind), WireText.Id(pastEvent.Server), pastEvent.Name, pastEvent.Text);
 }

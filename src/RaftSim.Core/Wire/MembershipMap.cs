@@ -44,16 +44,16 @@ internal static class MembershipMap
     public static RemoveServerRequest From(Proto.RemoveServerRequest remove) =>
         new(remove.HasId ? remove.Id : null, remove.HasAddress ? remove.Address : null) { OnlyFailed = remove.OnlyFailed };
 
-    public static Proto.TransferLeadershipReply To(TransferLeadershipReply moved) => new()
+    public static Proto.TransferLeadershipReply To(TransferLeadershipReply reply) => new()
     {
-        From = moved.From.ToString(),
-        FromAddress = moved.FromAddress.ToString(),
-        To = moved.To.ToString(),
-        ToAddress = moved.ToAddress.ToString(),
+        From = reply.From.ToString(),
+        FromAddress = reply.FromAddress.ToString(),
+        To = reply.To.ToString(),
+        ToAddress = reply.ToAddress.ToString(),
     };
 
-    public static TransferLeadershipReply From(Proto.TransferLeadershipReply moved) => new(
-        WireText.Id(moved.From), WireText.Address(moved.FromAddress), WireText.Id(moved.To), WireText.Address(moved.ToAddress));
+    public static TransferLeadershipReply From(Proto.TransferLeadershipReply reply) => new(
+        WireText.Id(reply.From), WireText.Address(reply.FromAddress), WireText.Id(reply.To), WireText.Address(reply.ToAddress));
 
     public static Proto.RaftConfigurationReply To(RaftConfigurationReply configuration)
     {

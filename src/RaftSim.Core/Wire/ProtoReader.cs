@@ -12,23 +12,23 @@ namespace RaftSim.Wire;
 internal ref struct ProtoReader
 {
     private readonly ReadOnlySpan<byte> _bytes;
-    private int _at;
+    private int _position;
     private WireType _type;
 
     public ProtoReader(ReadOnlySpan<byte> bytes)
     {
         _bytes = bytes;
-        _at = 0;
+        _position = 0;
         _type = WireType.Varint;
     }
 
     /// <summary>The position of the next byte.</summary>
-    public readonly int At => _at;
+    public readonly int Position => _position;
 
     /// <summary>Moves to the next field; returns false at the end.</summary>
     public bool Next(out int field)
     {
-        if (_at == _bytes.Length)
+        if (_position == _bytes.Length)
         {
             field = 0;
             return false;
@@ -75,7 +75,7 @@ internal ref struct ProtoReader
     /// <summary>
     /// Reads a string. Returns <see langword="null"/> for an empty one, because ids and addresses represent "none" that way.
     /// </summary>
-    public string? Text(TextCache? cache)
+    public string? Text(StringCache? cache)
     {
         ReadOnlySpan<byte> utf8 = _bytes[Bytes()];
         if (utf8.IsEmpty)
@@ -99,11 +99,11 @@ internal ref struct ProtoReader
     }
 
     /// <summary>Reads a server's id; none if the string is empty.</summary>
-    public ServerId Id(TextCache? cache)
+    public ServerId Id(StringCache? cache)
     {
-        int start = _at;
+        int start = _position;
         string? text = Text(cache);
-        if (_at - start > Limits.ServerIdBytesMax + 2)
+        if (_position - start > Limits.ServerIdBytesMax + 2)
         {
             Fail($"a server's id has more than {Limits.ServerIdBytesMax} bytes");
         }
@@ -116,13 +116,13 @@ internal ref struct ProtoReader
     {
         Expect(WireType.Bytes);
         ulong length = Varint();
-        if (length > (ulong)(_bytes.Length - _at))
+        if (length > (ulong)(_bytes.Length - _position))
         {
             Fail("a length exceeds the end of the message");
         }
 
         int start = Advance((int)length);
-        return start.._at;
+        return start.._position;
     }
 
     /// <summary>Skips a field that this version does not know.</summary>
@@ -161,21 +161,21 @@ internal ref struct ProtoReader
 
     private int Advance(int count)
     {
-        int start = _at;
+        int start = _position;
         if (count > _bytes.Length - start)
         {
             Fail("the message ends in the middle of a field");
         }
 
-        _at = start + count;
+        _position = start + count;
         return start;
     }
 
     private ulong Varint()
     {
-        if (_at < _bytes.Length && _bytes[_at] < 0x80)
+        if (_position < _bytes.Length && _bytes[_position] < 0x80)
         {
-            return _bytes[_at++];
+            return _bytes[_position++];
         }
 
         ulong value = 0;

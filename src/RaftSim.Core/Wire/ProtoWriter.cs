@@ -11,17 +11,17 @@ namespace RaftSim.Wire;
 internal ref struct ProtoWriter
 {
     private readonly Span<byte> _buffer;
-    private int _at;
+    private int _position;
 
     public ProtoWriter(Span<byte> buffer)
     {
         _buffer = buffer;
-        _at = 0;
+        _position = 0;
     }
 
-    public readonly int Written => _at;
+    public readonly int Written => _position;
 
-    public readonly Span<byte> Rest => _buffer[_at..];
+    public readonly Span<byte> Remaining => _buffer[_position..];
 
     public void Number(int field, ulong value)
     {
@@ -42,8 +42,8 @@ internal ref struct ProtoWriter
         }
 
         Tag(field, WireType.Fixed64);
-        BinaryPrimitives.WriteUInt64LittleEndian(_buffer[_at..], value);
-        _at += sizeof(ulong);
+        BinaryPrimitives.WriteUInt64LittleEndian(_buffer[_position..], value);
+        _position += sizeof(ulong);
     }
 
     public void Text(int field, string? value)
@@ -60,23 +60,23 @@ internal ref struct ProtoWriter
         Tag(field, WireType.Bytes);
         // Fast path: most strings are short ASCII. Their length takes one byte, and encoding them already yields it.
         if (value.Length < 0x80
-            && Ascii.FromUtf16(value, _buffer[(_at + 1)..], out int written) == System.Buffers.OperationStatus.Done)
+            && Ascii.FromUtf16(value, _buffer[(_position + 1)..], out int written) == System.Buffers.OperationStatus.Done)
         {
-            _buffer[_at] = (byte)written;
-            _at += 1 + written;
+            _buffer[_position] = (byte)written;
+            _position += 1 + written;
             return;
         }
 
         Varint((ulong)Encoding.UTF8.GetByteCount(value));
-        _at += Encoding.UTF8.GetBytes(value, _buffer[_at..]);
+        _position += Encoding.UTF8.GetBytes(value, _buffer[_position..]);
     }
 
     /// <summary>Writes a bytes field with presence, even if it is empty.</summary>
     public void PresentBytes(int field, ReadOnlySpan<byte> value)
     {
         Header(field, value.Length);
-        value.CopyTo(_buffer[_at..]);
-        _at += value.Length;
+        value.CopyTo(_buffer[_position..]);
+        _position += value.Length;
     }
 
     /// <summary>Writes the start of a field; <paramref name="length"/> bytes must follow.</summary>
@@ -86,10 +86,10 @@ internal ref struct ProtoWriter
         Varint((ulong)length);
     }
 
-    /// <summary>Skips bytes that other code has written into <see cref="Rest"/>.</summary>
-    public void Advance(int bytes) => _at += bytes;
+    /// <summary>Skips bytes that other code has written into <see cref="Remaining"/>.</summary>
+    public void Advance(int bytes) => _position += bytes;
 
-    public void Byte(byte value) => _buffer[_at++] = value;
+    public void Byte(byte value) => _buffer[_position++] = value;
 
     private void Tag(int field, WireType type) => Varint((ulong)((field << 3) | (int)type));
 
@@ -97,11 +97,11 @@ internal ref struct ProtoWriter
     {
         while (value >= 0x80)
         {
-            _buffer[_at++] = unchecked((byte)(value | 0x80));
+            _buffer[_position++] = unchecked((byte)(value | 0x80));
             value >>= 7;
         }
 
-        _buffer[_at++] = (byte)value;
+        _buffer[_position++] = (byte)value;
     }
 }
 

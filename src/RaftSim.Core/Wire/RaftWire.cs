@@ -110,7 +110,7 @@ internal static class RaftWire
     }
 
     /// <summary>Reads a message. The payloads of its entries are slices of <paramref name="bytes"/>.</summary>
-    public static RaftMessage Read(ReadOnlyMemory<byte> bytes, ServerId from, ServerId to, TextCache? cache)
+    public static RaftMessage Read(ReadOnlyMemory<byte> bytes, ServerId from, ServerId to, StringCache? cache)
     {
         RaftMessageKind kind = RaftMessageKind.None;
         ulong term = 0, index = 0, logTerm = 0, commit = 0, hint = 0, addedAt = 0, round = 0;

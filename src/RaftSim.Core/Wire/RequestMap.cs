@@ -18,7 +18,7 @@ internal static class RequestMap
             RequestCase.Propose,
             (propose, wire) => wire.Propose =
                 new() { Payload = Wrap(propose.Payload), RequiredVersion = propose.RequiredVersion },
-            wire => new(Short(wire.Propose.Payload)) { RequiredVersion = wire.Propose.RequiredVersion },
+            wire => new(CheckSize(wire.Propose.Payload)) { RequiredVersion = wire.Propose.RequiredVersion },
             propose => propose.Session is null),
         Request<ProposeRequest>(
             RequestCase.ProposeInSession,
@@ -28,7 +28,7 @@ internal static class RequestMap
                 Target = SessionMap.To(propose.Session!.Value),
                 RequiredVersion = propose.RequiredVersion,
             },
-            wire => new(Short(wire.ProposeInSession.Payload))
+            wire => new(CheckSize(wire.ProposeInSession.Payload))
             {
                 Session = SessionMap.From(wire.ProposeInSession.Target ?? new()),
                 RequiredVersion = wire.ProposeInSession.RequiredVersion,
@@ -37,7 +37,7 @@ internal static class RequestMap
             RequestCase.Query,
             (query, wire) => wire.Query =
                 new() { Query = Wrap(query.Query), Stale = query.Stale, TakesReadIndex = query.TakesReadIndex },
-            wire => new(Short(wire.Query.Query), wire.Query.Stale) { TakesReadIndex = wire.Query.TakesReadIndex }),
+            wire => new(CheckSize(wire.Query.Query), wire.Query.Stale) { TakesReadIndex = wire.Query.TakesReadIndex }),
         Request<ReadIndexRequest>(RequestCase.ReadIndex, (_, wire) => wire.ReadIndex = new(), _ => new()),
         Request<OpenSessionRequest>(
             RequestCase.OpenSession,
@@ -93,7 +93,7 @@ internal static class RequestMap
         Request<RestoreSnapshotRequest>(
             RequestCase.Restore,
             (restore, wire) => wire.Restore = SnapshotMap.To(restore.Step, restore.Payload),
-            wire => new(SnapshotMap.From(wire.Restore), Short(wire.Restore.Payload))),
+            wire => new(SnapshotMap.From(wire.Restore), CheckSize(wire.Restore.Payload))),
     ];
 
     private static readonly ImmutableArray<Row<ServerReply, Proto.ForwardedReply>> _replies =
@@ -104,7 +104,7 @@ internal static class RequestMap
             wire => new(new(wire.Applied.Index), wire.Applied.Result.Memory)),
         Reply<QueryReply>(
             ReplyCase.Queried,
-            (answer, wire) => wire.Queried = new() { Index = answer.Index.Value, Result = Wrap(answer.Result) },
+            (reply, wire) => wire.Queried = new() { Index = reply.Index.Value, Result = Wrap(reply.Result) },
             wire => new(new(wire.Queried.Index), wire.Queried.Result.Memory)),
         Reply<ReadIndexReply>(
             ReplyCase.ReadIndex,
@@ -126,7 +126,7 @@ internal static class RequestMap
             wire => MembershipMap.From(wire.RaftConfiguration)),
         Reply<TransferLeadershipReply>(
             ReplyCase.TransferLeadership,
-            (moved, wire) => wire.TransferLeadership = MembershipMap.To(moved),
+            (transfer, wire) => wire.TransferLeadership = MembershipMap.To(transfer),
             wire => MembershipMap.From(wire.TransferLeadership)),
         Reply<AutopilotConfigReply>(
             ReplyCase.AutopilotConfig,
@@ -227,7 +227,7 @@ internal static class RequestMap
 
     private static ByteString Wrap(ReadOnlyMemory<byte> bytes) => UnsafeByteOperations.UnsafeWrap(bytes);
 
-    private static ReadOnlyMemory<byte> Short(ByteString bytes) => bytes.Length <= Limits.CommandBytesMax
+    private static ReadOnlyMemory<byte> CheckSize(ByteString bytes) => bytes.Length <= Limits.CommandBytesMax
         ? bytes.Memory
         : throw new WireFormatException($"a command or query of {bytes.Length} bytes");
 
@@ -237,7 +237,7 @@ internal static class RequestMap
     {
         foreach (Row<TValue, TMessage> row in rows)
         {
-            if (row.Fits(value))
+            if (row.Matches(value))
             {
                 row.Write(value, message);
                 return message;
@@ -266,9 +266,9 @@ internal static class RequestMap
         RequestCase field,
         Action<T, Proto.ForwardedRequest> write,
         Func<Proto.ForwardedRequest, T> read,
-        Func<T, bool>? fits = null)
+        Func<T, bool>? matches = null)
         where T : ServerRequest =>
-        new((int)field, value => value is T one && fits?.Invoke(one) != false, (value, wire) => write((T)value, wire), read);
+        new((int)field, value => value is T one && matches?.Invoke(one) != false, (value, wire) => write((T)value, wire), read);
 
     private static Row<ServerReply, Proto.ForwardedReply> Reply<T>(
         ReplyCase field, Action<T, Proto.ForwardedReply> write, Func<Proto.ForwardedReply, T> read)
@@ -276,5 +276,5 @@ internal static class RequestMap
         new((int)field, static value => value is T, (value, wire) => write((T)value, wire), read);
 
     private sealed record Row<TValue, TMessage>(
-        int Field, Func<TValue, bool> Fits, Action<TValue, TMessage> Write, Func<TMessage, TValue> Read);
+        int Field, Func<TValue, bool> Matches, Action<TValue, TMessage> Write, Func<TMessage, TValue> Read);
 }

@@ -5,10 +5,10 @@ namespace RaftSim.Wire;
 /// <summary>Converts parts of a leader's roster to and from their generated classes.</summary>
 internal static class RosterMap
 {
-    public static Proto.RosterPart To(RosterPart part) =>
+    public static Proto.RosterPart To(RosterDelta part) =>
         new() { Since = part.Since, Through = part.Through, Members = { part.Members.Select(To) } };
 
-    public static RosterPart From(Proto.RosterPart part)
+    public static RosterDelta From(Proto.RosterPart part)
     {
         WireText.CheckCount(part.Members.Count, "members");
         return new(part.Since, part.Through, [.. part.Members.Select(From)]);

@@ -24,7 +24,7 @@ internal static class SessionMap
         Lifetime = command.Use.Lifetime.Nanos,
         ClusterTime = command.Use.ClusterTime.Nanos,
         Payload = UnsafeByteOperations.UnsafeWrap(command.Payload),
-        KeepsGaps = command.Use is { Verb: SessionVerb.Propose, ForgetsGaps: false },
+        KeepsGaps = command.Use is { Verb: SessionVerb.Propose, EvictsGaps: false },
     };
 
     public static SessionUse From(Proto.SessionCommand command) => command.Verb is >= 1 and <= (uint)SessionVerb.Close
@@ -34,7 +34,7 @@ internal static class SessionMap
             new(command.Lifetime),
             new(command.ClusterTime))
         {
-            ForgetsGaps = command is { Verb: (uint)SessionVerb.Propose, KeepsGaps: false },
+            EvictsGaps = command is { Verb: (uint)SessionVerb.Propose, KeepsGaps: false },
         }
         : throw new WireFormatException($"verb {command.Verb} for a session");
 
@@ -47,16 +47,16 @@ internal static class SessionMap
             Lifetime = session.Lifetime.Nanos,
             UsedAt = session.UsedAt.Nanos,
             OldestOpen = session.OldestOpen,
-            Forgotten = { session.Forgotten },
+            Forgotten = { session.Evicted },
         };
-        foreach ((ulong number, SessionAnswer answer) in session.Answers)
+        foreach ((ulong number, CachedResult cached) in session.Results)
         {
             result.Answers.Add(new Proto.SessionAnswer
             {
                 Number = number,
-                Index = answer.Index.Value,
-                Result = UnsafeByteOperations.UnsafeWrap(answer.Result),
-                IsSkipped = answer.IsSkipped,
+                Index = cached.Index.Value,
+                Result = UnsafeByteOperations.UnsafeWrap(cached.Result),
+                IsSkipped = cached.IsSkipped,
             });
         }
 
@@ -75,16 +75,16 @@ internal static class SessionMap
                 new(session.UsedAt),
                 session.OldestOpen,
                 session.Answers.ToImmutableSortedDictionary(
-                    answer => answer.Number,
-                    answer => new SessionAnswer(new(answer.Index), answer.Result.Memory, answer.IsSkipped)),
-                session.Answers.Sum(answer => (long)answer.Result.Length))
+                    cached => cached.Number,
+                    cached => new CachedResult(new(cached.Index), cached.Result.Memory, cached.IsSkipped)),
+                session.Answers.Sum(cached => (long)cached.Result.Length))
             {
-                Forgotten = [.. session.Forgotten],
+                Evicted = [.. session.Forgotten],
             };
         }
-        catch (Exception fault) when (fault is WireFormatException or ArgumentException)
+        catch (Exception e) when (e is WireFormatException or ArgumentException)
         {
-            throw new InvariantException($"a session in a snapshot cannot be read: {fault.Message}", fault);
+            throw new InvariantException($"a session in a snapshot cannot be read: {e.Message}", e);
         }
     }
 }

@@ -144,14 +144,14 @@ internal static class SnapshotMap
                 Clock = ClusterState.ClockOf(manifest.Clock),
                 Checksum = manifest.Checksum is null ? null : ChecksumMap.From(manifest.Checksum),
                 UsedVersion = (int)Math.Min(manifest.UsedVersion, int.MaxValue),
-                Skips = SkipMap.All(manifest.Skips),
+                Skips = SkipMap.ParseList(manifest.Skips),
                 IsStub = manifest.Content == NoContent,
                 IndexShift = manifest.IndexShift,
             };
         }
-        catch (WireFormatException fault)
+        catch (WireFormatException e)
         {
-            throw new InvariantException($"the beginning of a snapshot cannot be read: {fault.Message}", fault);
+            throw new InvariantException($"the beginning of a snapshot cannot be read: {e.Message}", e);
         }
     }
 }

@@ -51,7 +51,7 @@ public static class WireCodec
         }
         else
         {
-            body.WriteTo(writer.Rest);
+            body.WriteTo(writer.Remaining);
         }
 
         output.Advance(bytes);
@@ -63,7 +63,7 @@ public static class WireCodec
     /// <see cref="WireDecoder"/>.
     /// </summary>
     public static bool TryDecode(ReadOnlyMemory<byte> bytes, out Envelope envelope, out string error) =>
-        new WireDecoder(remember: false).TryDecode(bytes, out envelope, out error);
+        new WireDecoder(useCache: false).TryDecode(bytes, out envelope, out error);
 
     /// <summary>Encodes a command for the log; throws <see cref="ArgumentException"/> if it is too large.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
@@ -75,7 +75,7 @@ public static class WireCodec
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static ClusterCommand DecodeCommand(ReadOnlyMemory<byte> payload) =>
-        new WireDecoder(remember: false).DecodeCommand(payload);
+        new WireDecoder(useCache: false).DecodeCommand(payload);
 
     /// <summary>
     /// Returns the protobuf body of a message; <see langword="null"/> for a Raft message, which has a hand-written encoder.

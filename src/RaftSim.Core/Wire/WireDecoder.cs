@@ -8,15 +8,15 @@ namespace RaftSim.Wire;
 /// </summary>
 public sealed class WireDecoder
 {
-    private readonly TextCache? _cache;
+    private readonly StringCache? _cache;
 
     /// <summary>Creates a decoder that caches a bounded number of strings.</summary>
     public WireDecoder()
-        : this(remember: true)
+        : this(useCache: true)
     {
     }
 
-    internal WireDecoder(bool remember) => _cache = remember ? new() : null;
+    internal WireDecoder(bool useCache) => _cache = useCache ? new() : null;
 
     /// <summary>
     /// Decodes a message. Returns false, with the reason, if the bytes are invalid; never throws. Payloads in the
@@ -33,14 +33,14 @@ public sealed class WireDecoder
 
         try
         {
-            envelope = EnvelopeWire.Read(Versioned(bytes), _cache);
+            envelope = EnvelopeWire.Read(StripVersion(bytes), _cache);
             error = "";
             return true;
         }
-        catch (WireFormatException fault)
+        catch (WireFormatException e)
         {
             envelope = default;
-            error = fault.Message;
+            error = e.Message;
             return false;
         }
     }
@@ -53,16 +53,16 @@ public sealed class WireDecoder
     {
         try
         {
-            return CommandWire.Read(Versioned(payload), _cache);
+            return CommandWire.Read(StripVersion(payload), _cache);
         }
-        catch (WireFormatException fault)
+        catch (WireFormatException e)
         {
-            throw new InvariantException($"a command in the log cannot be read: {fault.Message}", fault);
+            throw new InvariantException($"a command in the log cannot be read: {e.Message}", e);
         }
     }
 
     /// <summary>Checks the version byte and returns the bytes after it.</summary>
-    internal static ReadOnlyMemory<byte> Versioned(ReadOnlyMemory<byte> bytes)
+    internal static ReadOnlyMemory<byte> StripVersion(ReadOnlyMemory<byte> bytes)
     {
         if (bytes.IsEmpty)
         {

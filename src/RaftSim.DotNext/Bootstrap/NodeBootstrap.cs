@@ -16,25 +16,25 @@ namespace RaftSim.DotNext;
 internal sealed class NodeBootstrap
 {
     /// <summary>Bootstrap state, stored as the term of the server's local hard state: DotNext's files exist.</summary>
-    public const ulong HasFiles = 2;
+    public const ulong StateHasFiles = 2;
 
     // The preceding bootstrap state: the server belongs to a cluster.
-    private const ulong IsMember = 1;
+    private const ulong StateJoined = 1;
 
     private readonly Queue<LogBatch> _toWrite = new();
     private readonly ConsensusStart _start;
     private readonly EngineServices _services;
     private readonly DotNextEngine _engine;
     private readonly CommittedConfiguration _committed;
-    private ulong _writing;
-    private ulong _written;
-    private LogEntry? _first;
+    private ulong _pendingState;
+    private ulong _durableState;
+    private LogEntry? _initialEntry;
 
     // The names of the candidates that a joining server may initially vote for.
     private string[]? _candidates;
 
     // The servers that have responded. Set only on the server that just formed the cluster, until its node starts.
-    private HashSet<DiskId>? _firstResponses;
+    private HashSet<DiskId>? _responded;
 
     // The last entry known to be committed at startup, and the last skip entry up to it.
     private (LogIndex Last, LogIndex Skip)? _replayEnd;
@@ -43,13 +43,13 @@ internal sealed class NodeBootstrap
     public NodeBootstrap(ConsensusStart start, EngineServices services, DotNextEngine engine, CommittedConfiguration committed)
     {
         (_start, _services, _engine, _committed) = (start, services, engine, committed);
-        _written = _writing = start.Recovered.HardState.Term.Value;
-        if (start.Recovered.Entries is [{ } first, ..])
+        _durableState = _pendingState = start.Recovered.HardState.Term.Value;
+        if (start.Recovered.Entries is [{ } initial, ..])
         {
-            AdoptFirst(first);
+            AdoptInitial(initial);
         }
 
-        if (_written >= HasFiles)
+        if (_durableState >= StateHasFiles)
         {
             Open(null);
         }
@@ -59,10 +59,10 @@ internal sealed class NodeBootstrap
     public DotNextNode? Node { get; private set; }
 
     /// <summary>Whether the server has never belonged to a cluster.</summary>
-    public bool IsEmpty => _first is null && _writing < HasFiles;
+    public bool IsEmpty => _initialEntry is null && _pendingState < StateHasFiles;
 
     /// <summary>Whether this server has just formed the cluster, and its node has not started.</summary>
-    public bool IsFirstLeader => _firstResponses is not null;
+    public bool IsFirstLeader => _responded is not null;
 
     /// <summary>The configuration to include in a heartbeat.</summary>
     /// <remarks>
@@ -70,26 +70,26 @@ internal sealed class NodeBootstrap
     /// the initial configuration and empty logs would form a second majority. The member list version distinguishes the two
     /// cases.
     /// </remarks>
-    public LogEntry? ConfigurationToSend => _first switch
+    public LogEntry? ConfigurationToSend => _initialEntry switch
     {
-        not null when Node is null || Node.Members.Version == MemberFile.First => _first,
+        not null when Node is null || Node.Members.Version == MemberFile.Initial => _initialEntry,
         _ when _committed.IsReplicated => new(_committed.Index, default, EntryKind.Configuration, _committed.Current.Payload),
         _ => null,
     };
 
     /// <summary>Whether the log still holds entries that must be delivered before the server continues.</summary>
-    public bool IsReplaying(LogIndex handedOut) => Node is not null && (_replayEnd is not { } end || handedOut < end.Skip);
+    public bool IsReplaying(LogIndex delivered) => Node is not null && (_replayEnd is not { } end || delivered < end.Skip);
 
     /// <summary>Makes this server the first leader. Called only after this server has formed the cluster.</summary>
-    public void BecomeFirstLeader() => _firstResponses = Node is null && _first is not null ? [_start.Disk] : _firstResponses;
+    public void BecomeFirstLeader() => _responded = Node is null && _initialEntry is not null ? [_start.Disk] : _responded;
 
     /// <summary>Records that a server has responded to a heartbeat, which proves that its node is running.</summary>
-    public void NoteResponse(DiskId from) => _firstResponses?.Add(from);
+    public void RecordResponse(DiskId from) => _responded?.Add(from);
 
     /// <summary>Joins the cluster of a heartbeat's sender, unless this server already belongs to a cluster.</summary>
     public void Join(ServerId from, PeerHeartbeat heartbeat)
     {
-        if (Node is not null || _first is not null)
+        if (Node is not null || _initialEntry is not null)
         {
             return;
         }
@@ -104,30 +104,30 @@ internal sealed class NodeBootstrap
         {
             return;
         }
-        else if (entry.Index == CommittedConfiguration.FirstIndex && _writing < IsMember)
+        else if (entry.Index == CommittedConfiguration.FirstIndex && _pendingState < StateJoined)
         {
-            toStore = [new(entry.Index, new(IsMember), EntryKind.Configuration, configuration.Payload)];
-            AdoptFirst(toStore[0]);
+            toStore = [new(entry.Index, new(StateJoined), EntryKind.Configuration, configuration.Payload)];
+            AdoptInitial(toStore[0]);
         }
         else
         {
             _candidates = [.. configuration.Names];
         }
 
-        if (_writing < IsMember)
+        if (_pendingState < StateJoined)
         {
-            Write(IsMember, toStore);
+            Write(StateJoined, toStore);
         }
 
-        OpenIfDue();
+        OpenIfReady();
     }
 
     /// <summary>Returns the next batch for the server's local log, if there is one.</summary>
     public LogBatch? TakeWrite()
     {
-        if (Node is not null && _writing < HasFiles)
+        if (Node is not null && _pendingState < StateHasFiles)
         {
-            Write(HasFiles, []);
+            Write(StateHasFiles, []);
         }
 
         return _toWrite.TryDequeue(out LogBatch batch) ? batch : null;
@@ -136,22 +136,22 @@ internal sealed class NodeBootstrap
     /// <inheritdoc cref="IConsensus.WriteCompleted"/>
     public void WriteCompleted(ulong sequence)
     {
-        _written = Math.Max(_written, sequence);
-        OpenIfDue();
+        _durableState = Math.Max(_durableState, sequence);
+        OpenIfReady();
     }
 
     /// <summary>Creates DotNext's files once the server has persisted its cluster membership.</summary>
-    public void OpenIfDue()
+    public void OpenIfReady()
     {
         // The first leader waits for a majority to respond, because DotNext would step down immediately without one.
-        if (Node is not null || _written != IsMember || _firstResponses?.Count < _committed.Current.Configuration.Quorum)
+        if (Node is not null || _durableState != StateJoined || _responded?.Count < _committed.Current.Configuration.Quorum)
         {
             return;
         }
 
-        if (_first is not null)
+        if (_initialEntry is not null)
         {
-            Open((MemberList.Of(_committed.Current.Names), MemberFile.First));
+            Open((MemberList.Of(_committed.Current.Names), MemberFile.Initial));
         }
         else if (_candidates is not null)
         {
@@ -163,12 +163,12 @@ internal sealed class NodeBootstrap
     public bool TryEndReplay()
     {
         // The node must not acknowledge anything until StateHasFiles is durable, which makes a restart reopen the files.
-        if (_replayEnd is not null || _written < HasFiles || Node?.Replay is not { IsCompleted: true, Result: true })
+        if (_replayEnd is not null || _durableState < StateHasFiles || Node?.Replay is not { IsCompleted: true, Result: true })
         {
             return false;
         }
 
-        _replayEnd = (Node.Entries.HandOver.Last, Node.Entries.HandOver.LastSkip);
+        _replayEnd = (Node.Entries.Queue.Last, Node.Entries.Queue.LastSkip);
         return true;
     }
 
@@ -176,29 +176,29 @@ internal sealed class NodeBootstrap
     /// Starts the node once log replay has determined its name. Restarts it if the server was removed and re-added under
     /// another name.
     /// </summary>
-    public void StartIfDue(DotNextNode node, LogIndex handedOut, bool mayCampaign)
+    public void StartIfReady(DotNextNode node, LogIndex delivered, bool mayCampaign)
     {
-        string name = _committed.OwnName ?? _services.Address.Value;
-        if (handedOut >= _replayEnd?.Last
+        string name = _committed.LocalName ?? _services.Address.Value;
+        if (delivered >= _replayEnd?.Last
             && (node.Name is null || (node.IsStarted && !string.Equals(node.Name, name, StringComparison.Ordinal))))
         {
             StartRole role = mayCampaign ? StartRole.Member : StartRole.StandBy;
             node.Start(name, IsFirstLeader ? StartRole.FirstLeader : role);
-            _firstResponses = null;
+            _responded = null;
         }
     }
 
-    private void AdoptFirst(LogEntry first)
+    private void AdoptInitial(LogEntry initial)
     {
-        _first = first;
-        _committed.Adopt(CommittedConfiguration.FirstIndex, default, first.Payload);
+        _initialEntry = initial;
+        _committed.Adopt(CommittedConfiguration.FirstIndex, default, initial.Payload);
     }
 
-    private void Open((MemberList, long)? first)
+    private void Open((MemberList, long)? initial)
     {
         try
         {
-            Node = new DotNextNode(_services, _start.Options, _start.Disk, _start.Recovered.Snapshot?.Last ?? default, first);
+            Node = new DotNextNode(_services, _start.Options, _start.Disk, _start.Recovered.Snapshot?.Last ?? default, initial);
             _engine.NodeOpened(Node);
         }
         catch (Exception e) when (e is ServerFailedException or IOException or UnauthorizedAccessException)
@@ -209,7 +209,7 @@ internal sealed class NodeBootstrap
 
     private void Write(ulong state, LogEntry[] entries)
     {
-        _writing = state;
+        _pendingState = state;
         ReadOnlyMemory<LogEntry>[] slices = entries.Length > 0 ? [entries] : [];
         _toWrite.Enqueue(new LogBatch(state, null, new HardState(new(state), default), null, slices));
     }

@@ -27,7 +27,7 @@ internal sealed class PeerTracker(string server, ILogger logger, Duration electi
     public ServerId Elected { get; private set; }
 
     /// <summary>Records a heartbeat.</summary>
-    public void NoteHeartbeat(in RaftMessage message, PeerHeartbeat heartbeat, Term ownTerm, MonoTime now)
+    public void RecordHeartbeat(in RaftMessage message, PeerHeartbeat heartbeat, Term localTerm, MonoTime now)
     {
         _levels[message.Disk] = heartbeat.Level;
         if (heartbeat.LeaderTerm != Term.Zero && !(heartbeat.LeaderTerm < LeaderHeartbeat?.Term))
@@ -35,14 +35,14 @@ internal sealed class PeerTracker(string server, ILogger logger, Duration electi
             LeaderHeartbeat = (message.From, heartbeat.LeaderTerm, now);
         }
 
-        if (heartbeat.ElectedTerm != Term.Zero && heartbeat.ElectedTerm >= ownTerm)
+        if (heartbeat.ElectedTerm != Term.Zero && heartbeat.ElectedTerm >= localTerm)
         {
             Elected = message.From;
         }
     }
 
     /// <summary>Records a response.</summary>
-    public void NoteResponse(in RaftMessage message, MonoTime now)
+    public void RecordResponse(in RaftMessage message, MonoTime now)
     {
         (_levels[message.Disk], MonoTime? sentAt) = PeerHeartbeat.ReadResponse(message);
         if (sentAt >= _leaderlessSince && sentAt <= now
@@ -56,9 +56,9 @@ internal sealed class PeerTracker(string server, ILogger logger, Duration electi
     /// Whether all other servers support non-voters. For servers that this one has not heard from, it falls back to the flag
     /// that an earlier leader recorded in the configuration.
     /// </summary>
-    public bool AllSupportNonVoters(NamedConfiguration configuration, DiskId own) => configuration.Servers.All(one =>
-        one.Server.Disk == own
-        || (_levels.TryGetValue(one.Server.Disk, out ulong level)
+    public bool AllSupportNonVoters(NamedConfiguration configuration, DiskId localDisk) => configuration.Servers.All(peer =>
+        peer.Server.Disk == localDisk
+        || (_levels.TryGetValue(peer.Server.Disk, out ulong level)
             ? level >= PeerHeartbeat.NonVoterLevel
             : configuration.HasNonVoters));
 
@@ -66,9 +66,9 @@ internal sealed class PeerTracker(string server, ILogger logger, Duration electi
     /// Evicts the protocol levels of servers that are no longer configured. A follower evicts all of them: it rarely hears from
     /// the other servers, so the leader's flag in the configuration is more recent.
     /// </summary>
-    public void NoteConfiguration(NamedConfiguration configuration, bool leads)
+    public void OnConfigurationChanged(NamedConfiguration configuration, bool isLeader)
     {
-        foreach (DiskId disk in _levels.Keys.Where(disk => !leads || configuration.NameOf(disk) is null).ToArray())
+        foreach (DiskId disk in _levels.Keys.Where(disk => !isLeader || configuration.NameOf(disk) is null).ToArray())
         {
             _levels.Remove(disk);
         }

@@ -40,7 +40,7 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
     public ServerId TransferTargetAt(MonoTime now) => now < _transfer.Until ? _transfer.Target : default;
 
     /// <summary>Records that a server has responded to a heartbeat.</summary>
-    public void NoteResponse(DiskId from) => _responded.Add(from);
+    public void RecordResponse(DiskId from) => _responded.Add(from);
 
     /// <summary>Appends commands, unless too many entries are uncommitted or unapplied.</summary>
     public ProposeOutcome Propose(ReadOnlySpan<Proposal> batch, LogIndex applied)
@@ -51,8 +51,8 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
         }
 
         // The server never applies DotNext's internal entries.
-        long settled = applied >= node.Entries.HandOver.Last ? node.Log.LastCommittedEntryIndex : (long)applied.Value;
-        if (node.Log.LastEntryIndex - settled + batch.Length > _options.UncommittedEntriesMax && !batch[0].Unblocks)
+        long appliedIndex = applied >= node.Entries.Queue.Last ? node.Log.LastCommittedEntryIndex : (long)applied.Value;
+        if (node.Log.LastEntryIndex - appliedIndex + batch.Length > _options.UncommittedEntriesMax && !batch[0].Unblocks)
         {
             return new(ProposeResult.Busy, default, term, start.Id);
         }
@@ -75,12 +75,12 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
     /// <inheritdoc cref="IConsensus.TransferLeadership"/>
     public ProposeOutcome BeginTransfer(ServerId? target, MonoTime now)
     {
-        if (TransferTargetAt(now) is { IsNone: false } present)
+        if (TransferTargetAt(now) is { IsNone: false } current)
         {
-            return new(ProposeResult.TransferInProgress, default, term, present);
+            return new(ProposeResult.TransferInProgress, default, term, current);
         }
 
-        ServerId to = target ?? FindSuccessor(now);
+        ServerId to = target ?? FindTransferTarget(now);
         ProposeResult result = to switch
         {
             { IsNone: true } => ProposeResult.NoSuccessor,
@@ -97,7 +97,7 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
     /// Returns true once per transfer, when the target has caught up with the whole log. Before that, servers with longer logs
     /// would not vote for it (dissertation §3.10).
     /// </summary>
-    public bool TryYield(MonoTime now)
+    public bool TryStepDown(MonoTime now)
     {
         if (_transfer.HasYielded || Membership.IsChangingMembers
             || !Configuration.TryFind(TransferTargetAt(now), out ConfiguredServer target)
@@ -126,8 +126,8 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
 
         IReadOnlyList<string> members = node.MemberNames;
         node.ReplicateTo(term, committed.Current.Servers
-            .Where(one => !members.Contains(one.Name, StringComparer.Ordinal) && _responded.Contains(one.Server.Disk))
-            .Select(static one => (one.Name, one.Server.Disk)));
+            .Where(peer => !members.Contains(peer.Name, StringComparer.Ordinal) && _responded.Contains(peer.Server.Disk))
+            .Select(static peer => (peer.Name, peer.Server.Disk)));
     }
 
     /// <inheritdoc cref="IConsensus.GetProgress"/>
@@ -136,30 +136,30 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
         List<ProgressStatus> all = [];
         foreach (ConfiguredServer server in Configuration.Servers)
         {
-            if (NameOfOther(server) is { } name && node.ContactOf(name) is { } contact)
+            if (PeerNameOf(server) is { } name && node.ContactOf(name) is { } contact)
             {
                 LogIndex match = new((ulong)contact.Match);
-                all.Add(new(server.Id, ProgressState.Replicate, match, match.Next, contact.AnsweredAt));
+                all.Add(new(server.Id, ProgressState.Replicate, match, match.Next, contact.RespondedAt));
             }
         }
 
         return all;
     }
 
-    private string? NameOfOther(in ConfiguredServer server) =>
+    private string? PeerNameOf(in ConfiguredServer server) =>
         server.Id == start.Id ? null : committed.Current.NameOf(server.Disk);
 
     private MemberContact? ContactOfMember(in ConfiguredServer server) =>
-        NameOfOther(server) is { } name && node.Members.List.Contains(name) ? node.ContactOf(name) : null;
+        PeerNameOf(server) is { } name && node.Members.List.Contains(name) ? node.ContactOf(name) : null;
 
     // Returns the responsive voter with the highest match index.
-    private ServerId FindSuccessor(MonoTime now)
+    private ServerId FindTransferTarget(MonoTime now)
     {
         (ServerId Id, long Match) best = (default, -1);
         foreach (ConfiguredServer server in Configuration.Servers)
         {
-            if (server.Suffrage == Suffrage.Voter && ContactOfMember(server) is { AnsweredAt: { } answered } contact
-                && now - answered <= _options.ElectionTimeout && contact.Match > best.Match)
+            if (server.Suffrage == Suffrage.Voter && ContactOfMember(server) is { RespondedAt: { } respondedAt } contact
+                && now - respondedAt <= _options.ElectionTimeout && contact.Match > best.Match)
             {
                 best = (server.Id, contact.Match);
             }

@@ -16,7 +16,7 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
     private readonly List<(long Index, TaskCompletionSource Installed)> _installing = [];
     private volatile SnapshotEnd? _published;
     private volatile SnapshotEnd? _stored;
-    private LogPosition? _wanted;
+    private LogPosition? _requested;
     private long _restored;
 
     // True in the background tasks of DotNext's log. One of them runs flush rounds, and reads Snapshot at the start of each.
@@ -42,12 +42,12 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
     }
 
     /// <summary>The committed entries awaiting delivery to the server.</summary>
-    public HandOver HandOver { get; init; } = new(wake);
+    public DeliveryQueue Queue { get; init; } = new(wake);
 
     /// <summary>
     /// Whether installing a snapshot waits until no flush is in progress. Tests disable this to show what it prevents.
     /// </summary>
-    public bool GuardsGap { get; set; } = true;
+    public bool IsGapGuardEnabled { get; set; } = true;
 
     /// <summary>Flushes DotNext's log, and forces another flush round even if there is nothing to flush.</summary>
     public Func<CancellationToken, Task> Flush { get; set; } = static _ => Task.CompletedTask;
@@ -56,19 +56,19 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
     public LogPosition Start { get; private set; }
 
     /// <summary>The snapshot that the leader requires this server to install; <see langword="null"/> for none.</summary>
-    public LogPosition? Wanted
+    public LogPosition? RequestedSnapshot
     {
         get
         {
             lock (_gate)
             {
-                return _wanted;
+                return _requested;
             }
         }
     }
 
     /// <summary>Sets whether the tasks that this thread starts from now on belong to DotNext's log.</summary>
-    public CommittedEntries StartingLog(bool isLog)
+    public CommittedEntries SetLogContext(bool isLog)
     {
         _isLogTask.Value = isLog;
         return this;
@@ -93,7 +93,7 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
         {
             _published = _stored = new SnapshotEnd(snapshot);
             _restored = (long)snapshot.Index.Value;
-            HandOver.DropThrough(_restored);
+            Queue.DropThrough(_restored);
         }
     }
 
@@ -102,17 +102,17 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
     /// <paramref name="trailing"/> more entries, so that slightly lagging followers need no snapshot. Entries before the
     /// previous snapshot are compacted now at the latest.
     /// </summary>
-    public void Store(LogPosition snapshot, LogIndex commit, ulong trailing)
+    public void SnapshotStored(LogPosition snapshot, LogIndex commit, ulong trailing)
     {
         _published = _stored ?? _published;
         _stored = new SnapshotEnd(snapshot);
-        PublishIfDue(commit, trailing);
+        PublishIfReady(commit, trailing);
     }
 
     /// <summary>
     /// Publishes the latest snapshot to DotNext for log compaction, once enough trailing entries are committed.
     /// </summary>
-    public void PublishIfDue(LogIndex commit, ulong trailing)
+    public void PublishIfReady(LogIndex commit, ulong trailing)
     {
         if (_stored is { } stored && stored != _published && commit.Value >= (ulong)stored.Index + trailing)
         {
@@ -124,7 +124,7 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
     /// Reports that a follower needs the entries from an index on. If some were compacted, it is sent the server's latest
     /// snapshot.
     /// </summary>
-    public void Offer(long startIndex)
+    public void PrepareToSend(long startIndex)
     {
         if (_published is { } published && startIndex <= published.Index)
         {
@@ -133,16 +133,16 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
     }
 
     /// <summary>Reports that the server has installed a snapshot from the leader.</summary>
-    public void Installed(LogPosition snapshot)
+    public void SnapshotInstalled(LogPosition snapshot)
     {
         lock (_gate)
         {
             _stored = new SnapshotEnd(snapshot);
             _restored = (long)snapshot.Index.Value;
-            HandOver.DropThrough(_restored);
+            Queue.DropThrough(_restored);
 
             // The leader may have requested a newer one by now.
-            _wanted = _wanted is { } wanted && wanted.Index > snapshot.Index ? wanted : null;
+            _requested = _requested is { } requested && requested.Index > snapshot.Index ? requested : null;
             foreach ((long index, TaskCompletionSource installed) in _installing)
             {
                 if (index <= _restored)
@@ -167,7 +167,7 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
             await ((IClusterConfigurationStorage)members).SaveConfigurationAsync(entry, entry.Index, token).ConfigureAwait(false);
         }
 
-        HandOver.Offer(entry);
+        Queue.Enqueue(entry);
         return entry.Index;
     }
 
@@ -187,7 +187,7 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
             }
             else
             {
-                _wanted = new(new((ulong)entry.Index), new((ulong)entry.Term));
+                _requested = new(new((ulong)entry.Index), new((ulong)entry.Term));
                 _installing.Add((entry.Index, installed));
             }
         }
@@ -201,7 +201,7 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
         {
             lock (_gate)
             {
-                _installing.RemoveAll(one => one.Installed == installed);
+                _installing.RemoveAll(waiter => waiter.Installed == installed);
             }
         }
 
@@ -221,7 +221,7 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
             _round = round;
         }
 
-        if (!GuardsGap)
+        if (!IsGapGuardEnabled)
         {
             return;
         }

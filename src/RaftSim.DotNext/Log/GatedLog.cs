@@ -17,17 +17,17 @@ namespace RaftSim.DotNext;
 internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IRaftLogEntry>, IAuditTrail
 {
     // Held whenever the log tail changes, so that the term check and the write are atomic.
-    private readonly SemaphoreSlim _appending = new(1, 1);
+    private readonly SemaphoreSlim _appendLock = new(1, 1);
 
     // Serializes flushes, because the log's flush signal wakes only one waiter.
-    private readonly SemaphoreSlim _flushing = new(1, 1);
-    private readonly AsyncLocal<SentEntries?> _sent = new();
+    private readonly SemaphoreSlim _flushLock = new(1, 1);
+    private readonly AsyncLocal<AppendRpc?> _currentRpc = new();
 
     // The senders whose last request has failed.
     private readonly ConditionalWeakTable<object, object?> _unresponsive = [];
-    private readonly Lock _confirming = new();
+    private readonly Lock _durableLock = new();
     private readonly CommittedEntries _entries;
-    private readonly LogFolder _folder;
+    private readonly LogDirectory _directory;
     private long _ledTerm;
     private long _lastTerm;
     private long _durable;
@@ -35,16 +35,16 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     private LogGuards _disabled;
 
     /// <summary>Opens the log in a directory.</summary>
-    /// <param name="folder">The log directory.</param>
+    /// <param name="dir">The log directory.</param>
     /// <param name="entries">Receives the committed entries, and knows the snapshot at which the log begins.</param>
-    public GatedLog(LogFolder folder, CommittedEntries entries) : base(folder.Open(entries.Start), entries.StartingLog(true))
+    public GatedLog(LogDirectory dir, CommittedEntries entries) : base(dir.Open(entries.Start), entries.SetLogContext(true))
     {
-        entries.StartingLog(false);
+        entries.SetLogContext(false);
         entries.Flush = FlushAsync;
         _entries = entries;
-        _folder = folder;
+        _directory = dir;
         _durable = LastEntryIndex;
-        _lastTerm = folder.LastTerm;
+        _lastTerm = dir.LastTerm;
     }
 
     /// <summary>On the leader, returns the highest index replicated on a majority; otherwise <see langword="null"/>.</summary>
@@ -60,7 +60,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     public AppendLimits Limits { get; init; } = AppendLimits.None;
 
     /// <summary>Called when a member has acknowledged a partial batch, so that the rest is sent without waiting.</summary>
-    public Action MemberLags { get; init; } = static () => { };
+    public Action MemberLagging { get; init; } = static () => { };
 
     /// <summary>The disabled guards. Tests disable them to show what each one prevents.</summary>
     public LogGuards Disabled
@@ -69,7 +69,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
         set
         {
             _disabled = value;
-            _entries.GuardsGap = !value.HasFlag(LogGuards.Gap);
+            _entries.IsGapGuardEnabled = !value.HasFlag(LogGuards.Gap);
         }
     }
 
@@ -86,10 +86,10 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     /// The last index that a member has just acknowledged, or 0. Read by the member's failure detector, which DotNext calls
     /// right after the response.
     /// </summary>
-    public long Confirmed => _sent.Value?.Confirmed ?? 0;
+    public long AckedIndex => _currentRpc.Value?.AckedIndex ?? 0;
 
     /// <summary>Begins a term in which this server leads without an election.</summary>
-    public async Task LeadAloneAsync(ClusterMemberId self, CancellationToken token)
+    public async Task SelfElectAsync(ClusterMemberId self, CancellationToken token)
     {
         // Without a new term, other servers could hold entries that this one lost in a crash, with the same index and term as
         // new entries.
@@ -98,9 +98,9 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     }
 
     /// <summary>Sends a follower the entries from an index on, or the latest snapshot if some of them were compacted.</summary>
-    public async ValueTask<Result<ReplicationStatus>> SendAsync(SentEntries message, long from, long to, CancellationToken token)
+    public async ValueTask<Result<ReplicationStatus>> SendAsync(AppendRpc message, long from, long to, CancellationToken token)
     {
-        _entries.Offer(from);
+        _entries.PrepareToSend(from);
         try
         {
             Result<ReplicationStatus> response = await message.SendAsync(this, from, to, token).ConfigureAwait(false);
@@ -121,7 +121,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     public AppendLimits LimitsFor(object sender) => _unresponsive.TryGetValue(sender, out _) ? AppendLimits.Probe : Limits;
 
     /// <summary>
-    /// Waits until the committed entries have been applied. <see cref="LogFolder"/> has already validated them.
+    /// Waits until the committed entries have been applied. <see cref="LogDirectory"/> has already validated them.
     /// </summary>
     public override Task InitializeAsync(CancellationToken token = default) =>
         WaitForApplyAsync(LastCommittedEntryIndex, token).AsTask();
@@ -130,15 +130,15 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     protected override async ValueTask DisposeAsyncCore()
     {
         await base.DisposeAsyncCore().ConfigureAwait(false);
-        _appending.Dispose();
-        _flushing.Dispose();
+        _appendLock.Dispose();
+        _flushLock.Dispose();
     }
 
     // A term and a vote must be durable before another server learns of them.
     async ValueTask<long> IPersistentState.IncrementTermAsync(ClusterMemberId member, CancellationToken token)
     {
         long term = await PrivateLogMethods.IncrementTerm(this, member, token).ConfigureAwait(false);
-        _folder.EmptyDriveCache();
+        _directory.FlushDriveCache();
         return term;
     }
 
@@ -146,13 +146,13 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     {
         UpdatingTerm(term);
         await PrivateLogMethods.UpdateTerm(this, term, resetLastVote, token).ConfigureAwait(false);
-        _folder.EmptyDriveCache();
+        _directory.FlushDriveCache();
     }
 
     async ValueTask IPersistentState.UpdateVotedForAsync(ClusterMemberId member, CancellationToken token)
     {
         await PrivateLogMethods.UpdateVotedFor(this, member, token).ConfigureAwait(false);
-        _folder.EmptyDriveCache();
+        _directory.FlushDriveCache();
     }
 
     // Handles AppendEntries on a follower.
@@ -160,34 +160,34 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
         ILogEntryProducer<TEntry> entries, long startIndex, bool skipCommitted, CancellationToken token)
     {
         HeardLeader();
-        await _appending.WaitAsync(token).ConfigureAwait(false);
+        await _appendLock.WaitAsync(token).ConfigureAwait(false);
         try
         {
-            NewEntries<TEntry> news = new(entries, startIndex, _folder);
-            if (Disabled.HasFlag(LogGuards.Repeats)
-                || await news.SkipKnownAsync(this, token).ConfigureAwait(false))
+            NewEntries<TEntry> incoming = new(entries, startIndex, _directory);
+            if (Disabled.HasFlag(LogGuards.Duplicates)
+                || await incoming.SkipKnownAsync(this, token).ConfigureAwait(false))
             {
-                await AppendNewAsync(news, skipCommitted, token).ConfigureAwait(false);
+                await AppendNewAsync(incoming, skipCommitted, token).ConfigureAwait(false);
             }
         }
         finally
         {
-            _appending.Release();
+            _appendLock.Release();
         }
 
         if (!Disabled.HasFlag(LogGuards.Durability))
         {
-            await FlushOnceAsync(token).ConfigureAwait(false);
+            await LockAndFlushAsync(token).ConfigureAwait(false);
         }
     }
 
     // Appends a leader's own entries: commands, member lists, and the empty entry that begins its term.
     async ValueTask<long> IAuditTrail<IRaftLogEntry>.AppendAsync<TEntry>(TEntry entry, CancellationToken token)
     {
-        Proposed? proposed = (entry as IInputLogEntry)?.Context as Proposed;
+        PendingAppend? pending = (entry as IInputLogEntry)?.Context as PendingAppend;
         try
         {
-            await _appending.WaitAsync(token).ConfigureAwait(false);
+            await _appendLock.WaitAsync(token).ConfigureAwait(false);
             try
             {
                 long term = ((IPersistentState)this).Term;
@@ -201,20 +201,20 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
                     throw new NotLeaderException();
                 }
 
-                _folder.Reserve(LastEntryIndex + 1, entry.Length ?? 0, isStreamed: !entry.TryGetMemory(out _));
+                _directory.Reserve(LastEntryIndex + 1, entry.Length ?? 0, isStreamed: !entry.TryGetMemory(out _));
                 long index = await AppendAsync(entry, token).ConfigureAwait(false);
                 Volatile.Write(ref _lastTerm, term);
-                proposed?.Accept(index);
+                pending?.Accept(index);
                 return index;
             }
             finally
             {
-                _appending.Release();
+                _appendLock.Release();
             }
         }
         finally
         {
-            proposed?.Close();
+            pending?.Close();
         }
     }
 
@@ -222,10 +222,10 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     async ValueTask IAuditTrail<IRaftLogEntry>.AppendAsync<TEntry>(TEntry entry, long startIndex, CancellationToken token)
     {
         HeardLeader();
-        await _appending.WaitAsync(token).ConfigureAwait(false);
+        await _appendLock.WaitAsync(token).ConfigureAwait(false);
         try
         {
-            await _flushing.WaitAsync(token).ConfigureAwait(false);
+            await _flushLock.WaitAsync(token).ConfigureAwait(false);
             try
             {
                 await _entries.FlushAllAsync(token).ConfigureAwait(false);
@@ -234,12 +234,12 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
             }
             finally
             {
-                _flushing.Release();
+                _flushLock.Release();
             }
         }
         finally
         {
-            _appending.Release();
+            _appendLock.Release();
         }
     }
 
@@ -252,23 +252,23 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
             return 0;
         }
 
-        await _flushing.WaitAsync(token).ConfigureAwait(false);
+        await _flushLock.WaitAsync(token).ConfigureAwait(false);
         try
         {
             // CommitAsync below also flushes, but it would let the entries be applied before the drive's write cache is
             // flushed.
-            if (_folder.HasDriveCache && endIndex > DurableIndex)
+            if (_directory.HasDriveCache && endIndex > DurableIndex)
             {
                 await FlushLockedAsync(token).ConfigureAwait(false);
             }
 
             long count = await CommitAsync(endIndex, token).ConfigureAwait(false);
-            Confirm(endIndex, _overwrites);
+            MarkDurable(endIndex, _overwrites);
             return count;
         }
         finally
         {
-            _flushing.Release();
+            _flushLock.Release();
         }
     }
 
@@ -283,79 +283,79 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
             return ReadAsync(reader, startIndex, endIndex, token);
         }
 
-        SentEntries sent = new(sender, LedTerm, LimitsFor(sender));
-        _sent.Value = sent;
+        AppendRpc rpc = new(sender, LedTerm, LimitsFor(sender));
+        _currentRpc.Value = rpc;
         return SendToMemberAsync();
 
         async ValueTask<TResult> SendToMemberAsync()
         {
-            Result<ReplicationStatus> response = await SendAsync(sent, startIndex, endIndex, token).ConfigureAwait(false);
-            if (sent is { IsPartial: true, Confirmed: > 0 })
+            Result<ReplicationStatus> response = await SendAsync(rpc, startIndex, endIndex, token).ConfigureAwait(false);
+            if (rpc is { IsPartial: true, AckedIndex: > 0 })
             {
-                MemberLags();
+                MemberLagging();
             }
 
             return (TResult)(object)response;
         }
     }
 
-    private async ValueTask AppendNewAsync<TEntry>(NewEntries<TEntry> news, bool skipCommitted, CancellationToken token)
+    private async ValueTask AppendNewAsync<TEntry>(NewEntries<TEntry> incoming, bool skipCommitted, CancellationToken token)
         where TEntry : IRaftLogEntry
     {
-        bool replaces = news.Index <= LastEntryIndex;
-        Overwrite(news.Index);
+        bool replaces = incoming.Index <= LastEntryIndex;
+        RecordOverwrite(incoming.Index);
         if (replaces)
         {
-            _folder.BeginReplacing(news.Index);
+            _directory.BeginReplacing(incoming.Index);
         }
 
         try
         {
-            await AppendWholeAsync(news, skipCommitted, token).ConfigureAwait(false);
-            Volatile.Write(ref _lastTerm, news.LastTerm ?? _lastTerm);
+            await AppendOrRepairAsync(incoming, skipCommitted, token).ConfigureAwait(false);
+            Volatile.Write(ref _lastTerm, incoming.LastTerm ?? _lastTerm);
         }
         finally
         {
             // Not cancellable, because a later message may acknowledge the entries that have arrived.
             if (replaces)
             {
-                await FlushOnceAsync(CancellationToken.None).ConfigureAwait(false);
-                _folder.EndReplacing();
+                await LockAndFlushAsync(CancellationToken.None).ConfigureAwait(false);
+                _directory.EndReplacing();
             }
         }
     }
 
     // DotNext schedules overwritten entries for flushing only after the whole message. If the message is interrupted, the old
     // entries would stay on disk. An empty append at the same index forces the rewrite.
-    private async ValueTask AppendWholeAsync<TEntry>(NewEntries<TEntry> news, bool skipCommitted, CancellationToken token)
+    private async ValueTask AppendOrRepairAsync<TEntry>(NewEntries<TEntry> incoming, bool skipCommitted, CancellationToken token)
         where TEntry : IRaftLogEntry
     {
         try
         {
-            await AppendAsync(news, news.Index, skipCommitted, token).ConfigureAwait(false);
+            await AppendAsync(incoming, incoming.Index, skipCommitted, token).ConfigureAwait(false);
         }
         catch
         {
-            LogEntryProducer<TEntry> none = new();
-            await using (none.ConfigureAwait(false))
+            LogEntryProducer<TEntry> empty = new();
+            await using (empty.ConfigureAwait(false))
             {
-                await AppendAsync(none, news.Index, skipCommitted: true, CancellationToken.None).ConfigureAwait(false);
+                await AppendAsync(empty, incoming.Index, skipCommitted: true, CancellationToken.None).ConfigureAwait(false);
             }
 
             throw;
         }
     }
 
-    private async ValueTask FlushOnceAsync(CancellationToken token)
+    private async ValueTask LockAndFlushAsync(CancellationToken token)
     {
-        await _flushing.WaitAsync(token).ConfigureAwait(false);
+        await _flushLock.WaitAsync(token).ConfigureAwait(false);
         try
         {
             await FlushLockedAsync(token).ConfigureAwait(false);
         }
         finally
         {
-            _flushing.Release();
+            _flushLock.Release();
         }
     }
 
@@ -368,23 +368,23 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
         // A heartbeat has written nothing.
         if (end > DurableIndex)
         {
-            _folder.EmptyDriveCache();
+            _directory.FlushDriveCache();
         }
 
-        Confirm(end, overwrites);
+        MarkDurable(end, overwrites);
     }
 
-    private void Confirm(long index, int overwrites)
+    private void MarkDurable(long index, int overwrites)
     {
-        lock (_confirming)
+        lock (_durableLock)
         {
             _durable = overwrites == _overwrites ? Math.Max(_durable, index) : _durable;
         }
     }
 
-    private void Overwrite(long from)
+    private void RecordOverwrite(long from)
     {
-        lock (_confirming)
+        lock (_durableLock)
         {
             _overwrites += from <= _durable ? 1 : 0;
             _durable = Math.Min(_durable, from - 1);
@@ -406,7 +406,7 @@ internal enum LogGuards
     Majority = 2,
 
     /// <summary>Duplicate entries do not modify the log.</summary>
-    Repeats = 4,
+    Duplicates = 4,
 
     /// <summary>A snapshot advances the last log index only while no flush is in progress.</summary>
     Gap = 8,

@@ -10,14 +10,14 @@ namespace RaftSim.DotNext;
 internal sealed class LogCursor(CommittedConfiguration committed)
 {
     private readonly List<LogEntry> _batch = [];
-    private LogPosition _handedOut;
+    private LogPosition _delivered;
 
     // The configuration in effect before the last delivered batch.
     private (LogIndex Index, ReadOnlyMemory<byte> Payload) _configurationBefore;
     private LogPosition? _offered;
 
     /// <summary>The last entry delivered to the server.</summary>
-    public LogIndex HandedOut => _handedOut.Index;
+    public LogIndex Delivered => _delivered.Index;
 
     /// <summary>The last entry that the server has applied.</summary>
     public LogIndex Applied { get; set; }
@@ -26,17 +26,17 @@ internal sealed class LogCursor(CommittedConfiguration committed)
     public LogPosition Snapshot { get; set; }
 
     /// <summary>Whether the next snapshot offer is emitted even if it equals the previous one.</summary>
-    public bool IsOfferDue { get; set; }
+    public bool ShouldReoffer { get; set; }
 
     /// <summary>Advances over the next committed entries, and returns them.</summary>
     public LogEntry[] Advance(DotNextNode? node)
     {
         _batch.Clear();
         _configurationBefore = (committed.Index, committed.Current.Payload);
-        node?.TakeTo(_batch, Applied);
+        node?.DrainTo(_batch, Applied);
         foreach (LogEntry entry in _batch)
         {
-            _handedOut = new(entry.Index, entry.Term);
+            _delivered = new(entry.Index, entry.Term);
             if (entry.Kind == EntryKind.Configuration)
             {
                 committed.Adopt(entry.Index, entry.Term, entry.Payload);
@@ -49,7 +49,7 @@ internal sealed class LogCursor(CommittedConfiguration committed)
     /// <summary>Moves to the end of a snapshot.</summary>
     public void Restore(SnapshotHandle snapshot)
     {
-        Snapshot = _handedOut = snapshot.Last;
+        Snapshot = _delivered = snapshot.Last;
         Applied = snapshot.Last.Index;
         committed.Adopt(snapshot.ConfigurationIndex, default, snapshot.Configuration);
     }
@@ -57,9 +57,9 @@ internal sealed class LogCursor(CommittedConfiguration committed)
     /// <inheritdoc cref="IConsensus.DescribeSnapshot"/>
     public SnapshotHandle DescribeSnapshot(LogIndex index)
     {
-        if (index == HandedOut)
+        if (index == Delivered)
         {
-            return new SnapshotHandle(_handedOut, committed.Index, committed.Current.Payload, Length: 0);
+            return new SnapshotHandle(_delivered, committed.Index, committed.Current.Payload, Length: 0);
         }
 
         int last = _batch.FindIndex(entry => entry.Index == index);
@@ -76,15 +76,15 @@ internal sealed class LogCursor(CommittedConfiguration committed)
     public SnapshotOffer? TakeOffer(DotNextNode? node, ServerId source)
     {
         // A later leader may have sent the entries instead.
-        LogPosition? wanted = node?.Entries.Wanted is { } snapshot && snapshot.Index > HandedOut ? snapshot : null;
-        bool isDue = IsOfferDue || wanted != _offered;
-        IsOfferDue = false;
-        if (!isDue || source.IsNone)
+        LogPosition? requested = node?.Entries.RequestedSnapshot is { } snapshot && snapshot.Index > Delivered ? snapshot : null;
+        bool shouldOffer = ShouldReoffer || requested != _offered;
+        ShouldReoffer = false;
+        if (!shouldOffer || source.IsNone)
         {
             return null;
         }
 
-        _offered = wanted;
-        return wanted is { } last ? new SnapshotOffer(source, last) : null;
+        _offered = requested;
+        return requested is { } last ? new SnapshotOffer(source, last) : null;
     }
 }

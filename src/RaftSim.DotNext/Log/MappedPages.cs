@@ -19,9 +19,9 @@ internal static class MappedPages
             return;
         }
 
-        foreach (ReadOnlyMemory<byte> piece in payload)
+        foreach (ReadOnlyMemory<byte> segment in payload)
         {
-            if (MemoryMarshal.TryGetMemoryManager(piece, out MemoryManager<byte>? page, out int start, out int length)
+            if (MemoryMarshal.TryGetMemoryManager(segment, out MemoryManager<byte>? page, out int start, out int length)
                 && start / StepBytes != (start + length) / StepBytes
                 && page.GetSpan() is { Length: StoredEntries.DataPageBytes } whole)
             {

@@ -11,12 +11,12 @@ namespace RaftSim.DotNext;
 /// <typeparam name="TEntry">The type of the entries.</typeparam>
 /// <param name="entries">The entries.</param>
 /// <param name="startIndex">The index of the first entry.</param>
-/// <param name="folder">Creates the files for each entry before it is read.</param>
-internal sealed class NewEntries<TEntry>(ILogEntryProducer<TEntry> entries, long startIndex, LogFolder folder)
+/// <param name="directory">Creates the files for each entry before it is read.</param>
+internal sealed class NewEntries<TEntry>(ILogEntryProducer<TEntry> entries, long startIndex, LogDirectory directory)
     : ILogEntryProducer<TEntry>
     where TEntry : IRaftLogEntry
 {
-    private bool _isAtFirst;
+    private bool _hasPeeked;
     private int _read;
 
     /// <summary>The index of the first remaining entry.</summary>
@@ -26,7 +26,7 @@ internal sealed class NewEntries<TEntry>(ILogEntryProducer<TEntry> entries, long
     public long? LastTerm { get; private set; }
 
     /// <inheritdoc/>
-    public long RemainingCount => entries.RemainingCount + (_isAtFirst ? 1 : 0);
+    public long RemainingCount => entries.RemainingCount + (_hasPeeked ? 1 : 0);
 
     /// <inheritdoc/>
     public TEntry Current => entries.Current;
@@ -38,13 +38,13 @@ internal sealed class NewEntries<TEntry>(ILogEntryProducer<TEntry> entries, long
         long committed = log.LastCommittedEntryIndex;
         long last = log.LastEntryIndex;
         long first = Math.Max(Index, committed + 1);
-        long[] terms = first <= last ? await log.ReadAsync(TermsOf.Instance, first, last, token).ConfigureAwait(false) : [];
+        long[] terms = first <= last ? await log.ReadAsync(TermReader.Instance, first, last, token).ConfigureAwait(false) : [];
         while (await entries.MoveNextAsync().ConfigureAwait(false))
         {
             bool isKnown = Index <= committed || (Index <= last && terms[Index - first] == entries.Current.Term);
             if (!isKnown)
             {
-                _isAtFirst = true;
+                _hasPeeked = true;
                 return true;
             }
 
@@ -57,14 +57,14 @@ internal sealed class NewEntries<TEntry>(ILogEntryProducer<TEntry> entries, long
     /// <inheritdoc/>
     public async ValueTask<bool> MoveNextAsync()
     {
-        if (!_isAtFirst && !await entries.MoveNextAsync().ConfigureAwait(false))
+        if (!_hasPeeked && !await entries.MoveNextAsync().ConfigureAwait(false))
         {
             return false;
         }
 
-        _isAtFirst = false;
+        _hasPeeked = false;
         LastTerm = Current.Term;
-        folder.Reserve(Index + _read++, Current.Length ?? 0, isStreamed: true);
+        directory.Reserve(Index + _read++, Current.Length ?? 0, isStreamed: true);
         return true;
     }
 
@@ -73,10 +73,10 @@ internal sealed class NewEntries<TEntry>(ILogEntryProducer<TEntry> entries, long
 }
 
 /// <summary>Reads the terms of entries.</summary>
-internal sealed class TermsOf : ILogEntryConsumer<IRaftLogEntry, long[]>
+internal sealed class TermReader : ILogEntryConsumer<IRaftLogEntry, long[]>
 {
     /// <summary>The only instance.</summary>
-    public static TermsOf Instance { get; } = new();
+    public static TermReader Instance { get; } = new();
 
     /// <inheritdoc/>
     public bool LogEntryMetadataOnly => true;

@@ -86,8 +86,8 @@ internal sealed class StoredEntries(string path)
         return File.ReadAllBytes(file) switch
         {
             [] => default,
-            [1, 0, 0, 0, ..] and { Length: CheckpointBytes } all => (NumberAt(all, CommitOffset), NumberAt(all, LastOffset)),
-            _ => throw Damaged(file),
+            [1, 0, 0, 0, ..] and { Length: CheckpointBytes } all => (Int64At(all, CommitOffset), Int64At(all, LastOffset)),
+            _ => throw Corrupt(file),
         };
     }
 
@@ -138,10 +138,10 @@ internal sealed class StoredEntries(string path)
     /// <summary>Whether an entry is a DotNext member list.</summary>
     public bool IsMemberList(long index) => SlotOf(index).Has(MemberListFlag);
 
-    private static long NumberAt(ReadOnlySpan<byte> bytes, int offset) => BinaryPrimitives.ReadInt64LittleEndian(bytes[offset..]);
+    private static long Int64At(ReadOnlySpan<byte> bytes, int offset) => BinaryPrimitives.ReadInt64LittleEndian(bytes[offset..]);
 
-    private static ServerFailedException Damaged(string what) =>
-        new($"{what} is corrupt. Empty the whole data folder, so that this server joins as a new one");
+    private static ServerFailedException Corrupt(string subject) =>
+        new($"{subject} is corrupt. Empty the whole data folder, so that this server joins as a new one");
 
     // Returns the last index to keep. Earlier releases wrote no replacement marker, so a replacement is also inferred from two
     // invariants: the payloads of new entries are stored after all old ones, and terms never decrease in a log.
@@ -160,7 +160,7 @@ internal sealed class StoredEntries(string path)
             isReplacement |= mayBeReplacement && index > commit && follows && slot.Address > end;
             if (!IsIntact(slot))
             {
-                return isReplacement ? index - 1 : throw Damaged($"entry {index} of the log in {path}");
+                return isReplacement ? index - 1 : throw Corrupt($"entry {index} of the log in {path}");
             }
 
             if (index > commit && (slot.Term < term || (index > start + 1 && slot.Address < end)))
@@ -210,15 +210,15 @@ internal sealed class StoredEntries(string path)
     // Missing files and missing bytes read as zeros.
     private byte[] PageOf(string kind, long page, int size)
     {
-        if (_pages.TryGetValue(kind, out (long Page, byte[] Bytes) read) && read.Page == page)
+        if (_pages.TryGetValue(kind, out (long Page, byte[] Bytes) cached) && cached.Page == page)
         {
-            return read.Bytes;
+            return cached.Bytes;
         }
 
         string file = Path.Combine(path, kind, page.ToString(CultureInfo.InvariantCulture));
 
         // Slots reference their metadata page, so only the buffer of the large data page can be reused.
-        byte[] bytes = kind is Data && read.Bytes is not null ? read.Bytes : new byte[size];
+        byte[] bytes = kind is Data && cached.Bytes is not null ? cached.Bytes : new byte[size];
         using Stream content = File.Exists(file) ? File.OpenRead(file) : Stream.Null;
         bytes.AsSpan(content.ReadAtLeast(bytes, size, throwOnEndOfStream: false)).Clear();
         _pages[kind] = (page, bytes);
@@ -227,11 +227,11 @@ internal sealed class StoredEntries(string path)
 
     private readonly record struct Slot(ReadOnlyMemory<byte> Bytes)
     {
-        public long Term => NumberAt(Bytes.Span, 0);
+        public long Term => Int64At(Bytes.Span, 0);
 
-        public long Length => NumberAt(Bytes.Span, 8);
+        public long Length => Int64At(Bytes.Span, 8);
 
-        public long Address => NumberAt(Bytes.Span, 16);
+        public long Address => Int64At(Bytes.Span, 16);
 
         public long End => Address + Length;
 

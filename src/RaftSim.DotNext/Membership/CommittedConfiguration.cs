@@ -5,8 +5,8 @@ namespace RaftSim.DotNext;
 /// <summary>
 /// The latest configuration delivered to the server, and the data still needed from earlier ones. Used only by the server loop.
 /// </summary>
-/// <param name="own">The id of this server's data directory.</param>
-internal sealed class CommittedConfiguration(DiskId own)
+/// <param name="localDisk">The id of this server's data directory.</param>
+internal sealed class CommittedConfiguration(DiskId localDisk)
 {
     private const int TermsMax = 64;
 
@@ -33,13 +33,13 @@ internal sealed class CommittedConfiguration(DiskId own)
     public bool IsReplicated => Index > FirstIndex;
 
     /// <summary>The name of this server in the latest configuration that contains it.</summary>
-    public string? OwnName { get; private set; }
+    public string? LocalName { get; private set; }
 
     /// <summary>Applies the next committed configuration.</summary>
     public void Adopt(LogIndex index, Term term, ReadOnlyMemory<byte> payload)
     {
         (Current, Index) = (NamedConfiguration.Decode(payload), index);
-        OwnName = Current.NameOf(own) ?? OwnName;
+        LocalName = Current.NameOf(localDisk) ?? LocalName;
         foreach ((string name, ConfiguredServer server) in Current.Servers)
         {
             _servers[name] = server;
@@ -58,8 +58,8 @@ internal sealed class CommittedConfiguration(DiskId own)
     /// <summary>Builds the routing table for the configured servers and DotNext's members.</summary>
     /// <param name="members">The names of the members.</param>
     /// <param name="addressOf">Resolves the address accepted for a configured server, as with the built-in engine.</param>
-    /// <param name="ownAddress">The address at which this server runs.</param>
-    public Routes RoutesTo(IEnumerable<string> members, Func<ServerId, ServerAddress> addressOf, ServerAddress ownAddress)
+    /// <param name="localAddress">The address at which this server runs.</param>
+    public Routes RoutesTo(IEnumerable<string> members, Func<ServerId, ServerAddress> addressOf, ServerAddress localAddress)
     {
         List<Route> routes = [];
         foreach (string name in Current.Names.Union(members, StringComparer.Ordinal))
@@ -71,7 +71,7 @@ internal sealed class CommittedConfiguration(DiskId own)
             }
         }
 
-        bool hasMoved = OwnName is not null && !_servers[OwnName].Address.IsSameAs(ownAddress);
-        return new(routes, hasMoved ? ownAddress : default);
+        bool hasMoved = LocalName is not null && !_servers[LocalName].Address.IsSameAs(localAddress);
+        return new(routes, hasMoved ? localAddress : default);
     }
 }

@@ -28,7 +28,7 @@ internal sealed record MemberAdvertisement(ReadOnlyMemory<byte> List, long Versi
     /// Returns what a node advertises; <see langword="null"/> until the log has replaced its initial member list.
     /// </summary>
     public static MemberAdvertisement? Of(DotNextNode node) =>
-        node.Members.Current is (var list, > MemberFile.First and var version)
+        node.Members.Current is (var list, > MemberFile.Initial and var version)
         ? new(list.Bytes, version <= node.Log.LastCommittedEntryIndex ? version : MemberFile.Provisional, node.Log.LastTerm)
         : null;
 
@@ -36,7 +36,7 @@ internal sealed record MemberAdvertisement(ReadOnlyMemory<byte> List, long Versi
     public static void PrepareForTerm(DotNextNode node, long term)
     {
         (MemberList stored, long version) = node.Members.Current;
-        if (SpansRecovery(node.Term, term) && version > Math.Max(MemberFile.First, node.Log.LastCommittedEntryIndex))
+        if (SpansRecovery(node.Term, term) && version > Math.Max(MemberFile.Initial, node.Log.LastCommittedEntryIndex))
         {
             node.Members.SaveProvisional(stored, version);
         }
@@ -45,7 +45,7 @@ internal sealed record MemberAdvertisement(ReadOnlyMemory<byte> List, long Versi
     /// <summary>Stores the member list on a running non-leader node, if it is newer than the node's list.</summary>
     public void ApplyTo(DotNextNode node)
     {
-        if (MemberList.TryDecode(List) is not { } advertised || SpansRecovery(LastTerm, node.NoteLastTerm(LastTerm)))
+        if (MemberList.TryDecode(List) is not { } advertised || SpansRecovery(LastTerm, node.RecordLastTerm(LastTerm)))
         {
             return;
         }
@@ -60,7 +60,7 @@ internal sealed record MemberAdvertisement(ReadOnlyMemory<byte> List, long Versi
         {
             node.Members.SaveProvisional(stored, version);
         }
-        else if (node.StandsBy && !stored.Members.SetEquals(advertised.Members))
+        else if (node.IsStandby && !stored.Members.SetEquals(advertised.Members))
         {
             node.Members.SaveProvisional(advertised, version);
         }

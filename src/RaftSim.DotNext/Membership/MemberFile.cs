@@ -21,12 +21,12 @@ internal sealed class MemberFile : IClusterConfigurationStorage<EndPoint>
     /// <summary>
     /// The version of the initial member list. Every later version is the index of an entry, which is higher.
     /// </summary>
-    public const long First = 1;
+    public const long Initial = 1;
 
     private readonly Lock _gate = new();
     private readonly string _file;
     private volatile Stored _stored = new(MemberList.Of([]), -1);
-    private volatile MemberList? _shown;
+    private volatile MemberList? _override;
 
     /// <summary>Loads the file. A missing or corrupt file counts as no stored list.</summary>
     public MemberFile(string file)
@@ -78,15 +78,15 @@ internal sealed class MemberFile : IClusterConfigurationStorage<EndPoint>
         }
     }
 
-    /// <summary>Overrides the member list that a starting node loads, until <see cref="ShowStored"/> is called.</summary>
-    public void Show(MemberList list) => _shown = list;
+    /// <summary>Overrides the member list that a starting node loads, until <see cref="PublishStored"/> is called.</summary>
+    public void Override(MemberList list) => _override = list;
 
     /// <summary>Clears any override and publishes the stored member list to the running node.</summary>
-    public void ShowStored()
+    public void PublishStored()
     {
         lock (_gate)
         {
-            _shown = null;
+            _override = null;
 
             // The handler only enqueues the list, and fails only if the node is stopping.
             _ = ConfigurationChanged?.Invoke(List, CancellationToken.None).AsTask().Exception;
@@ -106,25 +106,25 @@ internal sealed class MemberFile : IClusterConfigurationStorage<EndPoint>
         CancellationToken token) => new(Current);
 
     ValueTask<IClusterConfiguration<EndPoint>> IClusterConfigurationStorage<EndPoint>.LoadConfigurationAsync(
-        CancellationToken token) => new(_shown ?? List);
+        CancellationToken token) => new(_override ?? List);
 
     private void Write(MemberList list, long version)
     {
-        Span<byte> head = stackalloc byte[sizeof(long)];
-        BinaryPrimitives.WriteInt64LittleEndian(head, version);
-        string unfinished = _file + ".tmp";
-        using (FileStream file = PrivateFiles.Create(unfinished))
+        Span<byte> header = stackalloc byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64LittleEndian(header, version);
+        string tempFile = _file + ".tmp";
+        using (FileStream file = PrivateFiles.Create(tempFile))
         {
-            file.Write(head);
+            file.Write(header);
             file.Write(list.Bytes.Span);
             file.Flush();
-            FileSync.Sync(file.SafeFileHandle, unfinished);
+            FileSync.Sync(file.SafeFileHandle, tempFile);
         }
 
-        FileMove.Move(unfinished, _file);
-        FileSync.SyncFolder(Path.GetDirectoryName(_file)!);
+        FileMove.Move(tempFile, _file);
+        FileSync.SyncDirectory(Path.GetDirectoryName(_file)!);
         _stored = new(list, version);
-        ShowStored();
+        PublishStored();
     }
 
     private sealed record Stored(MemberList List, long Version);

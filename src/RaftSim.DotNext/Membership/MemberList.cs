@@ -79,7 +79,7 @@ internal sealed class MemberList : IClusterConfiguration<EndPoint>
     {
         try
         {
-            return Decode(bytes) is { Members.Count: > 0 } list && list.Members.All(static one => one is DnsEndPoint)
+            return Decode(bytes) is { Members.Count: > 0 } list && list.Members.All(static member => member is DnsEndPoint)
                 ? list
                 : null;
         }

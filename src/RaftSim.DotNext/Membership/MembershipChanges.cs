@@ -73,7 +73,7 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
     private bool IsIdle => _changing is null && LastIndex <= committed.Index && Members.HasExactly(node.MemberNames);
 
     // A member that is missing from the configuration. An earlier release removed a server from the configuration first.
-    private string? UnlistedMember => Members.Names.Except(committed.Current.Names, StringComparer.Ordinal).FirstOrDefault();
+    private string? OrphanedMember => Members.Names.Except(committed.Current.Names, StringComparer.Ordinal).FirstOrDefault();
 
     /// <summary>
     /// Proposes a change. <see cref="ProposeResult.TransferInProgress"/> means that it would remove this server as a voter,
@@ -81,7 +81,7 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
     /// </summary>
     public ProposeResult Propose(in ConfigurationChange change, bool hasNonVoters, MonoTime now)
     {
-        if (!IsIdle || node.Members.Version == MemberFile.First || UnlistedMember is not null)
+        if (!IsIdle || node.Members.Version == MemberFile.Initial || OrphanedMember is not null)
         {
             return ProposeResult.ChangePending;
         }
@@ -101,7 +101,7 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
         }
         else
         {
-            result = unrecorded is null ? ChangeVote(next, now) : ProposeResult.ChangePending;
+            result = unrecorded is null ? ChangeSuffrage(next, now) : ProposeResult.ChangePending;
         }
 
         // A promotion becomes visible only once it is committed, so that the configuration never overstates the failure
@@ -139,25 +139,25 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
         {
             Append(current.Next(current.Configuration, hasNonVoters));
         }
-        else if (node.Members.Version == MemberFile.First)
+        else if (node.Members.Version == MemberFile.Initial)
         {
             // Servers that join later learn the members from the log.
             ChangeMembers(Members, null);
         }
-        else if (UnlistedMember is { } unlisted)
+        else if (OrphanedMember is { } orphaned)
         {
-            if (string.Equals(unlisted, node.Name, StringComparison.Ordinal))
+            if (string.Equals(orphaned, node.Name, StringComparison.Ordinal))
             {
                 return false;
             }
 
-            ChangeMembers(MemberList.Of(Members.Names.Except([unlisted], StringComparer.Ordinal)), current);
+            ChangeMembers(MemberList.Of(Members.Names.Except([orphaned], StringComparer.Ordinal)), current);
         }
 
         return true;
     }
 
-    private ProposeResult ChangeVote(NamedConfiguration next, MonoTime now)
+    private ProposeResult ChangeSuffrage(NamedConfiguration next, MonoTime now)
     {
         MemberList voters = MemberList.Of(next.VoterNames);
         if (!voters.Contains(node.Name!))
@@ -175,7 +175,7 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
 
     // Dissertation §4.2.1: commits would wait for a voter that is far behind. A non-voter gets only committed entries.
     private bool IsCaughtUp(string name, MonoTime now) =>
-        node.ContactOf(name) is { Match: > 0, AnsweredAt: { } answered } contact && now - answered <= options.ElectionTimeout
+        node.ContactOf(name) is { Match: > 0, RespondedAt: { } at } contact && now - at <= options.ElectionTimeout
         && (ulong)Math.Max(0, node.Log.LastCommittedEntryIndex - contact.Match) <= options.PromoteLagMax;
 
     private bool Append(NamedConfiguration next)

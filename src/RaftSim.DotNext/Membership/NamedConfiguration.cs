@@ -37,11 +37,11 @@ internal sealed class NamedConfiguration
     public IReadOnlyList<(string Name, ConfiguredServer Server)> Servers { get; }
 
     /// <summary>The names.</summary>
-    public IEnumerable<string> Names => Servers.Select(static one => one.Name);
+    public IEnumerable<string> Names => Servers.Select(static pair => pair.Name);
 
     /// <summary>The names of the voters.</summary>
     public IEnumerable<string> VoterNames =>
-        Servers.Where(static one => one.Server.Suffrage == Suffrage.Voter).Select(static one => one.Name);
+        Servers.Where(static pair => pair.Server.Suffrage == Suffrage.Voter).Select(static pair => pair.Name);
 
     /// <summary>Whether the leader that wrote it knew that all servers support non-voters.</summary>
     public bool HasNonVoters { get; }
@@ -101,11 +101,11 @@ internal sealed class NamedConfiguration
     /// <summary>
     /// Returns the name of the server with a data directory id; <see langword="null"/> if it is not configured.
     /// </summary>
-    public string? NameOf(DiskId disk) => Servers.FirstOrDefault(one => one.Server.Disk == disk).Name;
+    public string? NameOf(DiskId disk) => Servers.FirstOrDefault(pair => pair.Server.Disk == disk).Name;
 
     /// <summary>Returns the server with a name, or the default.</summary>
     public ConfiguredServer Find(string? name) =>
-        Servers.FirstOrDefault(one => string.Equals(one.Name, name, StringComparison.Ordinal)).Server;
+        Servers.FirstOrDefault(pair => string.Equals(pair.Name, name, StringComparison.Ordinal)).Server;
 
     private static string[] AddressesOf(Configuration configuration) =>
         [.. configuration.Servers.ToArray().Select(static server => server.Address.Value)];

@@ -15,7 +15,7 @@ internal sealed class DotNextNode : IAsyncDisposable
     private readonly EngineServices _services;
     private readonly NodeSettings _settings;
     private readonly NonVoterReplicators _nonVoters;
-    private readonly LogFolder _folder;
+    private readonly LogDirectory _directory;
     private TermAwareCluster? _cluster;
     private Task _starting = Task.CompletedTask;
     private long _heardAt = -1;
@@ -36,12 +36,12 @@ internal sealed class DotNextNode : IAsyncDisposable
         EngineServices services, ServerOptions options, DiskId disk, LogPosition snapshot, (MemberList List, long Version)? first)
     {
         _services = services;
-        _folder = new LogFolder(Path.Combine(services.Folder, "log"));
+        _directory = new LogDirectory(Path.Combine(services.Folder, "log"));
         Connections = new StreamConnections(services.Transport, disk, new(options.ElectionTimeout.ToTimeSpan()));
         _settings = new NodeSettings(options, Connections, services.Loggers);
         _nonVoters = new NonVoterReplicators(this, _settings, services);
         Members = new MemberFile(Path.Combine(services.Folder, "members"));
-        if (first is null && (Members.Version < MemberFile.Provisional || !_folder.Exists))
+        if (first is null && (Members.Version < MemberFile.Provisional || !_directory.Exists))
         {
             throw new ServerFailedException(
                 $"{services.Folder} is missing or corrupt: without its log this server could vote twice or lose acknowledged "
@@ -50,25 +50,25 @@ internal sealed class DotNextNode : IAsyncDisposable
 
         if (first is var (list, version) && Members.Version < MemberFile.Provisional)
         {
-            PrivateFiles.CreateFolder(services.Folder);
+            PrivateFiles.CreateDirectory(services.Folder);
             Members.Save(list, version);
         }
 
         long skip = (long)Skip.Split(options.SkipCommands)!.Select(static one => one.Index.Value).DefaultIfEmpty().Max();
         Entries = new CommittedEntries(Members, services.Wake)
         {
-            HandOver = new(services.Wake) { SkipWanted = skip, BytesMax = options.LogMemoryBytes },
+            Queue = new(services.Wake) { SkipIndex = skip, BytesMax = options.LogMemoryBytes },
         };
         Entries.StartFrom(snapshot);
-        Log = new GatedLog(_folder, Entries)
+        Log = new GatedLog(_directory, Entries)
         {
             HeardLeader = () => Volatile.Write(ref _heardAt, services.Clock().Nanos),
             UpdatingTerm = term => MemberAdvertisement.PrepareForTerm(this, term),
             Majority = MajorityIndex,
             Limits = new(options.AppendEntriesMax, options.AppendBytesMax),
-            MemberLags = () => Forget(Volatile.Read(ref _cluster)?.ForceReplicationAsync(_stopping.Token).AsTask()),
+            MemberLagging = () => FireAndForget(Volatile.Read(ref _cluster)?.ForceReplicationAsync(_stopping.Token).AsTask()),
         };
-        Replay = Attempt(() => Log.InitializeAsync(_stopping.Token));
+        Replay = TryAsync(() => Log.InitializeAsync(_stopping.Token));
     }
 
     /// <summary>The log.</summary>
@@ -86,7 +86,7 @@ internal sealed class DotNextNode : IAsyncDisposable
     /// <summary>
     /// Records the last term of another server's log. Returns the highest one so far, including the local log's.
     /// </summary>
-    public long NoteLastTerm(long term) => _highestLastTerm = Math.Max(_highestLastTerm, Math.Max(term, Log.LastTerm));
+    public long RecordLastTerm(long term) => _highestLastTerm = Math.Max(_highestLastTerm, Math.Max(term, Log.LastTerm));
 
     /// <summary>Completes when <see cref="Entries"/> has received all entries known to be committed at startup.</summary>
     public Task<bool> Replay { get; }
@@ -118,13 +118,13 @@ internal sealed class DotNextNode : IAsyncDisposable
     public bool HasLeader => Volatile.Read(ref _cluster)?.Leader is not null;
 
     /// <summary>Whether the node is in standby. DotNext also puts it there after a failed attempt to lead.</summary>
-    public bool StandsBy => Volatile.Read(ref _cluster) is { Standby: true };
+    public bool IsStandby => Volatile.Read(ref _cluster) is { Standby: true };
 
     /// <summary>
     /// Whether this server is the leader of a term and has committed an entry in it. Throws if the node has failed, in which
     /// case the server must stop.
     /// </summary>
-    public bool LeadsIn(long term) => IsStarted && Volatile.Read(ref _cluster) is { } cluster
+    public bool IsLeaderIn(long term) => IsStarted && Volatile.Read(ref _cluster) is { } cluster
         && !cluster.LeadershipToken.IsCancellationRequested && Log.LedTerm == term && Term == term
 
         // The first leader starts alone, and must append nothing until it has loaded the other members.
@@ -137,12 +137,12 @@ internal sealed class DotNextNode : IAsyncDisposable
     {
         ValueTask applied = Log.WaitForApplyAsync(0, _stopping.Token);
         return applied.IsFaulted ? applied.AsTask().Exception!.InnerException
-            : _folder.Fault ?? Entries.HandOver.Reading.Exception?.InnerException;
+            : _directory.Fault ?? Entries.Queue.ReadTask.Exception?.InnerException;
     }
 
     /// <summary>Moves the next committed entries into a list, given how far the server has applied earlier ones.</summary>
-    public void TakeTo(List<LogEntry> entries, LogIndex applied) =>
-        Entries.HandOver.TakeTo(entries, applied, Log, _stopping.Token);
+    public void DrainTo(List<LogEntry> entries, LogIndex applied) =>
+        Entries.Queue.DrainTo(entries, applied, Log, _stopping.Token);
 
     /// <summary>
     /// Starts the node, or restarts it under another name. Must not be called while an earlier start is in progress.
@@ -172,10 +172,10 @@ internal sealed class DotNextNode : IAsyncDisposable
     /// </summary>
     public LogIndex Append(EntryKind kind, ReadOnlyMemory<byte> payload, Term term)
     {
-        Proposed proposed = new();
+        PendingAppend pending = new();
         return Append(
-            new BinaryLogEntry { Content = payload, Term = (long)term.Value, CommandId = (int)kind, Context = proposed },
-            proposed);
+            new BinaryLogEntry { Content = payload, Term = (long)term.Value, CommandId = (int)kind, Context = pending },
+            pending);
     }
 
     /// <summary>
@@ -189,9 +189,9 @@ internal sealed class DotNextNode : IAsyncDisposable
             _contacts.TryRemove(added, out _);
         }
 
-        Proposed proposed = new();
+        PendingAppend pending = new();
         LogIndex index =
-            Append(new BufferedEntry((long)term.Value, members.Bytes) { IsConfiguration = true, Context = proposed }, proposed);
+            Append(new BufferedEntry((long)term.Value, members.Bytes) { IsConfiguration = true, Context = pending }, pending);
         MembersAppended();
         return index;
     }
@@ -201,23 +201,23 @@ internal sealed class DotNextNode : IAsyncDisposable
         _nonVoters.Update((long)term.Value, nonVoters);
 
     /// <inheritdoc cref="TermAwareCluster.ObserveTermAsync"/>
-    public Task<bool> ObserveTermAsync(long term) => Attempt(() => _cluster!.ObserveTermAsync(term, _stopping.Token));
+    public Task<bool> ObserveTermAsync(long term) => TryAsync(() => _cluster!.ObserveTermAsync(term, _stopping.Token));
 
     /// <summary>
     /// Waits until everything committed before this call has been applied. Returns whether this server was still the leader of
     /// the term at that point.
     /// </summary>
-    public Task<bool> ConfirmReadAsync(Term term) => Attempt(async () =>
+    public Task<bool> ConfirmReadAsync(Term term) => TryAsync(async () =>
     {
         // Avoids DotNext's read barrier: on a leader that was just deposed, it retries in a busy loop and would hang the server
         // loop.
         long committed = Log.LastCommittedEntryIndex;
         await ReplicateAsync(committed).ConfigureAwait(false);
-        return LeadsIn((long)term.Value);
+        return IsLeaderIn((long)term.Value);
     });
 
     /// <summary>Enters standby (no leading or campaigning) or leaves it. A server in standby still votes.</summary>
-    public Task<bool> SetStandByAsync(bool standsBy) => Attempt(() => standsBy
+    public Task<bool> SetStandByAsync(bool standby) => TryAsync(() => standby
         ? _cluster!.EnableStandbyModeAsync(_stopping.Token).AsTask()
         : _cluster!.RevertToNormalModeAsync(_stopping.Token).AsTask());
 
@@ -234,14 +234,14 @@ internal sealed class DotNextNode : IAsyncDisposable
         await _nonVoters.DisposeAsync().ConfigureAwait(false);
         await _starting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await StopAsync().ConfigureAwait(false);
-        await Entries.HandOver.Reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Entries.Queue.ReadTask.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Log.DisposeAsync().ConfigureAwait(false);
         Connections.Dispose();
         Members.Dispose();
         _stopping.Dispose();
     }
 
-    private static void Forget(Task? task) => _ = task?.ContinueWith(
+    private static void FireAndForget(Task? task) => _ = task?.ContinueWith(
         static task => _ = task.Exception,
         CancellationToken.None,
         TaskContinuationOptions.ExecuteSynchronously,
@@ -249,7 +249,7 @@ internal sealed class DotNextNode : IAsyncDisposable
 
     // The server identifies its entries by index and term, so they must not be appended in a later term that it has won without
     // noticing.
-    private LogIndex Append<TEntry>(TEntry entry, Proposed proposed)
+    private LogIndex Append<TEntry>(TEntry entry, PendingAppend pending)
         where TEntry : IRaftLogEntry
     {
         if (Volatile.Read(ref _cluster) is not { } cluster)
@@ -260,12 +260,12 @@ internal sealed class DotNextNode : IAsyncDisposable
         Task replicated = cluster.ReplicateAsync(entry, _stopping.Token).AsTask();
         if (replicated.IsCompleted)
         {
-            proposed.Close();
+            pending.Close();
         }
 
         // The outcome becomes visible when this entry, or another one in its place, is committed.
-        Forget(replicated);
-        return new((ulong)proposed.Wait());
+        FireAndForget(replicated);
+        return new((ulong)pending.Wait());
     }
 
     private async Task StartAsync(string name, StartRole role, CancellationToken token)
@@ -275,8 +275,8 @@ internal sealed class DotNextNode : IAsyncDisposable
         if (role == StartRole.FirstLeader || (role == StartRole.Member && Members.List.IsOnly(name)))
         {
             // DotNext leads without an election only if it finds no other member.
-            Members.Show(MemberList.Of([name]));
-            await Log.LeadAloneAsync(ClusterMemberId.FromEndPoint(self), token).ConfigureAwait(false);
+            Members.Override(MemberList.Of([name]));
+            await Log.SelfElectAsync(ClusterMemberId.FromEndPoint(self), token).ConfigureAwait(false);
         }
         else if (Term == 0)
         {
@@ -284,17 +284,17 @@ internal sealed class DotNextNode : IAsyncDisposable
             await ((IPersistentState)Log).UpdateTermAsync(1, resetLastVote: false, token).ConfigureAwait(false);
         }
 
-        TermAwareCluster cluster = new(_settings.For(name, Members, standsBy: role == StartRole.StandBy, listens: true))
+        TermAwareCluster cluster = new(_settings.For(name, Members, standby: role == StartRole.StandBy, listens: true))
         {
             AuditTrail = Log,
-            FailureDetectorFactory = (_, member) => Watch(member.EndPoint),
+            FailureDetectorFactory = (_, member) => TrackMember(member.EndPoint),
         };
         cluster.LeaderChanged += (_, _) => _services.Wake();
 
         // The node is stored before it starts, because it may become leader before that call returns.
         Volatile.Write(ref _cluster, cluster);
         await cluster.StartAsync(token).ConfigureAwait(false);
-        Members.ShowStored();
+        Members.PublishStored();
         IsStarted = true;
         _services.Wake();
     }
@@ -311,20 +311,20 @@ internal sealed class DotNextNode : IAsyncDisposable
     // Waits until a majority has responded to a message sent after this call, and the index is applied.
     private async Task ReplicateAsync(long index)
     {
-        using var leads = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token, _cluster!.LeadershipToken);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token, _cluster!.LeadershipToken);
         bool wasImmediate;
         do
         {
             // If a round begins during this call, DotNext completes the wait immediately, before any member has responded.
-            ValueTask round = _cluster.ForceReplicationAsync(leads.Token);
+            ValueTask round = _cluster.ForceReplicationAsync(linked.Token);
             wasImmediate = round.IsCompleted;
             await round.ConfigureAwait(false);
         }
         while (wasImmediate && _cluster.Members.Count > 1);
-        await Log.WaitForApplyAsync(index, leads.Token).ConfigureAwait(false);
+        await Log.WaitForApplyAsync(index, linked.Token).ConfigureAwait(false);
     }
 
-    private Task<bool> Attempt(Func<Task> action) => Attempt(async () =>
+    private Task<bool> TryAsync(Func<Task> action) => TryAsync(async () =>
     {
         await action().ConfigureAwait(false);
         return true;
@@ -332,7 +332,7 @@ internal sealed class DotNextNode : IAsyncDisposable
 
     // DotNext reports lost leadership or an unresponsive member with many exception types, so any exception just means that the
     // action failed. Node failures surface in IsLeaderIn and FindFault. The server loop is signaled on completion.
-    private Task<bool> Attempt(Func<Task<bool>> action)
+    private Task<bool> TryAsync(Func<Task<bool>> action)
     {
         Task<bool> attempt = RunAsync();
         _ = attempt.ContinueWith(
@@ -352,9 +352,9 @@ internal sealed class DotNextNode : IAsyncDisposable
         }
     }
 
-    private MemberContact Watch(EndPoint member)
+    private MemberContact TrackMember(EndPoint member)
     {
-        MemberContact contact = new(Log.LedTerm, () => Log.Confirmed, _services.Clock);
+        MemberContact contact = new(Log.LedTerm, () => Log.AckedIndex, _services.Clock);
         _contacts[member] = contact;
         return contact;
     }
@@ -370,13 +370,13 @@ internal sealed class DotNextNode : IAsyncDisposable
             return null;
         }
 
-        long[] ends =
+        long[] matchIndexes =
         [
             .. cluster.Members
                 .Select(member => member.IsRemote ? ContactOf(member.EndPoint)?.Match ?? 0 : Log.LastEntryIndex)
                 .Order(),
         ];
-        return ends.Length == 0 ? null : ends[(ends.Length - 1) / 2];
+        return matchIndexes.Length == 0 ? null : matchIndexes[(matchIndexes.Length - 1) / 2];
     }
 }
 

@@ -19,10 +19,10 @@ internal sealed class NodeSettings(ServerOptions options, StreamConnections conn
     /// <summary>Returns the configuration of a node.</summary>
     /// <param name="name">The name by which the members know this server.</param>
     /// <param name="members">Stores the members.</param>
-    /// <param name="standsBy">Whether the node starts in standby.</param>
+    /// <param name="standby">Whether the node starts in standby.</param>
     /// <param name="listens">Whether the node accepts the server's incoming connections.</param>
     public RaftCluster.NodeConfiguration For(
-        string name, IClusterConfigurationStorage<EndPoint> members, bool standsBy, bool listens)
+        string name, IClusterConfigurationStorage<EndPoint> members, bool standby, bool listens)
     {
         Duration timeout = options.ElectionTimeout;
         IConnectionListenerFactory listener = listens ? connections : new ConnectionListener(static _ => { });
@@ -30,7 +30,7 @@ internal sealed class NodeSettings(ServerOptions options, StreamConnections conn
         {
             ConfigurationStorage = members,
             ColdStart = false,
-            Standby = standsBy,
+            Standby = standby,
             LowerElectionTimeout = (int)(timeout.Nanos / 1_000_000),
             UpperElectionTimeout = (int)(timeout.Nanos / 500_000),
             HeartbeatThreshold = (double)options.HeartbeatInterval.Nanos / timeout.Nanos,
@@ -38,7 +38,7 @@ internal sealed class NodeSettings(ServerOptions options, StreamConnections conn
             // DotNext has a single timeout for requests of any size. The connections enforce shorter, size-dependent timeouts.
             RequestTimeout = 2 * connections.Timeouts.ResponseTo((long)options.AppendBytesMax + Limits.CommandBytesMax),
             ConnectTimeout = connections.Timeouts.ConnectWait,
-            LoggerFactory = new QuietLoggers(loggers),
+            LoggerFactory = new QuietLoggerFactory(loggers),
         };
     }
 }

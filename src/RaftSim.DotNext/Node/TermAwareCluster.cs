@@ -12,10 +12,10 @@ internal sealed class TermAwareCluster(RaftCluster.NodeConfiguration configurati
     {
         // DotNext updates its term safely only while handling a request, so this fakes one. Its unknown state version makes
         // DotNext reject it after the term update and before it accesses the log.
-        LogEntryProducer<EmptyLogEntry> none = new();
-        await using (none.ConfigureAwait(false))
+        LogEntryProducer<EmptyLogEntry> empty = new();
+        await using (empty.ConfigureAwait(false))
         {
-            await AppendEntriesAsync(default, term, none, 0, 0, 0, stateVersion: int.MaxValue, token).ConfigureAwait(false);
+            await AppendEntriesAsync(default, term, empty, 0, 0, 0, stateVersion: int.MaxValue, token).ConfigureAwait(false);
         }
     }
 }

@@ -18,7 +18,7 @@ internal sealed class OfflineLog
     private readonly List<string> _notes = [];
 
     // The servers of all configurations, by name.
-    private readonly Dictionary<string, ServerId> _named = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ServerId> _serversByName = new(StringComparer.Ordinal);
 
     /// <summary>
     /// Reads the log. Throws <see cref="ServerFailedException"/> if a server would reject it or fail while replaying it.
@@ -37,9 +37,9 @@ internal sealed class OfflineLog
             (Members, MembersVersion) = members.Current;
         }
 
-        LogFolder folder = new(LogPath);
-        bool hasFiles = folder.Exists && MembersVersion >= MemberFile.Provisional;
-        if (!hasFiles && server.State.HardState.Term.Value >= NodeBootstrap.HasFiles)
+        LogDirectory logDirectory = new(LogPath);
+        bool hasFiles = logDirectory.Exists && MembersVersion >= MemberFile.Provisional;
+        if (!hasFiles && server.State.HardState.Term.Value >= NodeBootstrap.StateHasFiles)
         {
             throw new ServerFailedException(
                 $"{engine} is missing or corrupt. Empty the whole data folder, so that this server joins as a new one");
@@ -50,7 +50,7 @@ internal sealed class OfflineLog
         if (hasFiles)
         {
             Start = Directory.Exists(Path.Combine(directory, "state")) ? FindStartOfStateOnDisk() : Start;
-            (Commit, last) = Check(folder);
+            (Commit, last) = Check(logDirectory);
         }
 
         LogEntry? first = server.State.Loaded is [{ } entry, ..] ? entry : null;
@@ -60,8 +60,8 @@ internal sealed class OfflineLog
         }
 
         UnloadedLog outline = Scan(last);
-        Reading = Combine(server, outline, hasFiles ? StoredVote.Read(LogPath, _named) : default);
-        Contents = LogContents.OfOtherEngine(Reading, first);
+        Reading = Combine(server, outline, hasFiles ? StoredVote.Read(LogPath, _serversByName) : default);
+        Contents = LogContents.OfCustomEngine(Reading, first);
         if (Contents.Problem is var (index, rule))
         {
             throw new ServerFailedException($"entry {index} of the log in {LogPath}: {rule}");
@@ -105,16 +105,16 @@ internal sealed class OfflineLog
     public IReadOnlyList<string> Notes => _notes;
 
     /// <summary>Whether a data directory belongs to this engine.</summary>
-    public static bool IsIn(string directory) => string.Equals(EngineMark.Read(directory), _engine, StringComparison.Ordinal);
+    public static bool IsIn(string directory) => string.Equals(EngineMarker.Read(directory), _engine, StringComparison.Ordinal);
 
     /// <summary>Returns the name of one of the server's own files, relative to the data directory.</summary>
-    public static FileId InServerFolder(FileId file) => new($"{EngineMark.ServerFolder}/{file}");
+    public static FileId InServerDirectory(FileId file) => new($"{EngineMarker.ServerDirectory}/{file}");
 
     // A server with an on-disk state machine starts from that state's checkpoint, which may be later than the stub snapshot.
     // DotNext then deletes the pages before the checkpoint.
     private LogPosition FindStartOfStateOnDisk()
     {
-        LogPosition start = _entries.FindStart(Start, StoredVote.Read(LogPath, _named).Term);
+        LogPosition start = _entries.FindStart(Start, StoredVote.Read(LogPath, _serversByName).Term);
         if (start != Start)
         {
             _notes.Add($"entries {Start.Index.Next} to {start.Index} are only in the state on disk; only the server can check "
@@ -124,9 +124,9 @@ internal sealed class OfflineLog
         return start;
     }
 
-    private (long Commit, long Last) Check(LogFolder folder)
+    private (long Commit, long Last) Check(LogDirectory logDirectory)
     {
-        (long commit, long last, long stored) = _entries.Check(Start, folder.ReadReplacing());
+        (long commit, long last, long stored) = _entries.Check(Start, logDirectory.ReadReplacing());
         if (last < stored)
         {
             _notes.Add(FormattableString.Invariant(
@@ -170,18 +170,18 @@ internal sealed class OfflineLog
         (Latest, Committed) = (configuration, isCommitted ? configuration : Committed);
         foreach ((string name, ConfiguredServer server) in configuration.Servers)
         {
-            _named[name] = server.Id;
+            _serversByName[name] = server.Id;
         }
     }
 
-    private LogReading Combine(LogReading server, UnloadedLog outline, HardState vote) => new(new LogPlaces())
+    private LogReading Combine(LogReading server, UnloadedLog outline, HardState vote) => new(new FrameLocator())
     {
         Id = server.Id,
         Disk = server.Disk,
         State = new() { Cluster = server.State.Cluster, HardState = vote, LogStart = Start, Unloaded = outline },
-        Segments = [.. server.Segments.Select(static segment => segment with { File = InServerFolder(segment.File) })],
-        Snapshot = server.Snapshot is { } snapshot ? snapshot with { File = InServerFolder(snapshot.File) } : null,
-        Unfinished = [.. server.Unfinished.Select(InServerFolder)],
+        Segments = [.. server.Segments.Select(static segment => segment with { File = InServerDirectory(segment.File) })],
+        Snapshot = server.Snapshot is { } snapshot ? snapshot with { File = InServerDirectory(snapshot.File) } : null,
+        Unfinished = [.. server.Unfinished.Select(InServerDirectory)],
         Frames = server.Frames,
         SyncedThrough = server.SyncedThrough,
         Damage = null,

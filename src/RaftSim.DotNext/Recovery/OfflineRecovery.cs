@@ -39,7 +39,7 @@ internal sealed class OfflineRecovery
     private readonly NamedConfiguration _after;
     private readonly string _name;
     private readonly long _listIndex;
-    private readonly string? _needsCommit;
+    private readonly string? _commitReason;
 
     private OfflineRecovery(OfflineLog log, MembershipRecovery plan)
     {
@@ -47,7 +47,7 @@ internal sealed class OfflineRecovery
         _after = log.Latest.Next(plan.After);
         _name = _after.NameOf(plan.Self.Disk)!;
         _listIndex = Math.Max((long)log.Contents.Last.Index.Value, log.MembersVersion) + 1;
-        _needsCommit = WhyNotElectable(plan.Self);
+        _commitReason = UnelectableReason(plan.Self);
         Plan = plan with { Index = new((ulong)_listIndex + 1) };
     }
 
@@ -64,23 +64,23 @@ internal sealed class OfflineRecovery
             + "or is recovered too, can end with a different state than the others",
     ];
 
-    private bool IsCommitted => _needsCommit is not null || _after.Servers.Count == CommittedSurvivorsMax;
+    private bool IsCommitted => _commitReason is not null || _after.Servers.Count == CommittedSurvivorsMax;
 
     /// <summary>Prepares a recovery. Returns <see langword="null"/> and the reason if this is not possible.</summary>
     /// <param name="log">The log.</param>
-    /// <param name="listed">The addresses of the surviving servers.</param>
+    /// <param name="peers">The addresses of the surviving servers.</param>
     /// <param name="prng">A random number generator, which must produce different values for every call.</param>
     /// <param name="problem">Why the recovery is not possible; empty if it is.</param>
-    public static OfflineRecovery? Prepare(OfflineLog log, IReadOnlyList<ServerAddress> listed, Prng prng, out string problem)
+    public static OfflineRecovery? Prepare(OfflineLog log, IReadOnlyList<ServerAddress> peers, Prng prng, out string problem)
     {
-        bool isInForce = log.MembersVersion >= log.LastMemberList && log.Members.HasExactly(log.Latest.Names);
-        if (MembershipRecovery.PlanFrom(log.Reading, log.Contents, isInForce, listed, prng, out problem) is not { } plan)
+        bool isInEffect = log.MembersVersion >= log.LastMemberList && log.Members.HasExactly(log.Latest.Names);
+        if (MembershipRecovery.PlanFrom(log.Reading, log.Contents, isInEffect, peers, prng, out problem) is not { } plan)
         {
             return null;
         }
 
         OfflineRecovery recovery = new(log, plan);
-        if (recovery._needsCommit is { } reason && plan.After.Servers.Length > CommittedSurvivorsMax)
+        if (recovery._commitReason is { } reason && plan.After.Servers.Length > CommittedSurvivorsMax)
         {
             problem = $"with the engine dotnext, must list at most two servers, because {reason}; "
                 + "the others can join afterwards with empty folders";
@@ -97,13 +97,13 @@ internal sealed class OfflineRecovery
     public async Task WriteAsync()
     {
         MemberList members = MemberList.Of(_after.Names);
-        LogFolder folder = new(_log.LogPath);
+        LogDirectory directory = new(_log.LogPath);
         try
         {
-            WriteAheadLog log = new(folder.Open(_log.Start), new NoStateMachine(_log.Start));
+            WriteAheadLog log = new(directory.Open(_log.Start), new NullStateMachine(_log.Start));
             await using (log.ConfigureAwait(false))
             {
-                await AppendAsync(log, folder, members).ConfigureAwait(false);
+                await AppendAsync(log, directory, members).ConfigureAwait(false);
             }
         }
         catch (WriteAheadLog.InternalException e)
@@ -118,14 +118,14 @@ internal sealed class OfflineRecovery
             throw new DataFolderException(_log.LogPath, "cannot be written: its checkpoint was not updated");
         }
 
-        folder.EmptyDriveCache();
+        directory.FlushDriveCache();
         using MemberFile file = new(_log.MembersPath);
         file.Save(members, _listIndex);
     }
 
     private bool IsMember(string name) => _log.MembersVersion > MemberFile.Provisional && _log.Members.Contains(name);
 
-    private string? WhyNotElectable(ConfiguredServer self)
+    private string? UnelectableReason(ConfiguredServer self)
     {
         if (!IsMember(_name))
         {
@@ -143,35 +143,35 @@ internal sealed class OfflineRecovery
         return null;
     }
 
-    private async Task AppendAsync(WriteAheadLog log, LogFolder folder, MemberList members)
+    private async Task AppendAsync(WriteAheadLog log, LogDirectory directory, MemberList members)
     {
         // The server acts as the leader of the new term, so it votes for itself.
         IPersistentState state = log;
         long term = (long)Plan.Term.Value;
         await state.UpdateTermAsync(term, resetLastVote: true).ConfigureAwait(false);
         await state.UpdateVotedForAsync(ClusterMemberId.FromEndPoint(MemberList.EndPointOf(_name))).ConfigureAwait(false);
-        folder.EmptyDriveCache();
+        directory.FlushDriveCache();
         while (log.LastEntryIndex + 1 < _listIndex)
         {
-            folder.Reserve(log.LastEntryIndex + 1, 0, isStreamed: false);
+            directory.Reserve(log.LastEntryIndex + 1, 0, isStreamed: false);
             await log.AppendAsync(new EmptyLogEntry { Term = term }).ConfigureAwait(false);
         }
 
-        folder.Reserve(_listIndex, members.Bytes.Length, isStreamed: false);
+        directory.Reserve(_listIndex, members.Bytes.Length, isStreamed: false);
         await state.AppendAsync(members).ConfigureAwait(false);
-        folder.Reserve(_listIndex + 1, _after.Payload.Length, isStreamed: false);
+        directory.Reserve(_listIndex + 1, _after.Payload.Length, isStreamed: false);
         BinaryLogEntry configuration = new() { Content = _after.Payload, Term = term, CommandId = (int)EntryKind.Configuration };
         long last = await log.AppendAsync(configuration).ConfigureAwait(false);
         await log.FlushAsync().ConfigureAwait(false);
         if (IsCommitted)
         {
-            folder.EmptyDriveCache();
+            directory.FlushDriveCache();
             await log.CommitAsync(last).ConfigureAwait(false);
         }
     }
 
     // Reports the start of the log to DotNext, and ignores the committed entries.
-    private sealed class NoStateMachine(LogPosition start) : IDotNextStateMachine
+    private sealed class NullStateMachine(LogPosition start) : IDotNextStateMachine
     {
         public ISnapshot? Snapshot { get; } = start.Index > LogIndex.Zero ? new SnapshotEnd(start) : null;
 

@@ -29,7 +29,7 @@ internal static class StoredVote
         }
 
         ClusterMemberId vote = new(bytes.AsSpan(1));
-        string? name = servers.Keys.FirstOrDefault(one => ClusterMemberId.FromEndPoint(MemberList.EndPointOf(one)) == vote);
+        string? name = servers.Keys.FirstOrDefault(key => ClusterMemberId.FromEndPoint(MemberList.EndPointOf(key)) == vote);
         return new(term, name is null ? _unknown : servers[name]);
     }
 }

@@ -6,10 +6,10 @@ namespace RaftSim.DotNext;
 /// One member's match index and last contact since the leader's election. DotNext calls its failure detector after each
 /// response. This one only records responses, because autopilot decides which servers are removed.
 /// </summary>
-internal sealed class MemberContact(long term, Func<long> confirmed, Func<MonoTime> clock) : IFailureDetector
+internal sealed class MemberContact(long term, Func<long> ackedIndex, Func<MonoTime> clock) : IFailureDetector
 {
     private long _match;
-    private long _answeredAt = -1;
+    private long _respondedAt = -1;
 
     /// <summary>The term of the leader.</summary>
     public long Term { get; } = term;
@@ -18,7 +18,7 @@ internal sealed class MemberContact(long term, Func<long> confirmed, Func<MonoTi
     public long Match => Volatile.Read(ref _match);
 
     /// <summary>The time of the member's last response; <see langword="null"/> if it never responded.</summary>
-    public MonoTime? AnsweredAt => Volatile.Read(ref _answeredAt) is >= 0 and var nanos ? new MonoTime(nanos) : null;
+    public MonoTime? RespondedAt => Volatile.Read(ref _respondedAt) is >= 0 and var nanos ? new MonoTime(nanos) : null;
 
     /// <inheritdoc/>
     public bool IsHealthy => true;
@@ -29,8 +29,8 @@ internal sealed class MemberContact(long term, Func<long> confirmed, Func<MonoTi
     /// <inheritdoc/>
     public void ReportHeartbeat()
     {
-        Volatile.Write(ref _answeredAt, clock().Nanos);
-        if (confirmed() is > 0 and var index)
+        Volatile.Write(ref _respondedAt, clock().Nanos);
+        if (ackedIndex() is > 0 and var index)
         {
             Volatile.Write(ref _match, index);
         }

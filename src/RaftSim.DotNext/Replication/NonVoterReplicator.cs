@@ -18,13 +18,13 @@ internal sealed class NonVoterReplicator : ILogEntryConsumer<IRaftLogEntry, Resu
 
     // The message in flight: the entry before its first one, and the commit index.
     private (long PreviousIndex, long PreviousTerm, long Commit) _message;
-    private long _confirmed;
+    private long _ackedIndex;
 
     /// <summary>Prepares the replication.</summary>
     public NonVoterReplicator(DotNextNode node, long term, Func<MonoTime> clock)
     {
         (_node, _term) = (node, term);
-        Contact = new(term, () => _confirmed, clock);
+        Contact = new(term, () => _ackedIndex, clock);
     }
 
     /// <summary>The non-voter's match index and last contact.</summary>
@@ -49,7 +49,7 @@ internal sealed class NonVoterReplicator : ILogEntryConsumer<IRaftLogEntry, Resu
                 return;
             }
 
-            if (response is not { Value.LastIndex: long last } || (_confirmed == 0 && next == 1))
+            if (response is not { Value.LastIndex: long last } || (_ackedIndex == 0 && next == 1))
             {
                 await Task.Delay(heartbeat, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 continue;
@@ -57,7 +57,7 @@ internal sealed class NonVoterReplicator : ILogEntryConsumer<IRaftLogEntry, Resu
 
             // After a rejection, the leader lowers the next index until the logs match (dissertation §3.5).
             Contact.ReportHeartbeat();
-            next = _confirmed > 0 ? _confirmed + 1 : Math.Min(next - 1, last + 1);
+            next = _ackedIndex > 0 ? _ackedIndex + 1 : Math.Min(next - 1, last + 1);
             if (next > CommitIndex)
             {
                 committed = committed.IsCompleted ? Log.WaitForApplyAsync(next, token).AsTask() : committed;
@@ -90,11 +90,11 @@ internal sealed class NonVoterReplicator : ILogEntryConsumer<IRaftLogEntry, Resu
         try
         {
             long[] terms =
-                next > 1 ? await Log.ReadAsync(TermsOf.Instance, next - 1, next - 1, token).ConfigureAwait(false) : [0];
+                next > 1 ? await Log.ReadAsync(TermReader.Instance, next - 1, next - 1, token).ConfigureAwait(false) : [0];
             _message = (next - 1, terms[0], CommitIndex);
-            SentEntries sent = new(this, _term, Log.LimitsFor(this)) { NeverHoldsLock = true };
-            Result<ReplicationStatus> response = await Log.SendAsync(sent, next, _message.Commit, token).ConfigureAwait(false);
-            _confirmed = sent.Confirmed;
+            AppendRpc request = new(this, _term, Log.LimitsFor(this)) { NeverHoldsLock = true };
+            Result<ReplicationStatus> response = await Log.SendAsync(request, next, _message.Commit, token).ConfigureAwait(false);
+            _ackedIndex = request.AckedIndex;
             return response;
         }
         catch (Exception e) when (e is MemberUnavailableException or OperationCanceledException)

@@ -16,8 +16,8 @@ internal sealed class NonVoterReplicators(DotNextNode node, NodeSettings setting
     /// <summary>Starts and stops replicators, so that exactly these servers have one.</summary>
     public void Update(long term, IEnumerable<(string Name, DiskId Disk)> servers)
     {
-        Target[] wanted = [.. servers.Select(server => new Target(term, server.Name, server.Disk))];
-        foreach (Target target in _running.Keys.Except(wanted).ToArray())
+        Target[] desired = [.. servers.Select(server => new Target(term, server.Name, server.Disk))];
+        foreach (Target target in _running.Keys.Except(desired).ToArray())
         {
             using CancellationTokenSource stop = _running[target].Stop;
             _running.Remove(target);
@@ -25,18 +25,18 @@ internal sealed class NonVoterReplicators(DotNextNode node, NodeSettings setting
         }
 
         _tasks.RemoveAll(static task => task.IsCompleted);
-        foreach (Target target in wanted.Where(target => !_running.ContainsKey(target)))
+        foreach (Target target in desired.Where(target => !_running.ContainsKey(target)))
         {
             (NonVoterReplicator replicator, CancellationTokenSource stop) =
                 _running[target] = (new(node, term, services.Clock), new());
-            (string ownName, CancellationToken token) = (node.Name!, stop.Token);
-            _tasks.Add(Task.Run(() => RunAsync(replicator, ownName, target.Name, token), CancellationToken.None));
+            (string localName, CancellationToken token) = (node.Name!, stop.Token);
+            _tasks.Add(Task.Run(() => RunAsync(replicator, localName, target.Name, token), CancellationToken.None));
         }
     }
 
     /// <summary>Returns a non-voter's replication progress; <see langword="null"/> if it has no replicator.</summary>
     public MemberContact? ContactOf(string name) =>
-        _running.FirstOrDefault(one => string.Equals(one.Key.Name, name, StringComparison.Ordinal)).Value.Replicator?.Contact;
+        _running.FirstOrDefault(pair => string.Equals(pair.Key.Name, name, StringComparison.Ordinal)).Value.Replicator?.Contact;
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
@@ -45,11 +45,11 @@ internal sealed class NonVoterReplicators(DotNextNode node, NodeSettings setting
         await Task.WhenAll(_tasks).ConfigureAwait(false);
     }
 
-    private async Task RunAsync(NonVoterReplicator replicator, string ownName, string name, CancellationToken token)
+    private async Task RunAsync(NonVoterReplicator replicator, string localName, string name, CancellationToken token)
     {
         try
         {
-            RpcClient client = new(settings, ownName, name);
+            RpcClient client = new(settings, localName, name);
             await using (client.ConfigureAwait(false))
             {
                 await replicator.RunAsync(await client.OpenAsync(token).ConfigureAwait(false), settings.HeartbeatInterval, token)

@@ -12,14 +12,14 @@ namespace RaftSim.DotNext;
 internal sealed class RpcClient : IAsyncDisposable
 {
     private readonly ConsensusOnlyState _state = new();
-    private readonly RaftCluster _idle;
+    private readonly RaftCluster _idleNode;
 
     /// <summary>Prepares the client.</summary>
     /// <param name="settings">Creates the configuration of a node.</param>
-    /// <param name="ownName">The name under which requests are sent.</param>
+    /// <param name="localName">The name under which requests are sent.</param>
     /// <param name="name">The name of the target server.</param>
-    public RpcClient(NodeSettings settings, string ownName, string name) =>
-        _idle = new(settings.For(ownName, new FixedMembers(MemberList.Of([name])), standsBy: true, listens: false))
+    public RpcClient(NodeSettings settings, string localName, string name) =>
+        _idleNode = new(settings.For(localName, new FixedMembers(MemberList.Of([name])), standby: true, listens: false))
         {
             AuditTrail = _state,
         };
@@ -27,14 +27,14 @@ internal sealed class RpcClient : IAsyncDisposable
     /// <summary>Returns the client. It connects with its first request.</summary>
     public async Task<IRaftClusterMember> OpenAsync(CancellationToken token)
     {
-        await _idle.StartAsync(token).ConfigureAwait(false);
-        return _idle.Members.Single();
+        await _idleNode.StartAsync(token).ConfigureAwait(false);
+        return _idleNode.Members.Single();
     }
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        await _idle.DisposeAsync().ConfigureAwait(false);
+        await _idleNode.DisposeAsync().ConfigureAwait(false);
         _state.Dispose();
     }
 

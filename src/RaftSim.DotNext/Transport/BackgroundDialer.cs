@@ -37,8 +37,8 @@ internal sealed class BackgroundDialer<TKey>(TimeSpan timeout) : IDisposable
 
     private async Task<Stream> DialAsync(Func<CancellationToken, Task<Stream>> dial)
     {
-        using CancellationTokenSource limit = new(timeout);
-        return await dial(limit.Token).ConfigureAwait(false);
+        using CancellationTokenSource timeoutSource = new(timeout);
+        return await dial(timeoutSource.Token).ConfigureAwait(false);
     }
 
     private async Task KeepAsync(TKey key, Task<Stream> attempt)

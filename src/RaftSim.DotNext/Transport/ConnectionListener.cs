@@ -5,10 +5,10 @@ using Microsoft.AspNetCore.Connections;
 namespace RaftSim.DotNext;
 
 /// <summary>Queues incoming connections until DotNext accepts them.</summary>
-/// <param name="listening">
+/// <param name="onBind">
 /// Called with this listener when DotNext binds it, and with <see langword="null"/> when it unbinds.
 /// </param>
-internal sealed class ConnectionListener(Action<ConnectionListener?> listening) : IConnectionListener, IConnectionListenerFactory
+internal sealed class ConnectionListener(Action<ConnectionListener?> onBind) : IConnectionListener, IConnectionListenerFactory
 {
     private readonly Channel<ConnectionContext> _connections = Channel.CreateUnbounded<ConnectionContext>();
 
@@ -22,7 +22,7 @@ internal sealed class ConnectionListener(Action<ConnectionListener?> listening) 
     public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
         EndPoint = endpoint;
-        listening(this);
+        onBind(this);
         return ValueTask.FromResult<IConnectionListener>(this);
     }
 
@@ -36,7 +36,7 @@ internal sealed class ConnectionListener(Action<ConnectionListener?> listening) 
     /// <inheritdoc/>
     public ValueTask UnbindAsync(CancellationToken cancellationToken = default)
     {
-        listening(null);
+        onBind(null);
         _connections.Writer.TryComplete();
         return ValueTask.CompletedTask;
     }

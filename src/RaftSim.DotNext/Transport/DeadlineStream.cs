@@ -37,11 +37,11 @@ internal sealed class DeadlineStream(Stream inner, RpcTimeouts timeouts, bool is
     /// <inheritdoc/>
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Expired);
+        using CancellationTokenSource linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Expired);
         int count;
         try
         {
-            count = await inner.ReadAsync(buffer, either.Token).ConfigureAwait(false);
+            count = await inner.ReadAsync(buffer, linked.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException e)
         {
@@ -58,10 +58,10 @@ internal sealed class DeadlineStream(Stream inner, RpcTimeouts timeouts, bool is
     {
         _requestBytes += buffer.Length;
         _deadline.CancelAfter(isClient ? timeouts.ResponseTo(_requestBytes) : Timeout.InfiniteTimeSpan);
-        using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Expired);
+        using CancellationTokenSource linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Expired);
         try
         {
-            await inner.WriteAsync(buffer, either.Token).ConfigureAwait(false);
+            await inner.WriteAsync(buffer, linked.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException e)
         {

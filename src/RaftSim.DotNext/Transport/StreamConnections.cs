@@ -17,13 +17,13 @@ namespace RaftSim.DotNext;
 /// accepts the connection.
 /// </remarks>
 /// <param name="transport">Carries the streams.</param>
-/// <param name="own">The id of this server's data directory.</param>
+/// <param name="localDisk">The id of this server's data directory.</param>
 /// <param name="timeouts">The timeouts.</param>
-internal sealed class StreamConnections(IStreamTransport transport, DiskId own, RpcTimeouts timeouts)
+internal sealed class StreamConnections(IStreamTransport transport, DiskId localDisk, RpcTimeouts timeouts)
     : IConnectionFactory, IConnectionListenerFactory, IDisposable
 {
     private const int DiskBytes = 16;
-    private const byte Welcome = 1;
+    private const byte HandshakeAck = 1;
 
     private readonly BackgroundDialer<(Route Route, ServerAddress MovedTo)> _dialer = new(timeouts.Connect);
     private volatile Routes _routes = new([], default);
@@ -43,7 +43,7 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId own, 
     {
         string name = MemberList.NameOf(endpoint);
         Routes routes = Routes;
-        Route route = routes.Members.FirstOrDefault(one => string.Equals(one.Name, name, StringComparison.Ordinal))
+        Route route = routes.Members.FirstOrDefault(member => string.Equals(member.Name, name, StringComparison.Ordinal))
             ?? throw new IOException($"the member {name} is not in the configuration");
         Stream stream = await _dialer
             .ConnectAsync((route, routes.MovedTo), token => DialAsync(route, routes.MovedTo, token), cancellationToken)
@@ -72,14 +72,14 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId own, 
 
     private async Task<Stream> DialAsync(Route route, ServerAddress movedTo, CancellationToken token)
     {
-        byte[] greeting = movedTo.IsNone
+        byte[] handshake = movedTo.IsNone
             ? BytesOf(route.Disk)
-            : [.. BytesOf(Inverse(route.Disk)), .. BytesOf(own), .. HashOf(movedTo)];
+            : [.. BytesOf(Inverse(route.Disk)), .. BytesOf(localDisk), .. HashOf(movedTo)];
         Stream stream = await transport.OpenStreamAsync(route.Address, token).ConfigureAwait(false);
         try
         {
-            await stream.WriteAsync(greeting, token).ConfigureAwait(false);
-            await stream.ReadExactlyAsync(greeting.AsMemory(0, 1), token).ConfigureAwait(false);
+            await stream.WriteAsync(handshake, token).ConfigureAwait(false);
+            await stream.ReadExactlyAsync(handshake.AsMemory(0, 1), token).ConfigureAwait(false);
             return stream;
         }
         catch
@@ -90,16 +90,16 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId own, 
     }
 
     private void Listen(ConnectionListener? listener) =>
-        transport.TakeStreams(listener is null ? null : stream => _ = GreetAsync(stream, listener));
+        transport.TakeStreams(listener is null ? null : stream => _ = AcceptHandshakeAsync(stream, listener));
 
-    private async Task GreetAsync(Stream stream, ConnectionListener listener)
+    private async Task AcceptHandshakeAsync(Stream stream, ConnectionListener listener)
     {
         try
         {
             using CancellationTokenSource timeout = new(timeouts.Connect);
-            if (await IsWelcomeAsync(stream, timeout.Token).ConfigureAwait(false))
+            if (await ValidateHandshakeAsync(stream, timeout.Token).ConfigureAwait(false))
             {
-                await stream.WriteAsync(new[] { Welcome }, timeout.Token).ConfigureAwait(false);
+                await stream.WriteAsync(new[] { HandshakeAck }, timeout.Token).ConfigureAwait(false);
                 if (listener.TryAdd(new StreamConnection(new(stream, timeouts, isClient: false))))
                 {
                     return;
@@ -114,18 +114,18 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId own, 
         await stream.DisposeAsync().ConfigureAwait(false);
     }
 
-    private async Task<bool> IsWelcomeAsync(Stream stream, CancellationToken token)
+    private async Task<bool> ValidateHandshakeAsync(Stream stream, CancellationToken token)
     {
-        byte[] meant = new byte[DiskBytes];
-        await stream.ReadExactlyAsync(meant, token).ConfigureAwait(false);
-        if (!meant.SequenceEqual(BytesOf(Inverse(own))))
+        byte[] target = new byte[DiskBytes];
+        await stream.ReadExactlyAsync(target, token).ConfigureAwait(false);
+        if (!target.SequenceEqual(BytesOf(Inverse(localDisk))))
         {
-            return meant.SequenceEqual(BytesOf(own));
+            return target.SequenceEqual(BytesOf(localDisk));
         }
 
-        byte[] caller = new byte[DiskBytes + SHA256.HashSizeInBytes];
-        await stream.ReadExactlyAsync(caller, token).ConfigureAwait(false);
-        return Routes.Members.Any(route => caller.SequenceEqual([.. BytesOf(route.Disk), .. HashOf(route.Address)]));
+        byte[] client = new byte[DiskBytes + SHA256.HashSizeInBytes];
+        await stream.ReadExactlyAsync(client, token).ConfigureAwait(false);
+        return Routes.Members.Any(route => client.SequenceEqual([.. BytesOf(route.Disk), .. HashOf(route.Address)]));
     }
 }
 

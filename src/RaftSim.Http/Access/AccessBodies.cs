@@ -16,7 +16,7 @@ internal static class AccessBodies
     /// </param>
     public static void Token(NomadJson json, Stored<StoredToken> stored, string? secret)
     {
-        StoredToken token = stored.What;
+        StoredToken token = stored.Value;
         string type = token.IsManagement ? "management" : "client";
         string ttl = token.TtlNanos is > 0 and { } nanos ? new Duration(nanos).ToString() : "";
         string? hash = token.Hash.Length > 0 ? HashOf([token.Name, type, .. token.Policies]) : null;
@@ -32,8 +32,9 @@ internal static class AccessBodies
             ("Roles", name => Optional<string>(json, name, null, json.Text)),
             ("Global", name => json.Bool(name, token.IsGlobal)),
             ("Hash", name => Optional(json, name, hash, json.Text)),
-            ("CreateTime", name => json.Text(name, TextOf(token.CreateTime))),
-            ("ExpirationTime", name => Optional(json, name, token.ExpirationTime is { } end ? TextOf(end) : null, json.Text)),
+            ("CreateTime", name => json.Text(name, FormatTime(token.CreateTime))),
+            ("ExpirationTime",
+                name => Optional(json, name, token.ExpirationTime is { } expiry ? FormatTime(expiry) : null, json.Text)),
             ("CreateIndex", name => json.Number(name, stored.CreateIndex.Value)),
             ("ModifyIndex", name => json.Number(name, stored.ModifyIndex.Value)),
         ];
@@ -53,7 +54,7 @@ internal static class AccessBodies
     /// <summary>Writes a policy. A list of policies leaves out their rules.</summary>
     public static void Policy(NomadJson json, Stored<StoredPolicy> stored, bool hasRules)
     {
-        StoredPolicy policy = stored.What;
+        StoredPolicy policy = stored.Value;
         string rules = policy.Text ?? policy.Rules;
         json.BeginObject();
         json.Number("CreateIndex", stored.CreateIndex.Value);
@@ -96,6 +97,6 @@ internal static class AccessBodies
     private static string HashOf(string[] parts) =>
         Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', parts))));
 
-    private static string TextOf(DateTimeOffset time) =>
+    private static string FormatTime(DateTimeOffset time) =>
         time.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ss.FFFFFFF", CultureInfo.InvariantCulture) + "Z";
 }

@@ -14,18 +14,19 @@ namespace RaftSim.Http.Access;
 internal sealed class AccessControl(AccessOptions options, TimeProvider time)
 {
     private readonly AccessLog _log = new(time);
-    private volatile AccessCopy? _copy;
+    private volatile AccessCache? _cache;
 
     /// <summary>Whether requests need a token.</summary>
     public bool IsEnabled => options.Enabled;
 
-    private AccessSettings Settings { get => options.Replaced ?? field; } = new(options);
+    private AccessSettings Settings { get => options.Reloaded ?? field; } = new(options);
 
     /// <summary>Returns the error if a required permission is missing; otherwise <see langword="null"/>.</summary>
-    public static ErrorReply? Denial(AccessRights rights, AccessRights needed) => rights.HasFlag(needed) ? null : Refusal(rights);
+    public static ErrorReply? Denial(AclPermissions granted, AclPermissions required) =>
+        granted.HasFlag(required) ? null : DeniedError(granted);
 
     /// <summary>Returns the error for a request with insufficient permissions.</summary>
-    public static ErrorReply Refusal(AccessRights rights) => rights.HasFlag(AccessRights.NotKnown)
+    public static ErrorReply DeniedError(AclPermissions granted) => granted.HasFlag(AclPermissions.Unknown)
         ? new(ServerErrorKind.NoLeader, "No cluster leader")
         : new(ServerErrorKind.Refused, "Permission denied") { Reason = ReasonCode.NotPermitted };
 
@@ -39,8 +40,8 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
         }
 
         // An Authorization header with another scheme counts as no token.
-        string[] words = headers.Authorization.ToString().Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        return words.Length > 1 && string.Equals(words[0], "Bearer", StringComparison.OrdinalIgnoreCase) ? words[1] : "";
+        string[] parts = headers.Authorization.ToString().Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        return parts.Length > 1 && string.Equals(parts[0], "Bearer", StringComparison.OrdinalIgnoreCase) ? parts[1] : "";
     }
 
     /// <summary>
@@ -49,58 +50,59 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
     /// </summary>
     /// <param name="context">The request.</param>
     /// <param name="server">The server that handles the request.</param>
-    /// <param name="needed">The required permissions. If there are none, it never waits for a leader.</param>
-    /// <param name="isChange">
+    /// <param name="required">The required permissions. If there are none, it never waits for a leader.</param>
+    /// <param name="isWrite">
     /// Whether a follower also checks with the leader before allowing the request, because the token may just have been
     /// revoked.
     /// </param>
-    public async ValueTask<AccessRights> RightsOfAsync(
-        HttpContext context, IOperator server, AccessRights needed = AccessRights.OperatorRead, bool isChange = false)
+    public async ValueTask<AclPermissions> GetPermissionsAsync(
+        HttpContext context, IOperator server, AclPermissions required = AclPermissions.OperatorRead, bool isWrite = false)
     {
-        Func<Caller, bool>? isAllowed = needed == AccessRights.None || !IsEnabled ? null : caller => caller.Has(needed);
-        return (await CallerOfAsync(context, server, isAllowed, isChange).ConfigureAwait(false)).Rights;
+        Func<ClientIdentity, bool>? isAllowed = required == AclPermissions.None || !IsEnabled ? null : client =>
+            client.Has(required);
+        return (await IdentifyAsync(context, server, isAllowed, isWrite).ConfigureAwait(false)).Permissions;
     }
 
-    /// <summary>Identifies the client, in the same way as <see cref="RightsOfAsync"/>.</summary>
+    /// <summary>Identifies the client, in the same way as <see cref="GetPermissionsAsync"/>.</summary>
     /// <param name="context">The request.</param>
     /// <param name="server">The server that handles the request.</param>
     /// <param name="isAllowed">Whether a client may make the request; <see langword="null"/> if every client may.</param>
-    /// <param name="isChange">Whether a follower also checks with the leader before allowing the request.</param>
-    public async ValueTask<Caller> CallerOfAsync(
-        HttpContext context, IOperator server, Func<Caller, bool>? isAllowed, bool isChange)
+    /// <param name="isWrite">Whether a follower also checks with the leader before allowing the request.</param>
+    public async ValueTask<ClientIdentity> IdentifyAsync(
+        HttpContext context, IOperator server, Func<ClientIdentity, bool>? isAllowed, bool isWrite)
     {
-        if (Identify(context, KnownAccess.None) is { Rights: AccessRights.All } manager)
+        if (Identify(context, AccessState.None) is { Permissions: AclPermissions.All } admin)
         {
-            return manager;
+            return admin;
         }
 
-        AccessCopy copy = CopyOf(server);
-        await copy.UpdateAsync(isStale: true, context.RequestAborted).ConfigureAwait(false);
-        RecordCopy<KnownAccess> own = copy.Latest;
-        Caller caller = Identify(context, own.Known);
+        AccessCache cache = CacheOf(server);
+        await cache.UpdateAsync(isStale: true, context.RequestAborted).ConfigureAwait(false);
+        RecordCache<AccessState> local = cache.Latest;
+        ClientIdentity client = Identify(context, local.Known);
         bool isBehind = server is ServerHost { Status.IsBehind: true } or LocalServer { Status.IsBehind: true };
-        if (isAllowed is null || (own.IsEnough(isAllowed: true, isChange || isBehind) && isAllowed(caller)))
+        if (isAllowed is null || (local.IsSufficient(isAllowed: true, isWrite || isBehind) && isAllowed(client)))
         {
-            return caller;
+            return client;
         }
 
-        await copy.CatchUpAsync(context.RequestAborted).ConfigureAwait(false);
-        return copy.Latest is { IsComplete: true } latest ? Identify(context, latest.Known) : new(null, AccessRights.NotKnown);
+        await cache.CatchUpAsync(context.RequestAborted).ConfigureAwait(false);
+        return cache.Latest is { IsComplete: true } latest ? Identify(context, latest.Known) : new(null, AclPermissions.Unknown);
     }
 
     /// <summary>Returns the cache of a server's tokens and policies.</summary>
-    public AccessCopy CopyOf(IOperator server) =>
-        _copy is { } copy && ReferenceEquals(copy.Server, server) ? copy : _copy = new(server, time);
+    public AccessCache CacheOf(IOperator server) =>
+        _cache is { } cache && ReferenceEquals(cache.Server, server) ? cache : _cache = new(server, time);
 
     /// <summary>Identifies the client from the cached tokens and policies.</summary>
-    public Caller Identify(HttpContext context) => Identify(context, _copy?.Latest.Known ?? KnownAccess.None);
+    public ClientIdentity Identify(HttpContext context) => Identify(context, _cache?.Latest.Known ?? AccessState.None);
 
     /// <summary>Identifies the client from the local settings and the given ACL state of the cluster.</summary>
-    public Caller Identify(HttpContext context, KnownAccess cluster)
+    public ClientIdentity Identify(HttpContext context, AccessState cluster)
     {
         if (!options.Enabled)
         {
-            return Caller.Unchecked;
+            return ClientIdentity.AclsDisabled;
         }
 
         AccessSettings settings = Settings;
@@ -110,20 +112,20 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
         }
 
         Stored<StoredToken>? token = Find(SecretOf(context.Request.Headers), settings, cluster);
-        if (token is null || token.What.ExpirationTime <= time.GetUtcNow())
+        if (token is null || token.Value.ExpirationTime <= time.GetUtcNow())
         {
-            return new(token, AccessRights.None);
+            return new(token, AclPermissions.None);
         }
 
         PolicyRules rules = default;
-        foreach (string name in token.What.Policies)
+        foreach (string name in token.Value.Policies)
         {
             rules = rules.With(settings.Policies.GetValueOrDefault(name)).With(cluster.Rules.GetValueOrDefault(name));
         }
 
-        return new(token, token.What.IsManagement ? AccessRights.All : rules.Rights | AccessRights.Valid)
+        return new(token, token.Value.IsManagement ? AclPermissions.All : rules.Effective | AclPermissions.Valid)
         {
-            Paths = token.What.Policies.SelectMany(name =>
+            Paths = token.Value.Policies.SelectMany(name =>
                 settings.Paths.GetValueOrDefault(name, []).Concat(cluster.Paths.GetValueOrDefault(name, []))),
         };
     }
@@ -134,11 +136,11 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
     public void LogDenial(HttpContext context, string? reason = null) =>
         _log.Denied(context, reason ?? Identify(context).Describe());
 
-    private static Stored<StoredToken>? Find(string secret, AccessSettings settings, KnownAccess cluster)
+    private static Stored<StoredToken>? Find(string secret, AccessSettings settings, AccessState cluster)
     {
         if (secret.Length == 0)
         {
-            return Caller.Anonymous;
+            return ClientIdentity.Anonymous;
         }
 
         byte[] hash = AccessSettings.HashOf(secret);

@@ -13,7 +13,7 @@ internal sealed partial class AccessLog(TimeProvider time)
     private static readonly TimeSpan _period = TimeSpan.FromMinutes(1);
 
     private readonly Lock _gate = new();
-    private long _since;
+    private long _periodStart;
     private long _count;
 
     /// <summary>Warns that a policy in the local settings is interpreted with the semantics of version 0.1.</summary>
@@ -28,9 +28,9 @@ internal sealed partial class AccessLog(TimeProvider time)
         long omitted = 0;
         lock (_gate)
         {
-            if (_count == 0 || time.GetElapsedTime(_since) >= _period)
+            if (_count == 0 || time.GetElapsedTime(_periodStart) >= _period)
             {
-                (omitted, _count, _since) = (_count - LinesMax, 0, time.GetTimestamp());
+                (omitted, _count, _periodStart) = (_count - LinesMax, 0, time.GetTimestamp());
             }
 
             count = ++_count;
@@ -43,7 +43,7 @@ internal sealed partial class AccessLog(TimeProvider time)
 
         if (count <= LinesMax)
         {
-            string request = $"{UserText.Bare(context.Request.Method)} {context.GetEndpoint()?.DisplayName}";
+            string request = $"{UserText.Escape(context.Request.Method)} {context.GetEndpoint()?.DisplayName}";
             LogDenied(LoggerOf(context), request, context.Connection.RemoteIpAddress?.ToString() ?? "a client", reason);
         }
         else if (count == LinesMax + 1)

@@ -8,7 +8,7 @@ namespace RaftSim.Http.Access;
 
 /// <summary>A policy as the cluster stores it.</summary>
 /// <param name="Description">Its description.</param>
-/// <param name="Rules">Its rules in the legacy format, which every version can parse: <see cref="OldPolicyText"/>.</param>
+/// <param name="Rules">Its rules in the legacy format, which every version can parse: <see cref="LegacyPolicyParser"/>.</param>
 /// <param name="Text">The original source of the rules, if the legacy format cannot express them.</param>
 /// <param name="Job">The job that it is for, which has no effect here.</param>
 internal sealed record StoredPolicy(string Description, string Rules, string? Text = null, PolicyJob? Job = null)
@@ -18,14 +18,14 @@ internal sealed record StoredPolicy(string Description, string Rules, string? Te
     /// </summary>
     public static StoredPolicy Of(string description, string text, PolicyJob? job)
     {
-        PolicyRules rules = PolicyText.Read(text);
-        return OldPolicyText.Read(text) == rules
+        PolicyRules rules = PolicyParser.Read(text);
+        return LegacyPolicyParser.Read(text) == rules
             ? new(description, text, null, job)
-            : new(description, OldPolicyText.Write(rules), text, job);
+            : new(description, LegacyPolicyParser.Write(rules), text, job);
     }
 
     /// <summary>Returns what the policy allows and denies.</summary>
-    public PolicyRules ReadRules() => Text is null ? OldPolicyText.Read(Rules) ?? default : PolicyText.Read(Text);
+    public PolicyRules ReadRules() => Text is null ? LegacyPolicyParser.Read(Rules) ?? default : PolicyParser.Read(Text);
 }
 
 /// <summary>The job, group and task that a policy is for.</summary>
@@ -50,10 +50,10 @@ internal sealed record StoredToken(
 /// <summary>A policy or a token with its name and indexes.</summary>
 /// <typeparam name="T">The type of the policy or token.</typeparam>
 /// <param name="Name">The name of the policy, or the accessor of the token.</param>
-/// <param name="What">The policy or the token.</param>
+/// <param name="Value">The policy or the token.</param>
 /// <param name="CreateIndex">The index of the entry that created it; 0 if the cluster does not store it.</param>
 /// <param name="ModifyIndex">The index of the entry that last wrote it.</param>
-internal sealed record Stored<T>(string Name, T What, LogIndex CreateIndex = default, LogIndex ModifyIndex = default)
+internal sealed record Stored<T>(string Name, T Value, LogIndex CreateIndex = default, LogIndex ModifyIndex = default)
 {
     /// <summary>
     /// The raw index for check-and-set. The other indexes are the client-visible ones, which are shifted up after a restore.
@@ -90,7 +90,7 @@ internal static class AccessRecords
 
     /// <summary>Serializes the value of a record.</summary>
     /// <typeparam name="T">The type of the content.</typeparam>
-    public static byte[] ValueOf<T>(T what) => JsonSerializer.SerializeToUtf8Bytes(what, typeof(T), _json);
+    public static byte[] Serialize<T>(T value) => JsonSerializer.SerializeToUtf8Bytes(value, typeof(T), _json);
 
     /// <summary>Deserializes a record, strips the prefix from its name, and adds the index shift to its indexes.</summary>
     /// <typeparam name="T">The type of the content.</typeparam>

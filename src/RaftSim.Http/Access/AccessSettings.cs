@@ -21,18 +21,18 @@ internal sealed class AccessSettings
     public AccessSettings(AccessOptions options)
     {
         Paths = options.Policies.ToDictionary(
-            static policy => policy.Key, static policy => PolicyText.ReadPaths(policy.Value), StringComparer.Ordinal);
+            static policy => policy.Key, static policy => PolicyParser.ReadPaths(policy.Value), StringComparer.Ordinal);
         foreach ((string name, string text) in options.Policies)
         {
             try
             {
-                _policies.Add(name, WithoutNewRights(name, PolicyText.Read(text), OldPolicyText.Read(text)));
+                _policies.Add(name, WithoutNewGrants(name, PolicyParser.Read(text), LegacyPolicyParser.Read(text)));
             }
             catch (FormatException e)
             {
                 // A file that version 0.1 accepted must not keep an upgraded server from starting.
-                string problem = $"policy {UserText.Shown(name)}: {e.Message}";
-                if (OldPolicyText.Read(text) is { } rules)
+                string problem = $"policy {UserText.Quote(name)}: {e.Message}";
+                if (LegacyPolicyParser.Read(text) is { } rules)
                 {
                     _policies.Add(name, rules);
                     _warnings = [.. _warnings, $"Nomad would refuse {problem}"];
@@ -47,7 +47,7 @@ internal sealed class AccessSettings
         for (int i = 0; i < options.Tokens.Count; i++)
         {
             string name = options.Tokens[i].Name;
-            Add(options.Tokens[i], name.Length > 0 ? $"token {UserText.Shown(name)}" : $"token {i + 1}", options);
+            Add(options.Tokens[i], name.Length > 0 ? $"token {UserText.Quote(name)}" : $"token {i + 1}", options);
         }
     }
 
@@ -70,48 +70,48 @@ internal sealed class AccessSettings
     public string[] TakeWarnings() => _warnings.Length == 0 ? [] : Interlocked.Exchange(ref _warnings, []);
 
     // Version 0.1 skipped some attributes, such as those with a capital letter. An upgrade must not make them grant anything.
-    private PolicyRules WithoutNewRights(string name, PolicyRules rules, PolicyRules? before)
+    private PolicyRules WithoutNewGrants(string name, PolicyRules rules, PolicyRules? before)
     {
-        if (before is not { } old || (rules.Allows & ~old.Allows) == AccessRights.None)
+        if (before is not { } old || (rules.Allows & ~old.Allows) == AclPermissions.None)
         {
             return rules;
         }
 
         _warnings = [.. _warnings,
-            $"Nomad would grant more permissions with policy {UserText.Shown(name)}: use lower case, and each key once"];
+            $"Nomad would grant more permissions with policy {UserText.Quote(name)}: use lower case, and each key once"];
         return rules with { Allows = old.Allows };
     }
 
-    private void Add(AccessToken token, string what, AccessOptions options)
+    private void Add(AccessToken token, string label, AccessOptions options)
     {
         if (token.Secret.Length > 0 == token.SecretSha256.Length > 0)
         {
-            _problems.Add($"{what}: must have either Secret or SecretSha256");
+            _problems.Add($"{label}: must have either Secret or SecretSha256");
             return;
         }
 
         if (token.Secret.Length is > 0 and < SecretLengthMin)
         {
-            _problems.Add($"{what}: Secret must have at least {SecretLengthMin} characters, such as a UUID");
+            _problems.Add($"{label}: Secret must have at least {SecretLengthMin} characters, such as a UUID");
             return;
         }
 
         if (token.SecretSha256.Length > 0
             && (token.SecretSha256.Length != 2 * SHA256.HashSizeInBytes || !token.SecretSha256.All(char.IsAsciiHexDigit)))
         {
-            _problems.Add($"{what}: SecretSha256 must be {2 * SHA256.HashSizeInBytes} hexadecimal digits");
+            _problems.Add($"{label}: SecretSha256 must be {2 * SHA256.HashSizeInBytes} hexadecimal digits");
             return;
         }
 
         if (token.Policies.FirstOrDefault(name => !options.Policies.ContainsKey(name)) is { } unknown)
         {
-            _problems.Add($"{what}: there is no policy {UserText.Shown(unknown)}");
+            _problems.Add($"{label}: there is no policy {UserText.Quote(unknown)}");
             return;
         }
 
         if (token.IsManagement == token.Policies.Count > 0)
         {
-            _problems.Add($"{what}: must have either Policies or IsManagement");
+            _problems.Add($"{label}: must have either Policies or IsManagement");
             return;
         }
 

@@ -1,66 +1,66 @@
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using RaftSim.Server;
-using static RaftSim.Http.Access.AccessCalls;
+using static RaftSim.Http.Access.AccessPipeline;
 using static RaftSim.Http.Access.AccessRecords;
 
 namespace RaftSim.Http.Access;
 
 /// <summary>The endpoints that write, read and delete ACL policies. A client token can read only its own policies.</summary>
-/// <param name="calls">The pipeline shared by the ACL endpoints.</param>
-internal sealed class PolicyApi(AccessCalls calls)
+/// <param name="api">The pipeline shared by the ACL endpoints.</param>
+internal sealed class PolicyApi(AccessPipeline api)
 {
     private static readonly RecordWrite _deleted = new(PolicyDeleted, ReadOnlyMemory<byte>.Empty);
 
     /// <summary>Maps the routes and their required permissions.</summary>
     public void MapTo(RouteGroupBuilder group)
     {
-        group.Serve("/v1/acl/policies", PoliciesAsync, AccessRights.Valid);
-        group.Serve("/v1/acl/policy/", PolicyAsync, AccessRights.Valid, AccessRights.Management);
+        group.Serve("/v1/acl/policies", PoliciesAsync, AclPermissions.Valid);
+        group.Serve("/v1/acl/policy/", PolicyAsync, AclPermissions.Valid, AclPermissions.Management);
     }
 
     /// <summary><c>GET /v1/acl/policies</c>.</summary>
-    private Task PoliciesAsync(HttpContext context) => calls.ServeAsync(context, "GET", request =>
-        calls.ReadAsync(request, (known, caller) => List(request, known, caller)));
+    private Task PoliciesAsync(HttpContext context) => api.ServeAsync(context, "GET", request =>
+        api.ReadAsync(request, (state, client) => List(request, state, client)));
 
     /// <summary><c>/v1/acl/policy/NAME</c>. The name <c>self</c> is the list of a token's policies.</summary>
-    private Task PolicyAsync(HttpContext context) => calls.ServeAsync(context, "GET PUT POST DELETE", request =>
+    private Task PolicyAsync(HttpContext context) => api.ServeAsync(context, "GET PUT POST DELETE", request =>
         (request.Method, request.NameAfter("/v1/acl/policy/")) switch
         {
-            (_, "") => ApiCalls.BadRequest("Missing Policy Name"),
-            ("GET", "self") => calls.ReadAsync(
-                request, (known, caller) => caller.Token == Caller.Anonymous ? Denied : List(request, known, caller)),
-            ("GET", var name) => calls.ReadAsync(request, (known, caller) => Find(request, name, known, caller)),
-            ("DELETE", var name) => WriteAsync(request, [new(PolicyPrefix + name, null), _deleted], static _ => Done),
-            (_, "self") => Task.FromResult(ApiCalls.WrongMethod),
-            (_, var name) => calls.WithBodyAsync(request, PolicyRequest.Read, body => PutAsync(request, name, body)),
+            (_, "") => ApiPipeline.BadRequest("Missing Policy Name"),
+            ("GET", "self") => api.ReadAsync(
+                request, (state, client) => client.Token == ClientIdentity.Anonymous ? Denied : List(request, state, client)),
+            ("GET", var name) => api.ReadAsync(request, (state, client) => Find(request, name, state, client)),
+            ("DELETE", var name) => WriteAsync(request, [new(PolicyPrefix + name, null), _deleted], static _ => Ok),
+            (_, "self") => Task.FromResult(ApiPipeline.WrongMethod),
+            (_, var name) => api.WithBodyAsync(request, PolicyRequest.Read, body => PutAsync(request, name, body)),
         });
 
     // The index is never 0, because a query with index 0 does not block.
-    private static Found List(ApiRequest request, KnownAccess known, Caller caller) => new(
-        known.PolicyIndex == LogIndex.Zero ? new LogIndex(1) : known.PolicyIndex,
-        () => ApiCalls.Json(request, json => json.Array(
-            known.Policies.Values.Where(policy => MayRead(caller, policy.Name)
+    private static LookupResult List(ApiRequest request, AccessState state, ClientIdentity client) => new(
+        state.PolicyIndex == LogIndex.Zero ? new LogIndex(1) : state.PolicyIndex,
+        () => ApiPipeline.Json(request, json => json.Array(
+            state.Policies.Values.Where(policy => MayRead(client, policy.Name)
                 && policy.Name.StartsWith(request.Query.First("prefix") ?? "", StringComparison.Ordinal)),
             policy => AccessBodies.Policy(json, policy, hasRules: false))));
 
-    private static Found Find(ApiRequest request, string name, KnownAccess known, Caller caller)
+    private static LookupResult Find(ApiRequest request, string name, AccessState state, ClientIdentity client)
     {
-        if (name is not AccessSettings.Anonymous && !MayRead(caller, name))
+        if (name is not AccessSettings.Anonymous && !MayRead(client, name))
         {
             return Denied;
         }
 
-        return known.Policies.TryGetValue(name, out Stored<StoredPolicy>? policy)
-            ? new(policy.ModifyIndex, () => ApiCalls.Json(request, json => AccessBodies.Policy(json, policy, hasRules: true)))
-            : new(known.PolicyIndex, static () => Answer.Error(StatusCodes.Status404NotFound, "ACL policy not found"));
+        return state.Policies.TryGetValue(name, out Stored<StoredPolicy>? policy)
+            ? new(policy.ModifyIndex, () => ApiPipeline.Json(request, json => AccessBodies.Policy(json, policy, hasRules: true)))
+            : new(state.PolicyIndex, static () => ApiResult.Error(StatusCodes.Status404NotFound, "ACL policy not found"));
     }
 
-    private static bool MayRead(Caller caller, string policy) =>
-        caller.Has(AccessRights.Management) || caller.Token!.What.Policies.Contains(policy, StringComparer.Ordinal);
+    private static bool MayRead(ClientIdentity client, string policy) =>
+        client.Has(AclPermissions.Management) || client.Token!.Value.Policies.Contains(policy, StringComparer.Ordinal);
 
-    private static Task<Answer> PutAsync(ApiRequest request, string name, PolicyRequest body) =>
+    private static Task<ApiResult> PutAsync(ApiRequest request, string name, PolicyRequest body) =>
         string.Equals(body.Name, name, StringComparison.Ordinal)
-            ? WriteAsync(request, [new(PolicyPrefix + name, ValueOf(body.ToPolicy()))], static _ => Done)
-            : ApiCalls.BadRequest("ACL policy name does not match request path");
+            ? WriteAsync(request, [new(PolicyPrefix + name, Serialize(body.ToPolicy()))], static _ => Ok)
+            : ApiPipeline.BadRequest("ACL policy name does not match request path");
 }

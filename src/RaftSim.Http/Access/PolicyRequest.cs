@@ -26,9 +26,9 @@ internal sealed record PolicyRequest(string Name, string Description, string Rul
     /// </summary>
     public StoredPolicy ToPolicy()
     {
-        if (Problem() is { } problem)
+        if (Validate() is { } error)
         {
-            throw new FormatException($"policy 0 invalid: {problem}");
+            throw new FormatException($"policy 0 invalid: {error}");
         }
 
         try
@@ -41,10 +41,10 @@ internal sealed record PolicyRequest(string Name, string Description, string Rul
         }
     }
 
-    private string? Problem() => Job switch
+    private string? Validate() => Job switch
     {
         _ when Name.Length > NameLengthMax || !Name.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '-') =>
-            $"invalid name '{UserText.Bare(Name)}': must be 1 to {NameLengthMax} letters, digits and dashes",
+            $"invalid name '{UserText.Escape(Name)}': must be 1 to {NameLengthMax} letters, digits and dashes",
         _ when Encoding.UTF8.GetByteCount(Description) > DescriptionBytesMax => $"description longer than {DescriptionBytesMax}",
         { JobID: not "", Namespace: "" } => "namespace must be set to set job ID",
         { Group: not "", JobID: "" } => "job ID must be set to set group",

@@ -16,24 +16,24 @@ internal sealed record TokenPage(IReadOnlyList<Stored<StoredToken>> Tokens, stri
     {
         string prefix = query.First("prefix") ?? "";
         int direction = query.First("reverse") is "true" ? -1 : 1;
-        Comparer<Place> order = Comparer<Place>.Create((one, other) => direction
+        Comparer<Cursor> order = Comparer<Cursor>.Create((one, other) => direction
             * (one.Index != other.Index ? one.Index.CompareTo(other.Index) : string.CompareOrdinal(one.Id, other.Id)));
-        Place? first = query.NonEmpty("next_token") is { } next ? Parse(next) : null;
+        Cursor? first = query.NonEmpty("next_token") is { } next ? Parse(next) : null;
         List<Stored<StoredToken>> rest =
         [
             .. all.Where(token => token.Name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase)
-                    && (first is null || order.Compare(PlaceOf(token), first.Value) >= 0))
-                .OrderBy(PlaceOf, order),
+                    && (first is null || order.Compare(CursorOf(token), first.Value) >= 0))
+                .OrderBy(CursorOf, order),
         ];
         int size = int.Parse(query.NonEmpty("per_page") ?? "0", CultureInfo.InvariantCulture);
         return size <= 0 || size >= rest.Count
             ? new(rest, null)
             : new(rest[..size], prefix.Length > 0 ? rest[size].Name : $"{rest[size].CreateIndex.Value}.{rest[size].Name}");
 
-        Place PlaceOf(Stored<StoredToken> token) => new(prefix.Length > 0 ? 0 : token.CreateIndex.Value, token.Name);
+        Cursor CursorOf(Stored<StoredToken> token) => new(prefix.Length > 0 ? 0 : token.CreateIndex.Value, token.Name);
 
         // A malformed cursor sorts after all tokens.
-        Place Parse(string text) => text.Split('.', 2) switch
+        Cursor Parse(string text) => text.Split('.', 2) switch
         {
             _ when prefix.Length > 0 => new(0, text),
             [var index, .. var id] when Strconv.TryParseUint64(index, out ulong number, out _) => new(number, string.Concat(id)),
@@ -41,5 +41,5 @@ internal sealed record TokenPage(IReadOnlyList<Stored<StoredToken>> Tokens, stri
         };
     }
 
-    private readonly record struct Place(ulong Index, string Id);
+    private readonly record struct Cursor(ulong Index, string Id);
 }

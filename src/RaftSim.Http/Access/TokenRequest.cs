@@ -10,10 +10,11 @@ namespace RaftSim.Http.Access;
 /// <param name="Policies">The names of its policies.</param>
 /// <param name="Role">The name or id of its first role; <see langword="null"/> if it has none.</param>
 /// <param name="IsGlobal">Whether it is for all regions, of which there is one.</param>
-/// <param name="End">When it expires.</param>
+/// <param name="Expiry">When it expires.</param>
 /// <param name="Ttl">Its lifetime; zero for none.</param>
 internal sealed record TokenRequest(
-    string Accessor, string Name, string Type, string[] Policies, string? Role, bool IsGlobal, DateTimeOffset? End, Duration Ttl)
+    string Accessor, string Name, string Type, string[] Policies, string? Role, bool IsGlobal, DateTimeOffset? Expiry,
+        Duration Ttl)
 {
     private const int NameBytesMax = 256;
 
@@ -31,7 +32,7 @@ internal sealed record TokenRequest(
             fields.Texts("Policies"),
             role?.Text("ID") is { Length: > 0 } id ? id : role?.Text("Name"),
             fields.Flag("Global"),
-            fields.KindOf("ExpirationTime") is "null" ? null : TimeOf(fields.Text("ExpirationTime")),
+            fields.KindOf("ExpirationTime") is "null" ? null : ParseTime(fields.Text("ExpirationTime")),
             fields.Span("ExpirationTTL"));
     }
 
@@ -41,37 +42,37 @@ internal sealed record TokenRequest(
     /// <param name="now">The current time.</param>
     public StoredToken ToToken(StoredToken? before, string secret, DateTimeOffset now)
     {
-        if ((Problem() ?? (before is null ? ProblemOfNew(now) : ProblemOfChange(before))) is { } problem)
+        if ((Validate() ?? (before is null ? ValidateCreate(now) : ValidateUpdate(before))) is { } error)
         {
-            throw new FormatException($"token 0 invalid: {problem}");
+            throw new FormatException($"token 0 invalid: {error}");
         }
 
         if (Role is not null)
         {
-            throw new FormatException($"cannot find role {UserText.Bare(Role)}");
+            throw new FormatException($"cannot find role {UserText.Escape(Role)}");
         }
 
-        DateTimeOffset? end = End ?? (Ttl == Duration.Zero ? null : now + Ttl.ToTimeSpan());
+        DateTimeOffset? expiry = Expiry ?? (Ttl == Duration.Zero ? null : now + Ttl.ToTimeSpan());
         bool isManagement = Type is "management";
         return before is null
-            ? new(AccessSettings.HashOf(secret), Name, isManagement, Policies, IsGlobal, now, end) { TtlNanos = Ttl.Nanos }
+            ? new(AccessSettings.HashOf(secret), Name, isManagement, Policies, IsGlobal, now, expiry) { TtlNanos = Ttl.Nanos }
             : before with { Name = Name, IsManagement = isManagement, Policies = Policies };
     }
 
     // Go's clients send the zero time for none.
-    private static DateTimeOffset? TimeOf(string text)
+    private static DateTimeOffset? ParseTime(string text)
     {
         bool hasZone = text is [.., 'Z'] or [.., '+' or '-', _, _, ':', _, _];
         if (text is not [_, _, _, _, '-', _, _, '-', _, _, 'T', ..] || !hasZone
             || !DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.None, out DateTimeOffset time))
         {
-            throw new FormatException($"ExpirationTime {UserText.Shown(text)} must be a time such as \"2030-01-01T00:00:00Z\"");
+            throw new FormatException($"ExpirationTime {UserText.Quote(text)} must be a time such as \"2030-01-01T00:00:00Z\"");
         }
 
         return time == DateTimeOffset.MinValue ? null : time;
     }
 
-    private string? Problem() => (Type, HasLinks: Policies.Length > 0 || Role is not null) switch
+    private string? Validate() => (Type, HasLinks: Policies.Length > 0 || Role is not null) switch
     {
         _ when Encoding.UTF8.GetByteCount(Name) > NameBytesMax => "token name too long",
         ("client", false) => "client token missing policies or roles",
@@ -80,20 +81,20 @@ internal sealed record TokenRequest(
         _ => "token type must be client or management",
     };
 
-    private string? ProblemOfNew(DateTimeOffset now) => Ttl.Nanos switch
+    private string? ValidateCreate(DateTimeOffset now) => Ttl.Nanos switch
     {
         < 0 => $"token expiration TTL '{Ttl}' should not be negative",
-        _ => End < now ? "expiration time cannot be before create time" : null,
+        _ => Expiry < now ? "expiration time cannot be before create time" : null,
     };
 
     // Tokens of version 0.1 have no stored TTL, so it is derived from the expiration time.
-    private string? ProblemOfChange(StoredToken before)
+    private string? ValidateUpdate(StoredToken before)
     {
         TimeSpan? change = before.ExpirationTime - before.CreateTime - Ttl.ToTimeSpan();
         bool isSameTtl = before.TtlNanos is { } nanos
             ? nanos == Ttl.Nanos
             : Ttl == Duration.Zero || change?.Duration() < TimeSpan.FromSeconds(1);
-        return (before.IsGlobal == IsGlobal, isSameTtl, End is null || End == before.ExpirationTime) switch
+        return (before.IsGlobal == IsGlobal, isSameTtl, Expiry is null || Expiry == before.ExpirationTime) switch
         {
             (false, _, _) => "cannot toggle global mode",
             (_, false, _) => "cannot update expiration TTL",

@@ -8,8 +8,8 @@ internal static class UserText
     private const int LengthMax = 64;
 
     /// <summary>Truncates and quotes a string, and escapes its control characters.</summary>
-    public static string Shown(string text) => GoText.Quote(text.Length > LengthMax ? text[..LengthMax] + "..." : text);
+    public static string Quote(string text) => GoText.Quote(text.Length > LengthMax ? text[..LengthMax] + "..." : text);
 
-    /// <summary>Like <see cref="Shown"/>, but without the quotes.</summary>
-    public static string Bare(string text) => Shown(text)[1..^1];
+    /// <summary>Like <see cref="Quote"/>, but without the quotes.</summary>
+    public static string Escape(string text) => Quote(text)[1..^1];
 }

@@ -16,13 +16,13 @@ public sealed class ApiCall
     private readonly ApiRequest _request;
     private readonly AccessControl _access;
     private readonly BodyReader _bodies;
-    private readonly LongReplies _longReplies;
-    private Caller? _authorized;
+    private readonly JsonArrayStreamer _streamer;
+    private ClientIdentity? _authorized;
     private bool _isStale;
-    private LogIndex _queried;
+    private LogIndex _queriedIndex;
 
-    internal ApiCall(ApiRequest request, string name, AccessControl access, BodyReader bodies, LongReplies longReplies) =>
-        (_request, Name, _access, _bodies, _longReplies) = (request, name, access, bodies, longReplies);
+    internal ApiCall(ApiRequest request, string name, AccessControl access, BodyReader bodies, JsonArrayStreamer streamer) =>
+        (_request, Name, _access, _bodies, _streamer) = (request, name, access, bodies, streamer);
 
     /// <summary>The ASP.NET context of the request.</summary>
     public HttpContext Context => _request.Context;
@@ -33,7 +33,7 @@ public sealed class ApiCall
     /// <summary>Creates an error whose body is one line of text.</summary>
     /// <param name="status">The status.</param>
     /// <param name="message">The message. Control characters are escaped, and a long message is truncated.</param>
-    public static IResult Error(int status, string message) => Answer.Error(status, message);
+    public static IResult Error(int status, string message) => ApiResult.Error(status, message);
 
     /// <summary>Creates a response with JSON, which is indented if the query has <c>pretty</c>.</summary>
     /// <param name="body">The value.</param>
@@ -41,8 +41,8 @@ public sealed class ApiCall
     /// <param name="contentType">The content type, if it is not <c>application/json</c>.</param>
     public IResult Json(JsonNode body, int status = StatusCodes.Status200OK, string? contentType = null)
     {
-        Answer answer = Answer.Json(NomadJson.Reply(_request.IsPretty, json => json.Value(body)), status);
-        return answer with { ContentType = contentType ?? answer.ContentType };
+        ApiResult response = ApiResult.Json(NomadJson.Encode(_request.IsPretty, json => json.Value(body)), status);
+        return response with { ContentType = contentType ?? response.ContentType };
     }
 
     /// <summary>Like <see cref="Json"/>, but faster: takes JSON that is already serialized.</summary>
@@ -50,7 +50,7 @@ public sealed class ApiCall
     public IResult WrittenJson(ReadOnlyMemory<byte> body) =>
         _request.IsPretty || body.Span.Contains((byte)'\\')
             ? Json(JsonNode.Parse(body.Span)!) // Nomad has its own layout and its own escapes.
-            : new Answer(StatusCodes.Status200OK, Answer.JsonType, body);
+            : new ApiResult(StatusCodes.Status200OK, ApiResult.JsonType, body);
 
     /// <summary>
     /// Creates a response that streams a JSON array of any length. Only a few such responses are sent concurrently, each with
@@ -61,8 +61,8 @@ public sealed class ApiCall
     /// </param>
     public IResult JsonInParts(IAsyncEnumerable<IEnumerable<JsonNode>> parts)
     {
-        Caller caller = RequireAuthorized();
-        return Answer.Stream(Answer.JsonType, (_, _) => _longReplies.SendAsync(_request, caller, parts));
+        ClientIdentity client = RequireAuthorized();
+        return ApiResult.Stream(ApiResult.JsonType, (_, _) => _streamer.SendAsync(_request, client, parts));
     }
 
     /// <summary>
@@ -81,17 +81,17 @@ public sealed class ApiCall
     {
         ArgumentNullException.ThrowIfNull(isAllowed);
         _authorized = null;
-        if (ApiCalls.Refusal(_request) is { } refusal)
+        if (ApiPipeline.Rejection(_request) is { } rejection)
         {
-            throw refusal.ToException();
+            throw rejection.ToException();
         }
 
-        bool IsAllowed(Caller caller) => caller.Has(AccessRights.Valid) && isAllowed(new(caller));
-        Caller caller = await _access.CallerOfAsync(Context, _request.Server, IsAllowed, !_isStale).ConfigureAwait(false);
-        _authorized = IsAllowed(caller) ? caller : null;
+        bool IsAllowed(ClientIdentity client) => client.Has(AclPermissions.Valid) && isAllowed(new(client));
+        ClientIdentity client = await _access.IdentifyAsync(Context, _request.Server, IsAllowed, !_isStale).ConfigureAwait(false);
+        _authorized = IsAllowed(client) ? client : null;
         return _authorized is not null
-            ? new(caller)
-            : throw ApiRequest.AnswerTo(AccessControl.Refusal(caller.Rights)).ToException();
+            ? new(client)
+            : throw ApiRequest.ToResponse(AccessControl.DeniedError(client.Permissions)).ToException();
     }
 
     /// <summary>Reads the body, which must be a JSON object within the limits of the API.</summary>
@@ -106,7 +106,7 @@ public sealed class ApiCall
 
     /// <summary>Replicates and applies a command, like <see cref="RaftClient.ApplyWithIndexAsync"/>.</summary>
     /// <param name="command">The command. It must not change afterwards.</param>
-    public Task<CommandReply> ApplyAsync(ReadOnlyMemory<byte> command) => AskAsync<CommandReply>(new ProposeRequest(command));
+    public Task<CommandReply> ApplyAsync(ReadOnlyMemory<byte> command) => SendAsync<CommandReply>(new ProposeRequest(command));
 
     /// <summary>
     /// Queries the state machine. The read is linearizable, except in <see cref="ReadAsync"/> with <c>stale</c>.
@@ -114,9 +114,9 @@ public sealed class ApiCall
     /// <param name="query">The query. It must not change afterwards.</param>
     public async Task<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query)
     {
-        ConnectionPlaces.BeginQueries(Context);
-        QueryReply reply = await AskAsync<QueryReply>(new QueryRequest(query, _isStale)).ConfigureAwait(false);
-        _queried = reply.Index;
+        ConnectionLimiter.BeginQueries(Context);
+        QueryReply reply = await SendAsync<QueryReply>(new QueryRequest(query, _isStale)).ConfigureAwait(false);
+        _queriedIndex = reply.Index;
         return reply.Result;
     }
 
@@ -142,10 +142,10 @@ public sealed class ApiCall
         }
 
         // Counted before the token check, because a follower may have to contact the leader for that check.
-        ConnectionPlaces.BeginQueries(Context);
-        (ulong after, TimeSpan wait) = BlockingRead.WaitOf(_request.Query);
-        using CancellationTokenSource? ended = after == 0 ? null : BlockingRead.EndOf(Context);
-        ended?.CancelAfter(wait);
+        ConnectionLimiter.BeginQueries(Context);
+        (ulong after, TimeSpan wait) = BlockingRead.ParseWait(_request.Query);
+        using CancellationTokenSource? waitEnd = after == 0 ? null : BlockingRead.LinkCancellation(Context);
+        waitEnd?.CancelAfter(wait);
         LogIndex? first = null;
         while (true)
         {
@@ -154,7 +154,7 @@ public sealed class ApiCall
 
             // The index decreases only after a snapshot restore, which the client must also see.
             first ??= index;
-            if (ended is null || index.Value > after || index < first || ended.IsCancellationRequested)
+            if (waitEnd is null || index.Value > after || index < first || waitEnd.IsCancellationRequested)
             {
                 SetIndex(LogIndex.Max(index, new(1)));
                 await BlockingRead.SetLeaderAsync(_request, _isStale).ConfigureAwait(false);
@@ -162,22 +162,22 @@ public sealed class ApiCall
             }
 
             // Overwrites the response, so that a blocked query does not keep it in memory.
-            reply = ConnectionPlaces.RefusalToWait(Context, RequireAuthorized());
+            reply = ConnectionLimiter.AdmitBlockingQuery(Context, RequireAuthorized());
             if (reply is not null)
             {
                 return reply;
             }
 
-            await WaitForChangeAsync(isRelevant, ended.Token).ConfigureAwait(false);
+            await WaitForChangeAsync(isRelevant, waitEnd.Token).ConfigureAwait(false);
         }
     }
 
-    private async Task WaitForChangeAsync(Func<ReadOnlyMemory<byte>, bool> isRelevant, CancellationToken ended)
+    private async Task WaitForChangeAsync(Func<ReadOnlyMemory<byte>, bool> isRelevant, CancellationToken waitEnd)
     {
         try
         {
-            await new RaftClient(_request.Server) { WatchesStale = _isStale }.WatchAsync(_queried, ended)
-                .AnyAsync(batch => batch.Events.Any(isRelevant), ended).ConfigureAwait(false);
+            await new RaftClient(_request.Server) { WatchesStale = _isStale }.WatchAsync(_queriedIndex, waitEnd)
+                .AnyAsync(batch => batch.Events.Any(isRelevant), waitEnd).ConfigureAwait(false);
         }
         catch (RaftRequestException e) when (e.Error != RaftRequestError.EventsLost)
         {
@@ -190,21 +190,21 @@ public sealed class ApiCall
         }
     }
 
-    private async Task<TReply> AskAsync<TReply>(ServerRequest question)
+    private async Task<TReply> SendAsync<TReply>(ServerRequest request)
         where TReply : ServerReply
     {
         RequireAuthorized();
-        if (question.SizeProblem() is { } problem)
+        if (request.SizeProblem() is { } problem)
         {
             throw new BadHttpRequestException(problem, StatusCodes.Status413PayloadTooLarge);
         }
 
-        ServerReply reply = await _request.Server.RequestAsync(question, Context.RequestAborted).ConfigureAwait(false);
+        ServerReply reply = await _request.Server.RequestAsync(request, Context.RequestAborted).ConfigureAwait(false);
         return reply is ErrorReply error
             ? throw new BadHttpRequestException(ErrorText.Of(error), StatusCodes.Status500InternalServerError)
             : (TReply)reply;
     }
 
-    private Caller RequireAuthorized() => _authorized
+    private ClientIdentity RequireAuthorized() => _authorized
         ?? throw new InvalidOperationException($"the handler must first call {nameof(AuthorizeAsync)} or {nameof(ReadAsync)}");
 }

@@ -26,12 +26,12 @@ public enum PathCapabilities
 /// <summary>The client that sent an <see cref="ApiCall"/>, with the permissions of its token.</summary>
 public sealed class ApiCaller
 {
-    private readonly Caller _caller;
+    private readonly ClientIdentity _client;
 
-    internal ApiCaller(Caller caller) => _caller = caller;
+    internal ApiCaller(ClientIdentity client) => _client = client;
 
     /// <summary>Whether the client has all permissions: it has a management token, or ACLs are disabled.</summary>
-    public bool IsManagement => _caller.Has(AccessRights.Management);
+    public bool IsManagement => _client.Has(AclPermissions.Management);
 
     /// <summary>
     /// Whether the client has all these capabilities on a path. The most specific rule of its policies applies.
@@ -40,7 +40,7 @@ public sealed class ApiCaller
     /// <param name="space">The namespace, usually <c>default</c>.</param>
     /// <param name="path">The path.</param>
     public bool May(PathCapabilities capabilities, string space, string path) =>
-        IsManagement || PathRule.CapabilitiesOf(_caller.Paths, space, path).HasFlag(capabilities);
+        IsManagement || PathRule.CapabilitiesOf(_client.Paths, space, path).HasFlag(capabilities);
 
     /// <summary>
     /// Returns the rules that <see cref="May"/> evaluates, so that a query can filter out what the client may not see. The
@@ -49,5 +49,5 @@ public sealed class ApiCaller
     /// <param name="capabilities">The required capabilities.</param>
     /// <param name="space">The namespace, usually <c>default</c>.</param>
     public IEnumerable<(string Pattern, bool IsAllowed)> RulesFor(PathCapabilities capabilities, string space) =>
-        IsManagement ? [("*", true)] : PathRule.InOrder(_caller.Paths, space, capabilities);
+        IsManagement ? [("*", true)] : PathRule.BySpecificity(_client.Paths, space, capabilities);
 }

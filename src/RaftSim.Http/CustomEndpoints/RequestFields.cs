@@ -49,7 +49,7 @@ public sealed class RequestFields
         string text = KindOf(name) is "number" ? Nanoseconds(Number(name)) : Text(name);
         return Duration.TryParse(text.Length == 0 ? "0" : text, out Duration span, out string reason)
             ? span
-            : throw new FormatException(text.Length < 64 ? reason : $"time: invalid duration {UserText.Shown(text)}");
+            : throw new FormatException(text.Length < 64 ? reason : $"time: invalid duration {UserText.Quote(text)}");
     }
 
     /// <summary>Returns an object of strings, whose keys keep their case, or <see langword="null"/> if it is missing.</summary>
@@ -96,7 +96,7 @@ public sealed class RequestFields
         catch (JsonException)
         {
             // The lists are nested too deeply.
-            throw Wrong("array", name, goType);
+            throw TypeMismatch("array", name, goType);
         }
     }
 
@@ -117,24 +117,24 @@ public sealed class RequestFields
         ReadOnlyMemory<byte> value = default;
         for (GoJsonWalk members = new(_json.Span); members.MoveNext();)
         {
-            value = members.IsNamed(name) ? Body.PartOf(_json, members.Value) : value;
+            value = members.IsNamed(name) ? Body.SliceOf(_json, members.Value) : value;
         }
 
         return value;
     }
 
     private string TextOf(ReadOnlySpan<byte> json, string name) =>
-        IsGiven(json, name, "string", "string") ? GoJsonWalk.Unquote(json) : "";
+        IsPresent(json, name, "string", "string") ? GoJsonWalk.Unquote(json) : "";
 
     private ReadOnlyMemory<byte>? Find(string name, string kind, string goType) =>
-        ValueOf(name) is var json && IsGiven(json.Span, name, kind, goType) ? json : default(ReadOnlyMemory<byte>?);
+        ValueOf(name) is var json && IsPresent(json.Span, name, kind, goType) ? json : default(ReadOnlyMemory<byte>?);
 
-    private bool IsGiven(ReadOnlySpan<byte> json, string name, string kind, string goType) => GoJsonWalk.KindOf(json) switch
+    private bool IsPresent(ReadOnlySpan<byte> json, string name, string kind, string goType) => GoJsonWalk.KindOf(json) switch
     {
         "null" => false,
-        var found => string.Equals(found, kind, StringComparison.Ordinal) ? true : throw Wrong(found, name, goType),
+        var found => string.Equals(found, kind, StringComparison.Ordinal) ? true : throw TypeMismatch(found, name, goType),
     };
 
-    private FormatException Wrong(string found, string name, string goType) =>
+    private FormatException TypeMismatch(string found, string name, string goType) =>
         new($"json: cannot unmarshal {found} into Go struct field {_type}.{name} of type {goType}");
 }

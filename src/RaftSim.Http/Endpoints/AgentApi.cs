@@ -6,7 +6,7 @@ using RaftSim.Autopilot;
 using RaftSim.Http.Access;
 using RaftSim.Http.Bodies;
 using RaftSim.Server;
-using static RaftSim.Http.ApiCalls;
+using static RaftSim.Http.ApiPipeline;
 
 namespace RaftSim.Http;
 
@@ -14,19 +14,19 @@ namespace RaftSim.Http;
 /// The status and agent endpoints, which clients typically call first: the leader, the members, and the state of the queried
 /// server.
 /// </summary>
-internal sealed class AgentApi(ApiCalls calls)
+internal sealed class AgentApi(ApiPipeline api)
 {
     /// <summary>Maps the routes and their required permissions.</summary>
     public void MapTo(RouteGroupBuilder group)
     {
-        group.Serve("/v1/status/leader", StatusLeaderAsync, AccessRights.None);
-        group.Serve("/v1/status/peers", StatusPeersAsync, AccessRights.None);
-        group.Serve("/v1/agent/members", MembersAsync, AccessRights.NodeRead);
-        group.Serve("/v1/agent/servers", ServersAsync, AccessRights.AgentRead);
-        group.Serve("/v1/agent/self", SelfAsync, AccessRights.AgentRead);
-        group.Serve("/v1/agent/health", HealthAsync, AccessRights.None);
-        group.Serve("/v1/regions", RegionsAsync, AccessRights.None);
-        group.Serve("/v1/nodes", NodesAsync, AccessRights.NodeRead);
+        group.Serve("/v1/status/leader", StatusLeaderAsync, AclPermissions.None);
+        group.Serve("/v1/status/peers", StatusPeersAsync, AclPermissions.None);
+        group.Serve("/v1/agent/members", MembersAsync, AclPermissions.NodeRead);
+        group.Serve("/v1/agent/servers", ServersAsync, AclPermissions.AgentRead);
+        group.Serve("/v1/agent/self", SelfAsync, AclPermissions.AgentRead);
+        group.Serve("/v1/agent/health", HealthAsync, AclPermissions.None);
+        group.Serve("/v1/regions", RegionsAsync, AclPermissions.None);
+        group.Serve("/v1/nodes", NodesAsync, AclPermissions.NodeRead);
     }
 
     /// <summary><c>GET /v1/status/leader</c>: returns the Raft address of the leader.</summary>
@@ -50,41 +50,41 @@ internal sealed class AgentApi(ApiCalls calls)
     {
         if (!ReadOptions.TryRead(request.Query, out bool isStale, out string error))
         {
-            return Answer.Error(StatusCodes.Status400BadRequest, error);
+            return ApiResult.Error(StatusCodes.Status400BadRequest, error);
         }
 
-        Answer answer = await AskAsync(
+        ApiResult response = await CallAsync(
             request, new GetRaftConfigurationRequest(isStale), (RaftConfigurationReply _) => List(request, []))
             .ConfigureAwait(false);
-        if (answer.Status != StatusCodes.Status200OK)
+        if (response.Status != StatusCodes.Status200OK)
         {
-            return answer;
+            return response;
         }
 
         // The list never changes. Block anyway, or a client that watches it would busy-loop.
-        if (BlockingRead.WaitOf(request.Query) is ( > 0, var wait))
+        if (BlockingRead.ParseWait(request.Query) is ( > 0, var wait))
         {
-            using CancellationTokenSource end = BlockingRead.EndOf(context);
+            using CancellationTokenSource end = BlockingRead.LinkCancellation(context);
             TimeProvider time = context.RequestServices.GetService<TimeProvider>() ?? TimeProvider.System;
             await Task.Delay(wait, time, end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         BlockingRead.SetIndex(request, new LogIndex(1));
         await BlockingRead.SetLeaderAsync(request, isStale).ConfigureAwait(false);
-        return answer;
+        return response;
     });
 
     /// <summary><c>GET /v1/agent/members</c>: returns the servers that the queried one knows.</summary>
     private Task MembersAsync(HttpContext context) => GetAsync(context, request =>
-        ReadInAnyRegionAsync(request, reply => Answer.Json(AgentBody.Members(reply, request))));
+        ReadInAnyRegionAsync(request, reply => ApiResult.Json(AgentBody.Members(reply, request))));
 
     /// <summary><c>GET /v1/agent/servers</c>: returns the Raft addresses of the live servers.</summary>
-    private Task ServersAsync(HttpContext context) => GetAsync(context, request => AskLocallyAsync(request, reply => List(
+    private Task ServersAsync(HttpContext context) => GetAsync(context, request => QueryAgentAsync(request, reply => List(
         request, reply.Members.Where(member => member.Status == NodeStatus.Alive).Select(member => member.Address.ToString()))));
 
     /// <summary><c>GET /v1/agent/self</c>: returns the queried server itself, with current metrics.</summary>
     private Task SelfAsync(HttpContext context) => GetAsync(context, request =>
-        AskLocallyAsync(request, reply => Answer.Json(AgentBody.Self(reply, request))));
+        QueryAgentAsync(request, reply => ApiResult.Json(AgentBody.Self(reply, request))));
 
     /// <summary>
     /// <c>GET /v1/agent/health</c>: returns 200 if there is a leader, otherwise 500 with the same kind of body.
@@ -92,11 +92,11 @@ internal sealed class AgentApi(ApiCalls calls)
     private Task HealthAsync(HttpContext context) => GetAsync(context, async request =>
     {
         IReadOnlyList<string> types = request.Query.All("type");
-        bool asksServer = types.Count == 0 || types.Contains("server", StringComparer.Ordinal);
+        bool checksServer = types.Count == 0 || types.Contains("server", StringComparer.Ordinal);
         string problem = "";
-        if (asksServer)
+        if (checksServer)
         {
-            Answer wrong = await ReadAsync<RaftConfigurationReply>(
+            ApiResult failure = await ReadAsync<RaftConfigurationReply>(
                 request,
                 stale => new GetRaftConfigurationRequest(stale),
                 reply =>
@@ -104,37 +104,37 @@ internal sealed class AgentApi(ApiCalls calls)
                     problem = LeaderOf(reply).Length == 0 ? "no leader" : "";
                     return default;
                 }).ConfigureAwait(false);
-            if (wrong.Status == StatusCodes.Status500InternalServerError)
+            if (failure.Status == StatusCodes.Status500InternalServerError)
             {
-                problem = Encoding.UTF8.GetString(wrong.Body.Span);
+                problem = Encoding.UTF8.GetString(failure.Body.Span);
             }
-            else if (wrong.Status != 0)
+            else if (failure.Status != 0)
             {
-                return wrong;
+                return failure;
             }
         }
 
         return AgentBody.Health(
-            types.Contains("client", StringComparer.Ordinal), asksServer ? problem : null, request.IsPretty);
+            types.Contains("client", StringComparer.Ordinal), checksServer ? problem : null, request.IsPretty);
     });
 
-    private Task GetAsync(HttpContext context, Func<ApiRequest, Task<Answer>> answer) => calls.ServeAsync(
-        context, request => request.Method is "GET" ? answer(request) : Task.FromResult(WrongMethod));
+    private Task GetAsync(HttpContext context, Func<ApiRequest, Task<ApiResult>> response) => api.ServeAsync(
+        context, request => request.Method is "GET" ? response(request) : Task.FromResult(WrongMethod));
 
     // Checks the parameters of a read. The request stays on this server, so its region does not matter.
-    private static Task<Answer> ReadInAnyRegionAsync(ApiRequest request, Func<AgentReply, Answer> answer) =>
-        ReadOptions.TryRead(request.Query, out _, out string error) ? AskLocallyAsync(request, answer) : BadRequest(error);
+    private static Task<ApiResult> ReadInAnyRegionAsync(ApiRequest request, Func<AgentReply, ApiResult> response) =>
+        ReadOptions.TryRead(request.Query, out _, out string error) ? QueryAgentAsync(request, response) : BadRequest(error);
 
-    private static async Task<Answer> AskLocallyAsync(ApiRequest request, Func<AgentReply, Answer> answer)
+    private static async Task<ApiResult> QueryAgentAsync(ApiRequest request, Func<AgentReply, ApiResult> response)
     {
-        GetAgentRequest question = new();
-        return request.Denial ?? AnswerTo(
-            question, await request.Server.RequestAsync(question, request.Context.RequestAborted).ConfigureAwait(false), answer);
+        GetAgentRequest query = new();
+        return request.Denial ?? ToResponse(
+            query, await request.Server.RequestAsync(query, request.Context.RequestAborted).ConfigureAwait(false), response);
     }
 
     private static string LeaderOf(RaftConfigurationReply reply) =>
         reply.Servers.FirstOrDefault(static server => server.IsLeader)?.Address.ToString() ?? "";
 
-    private static Answer List(ApiRequest request, IEnumerable<string> texts) =>
-        Json(request, json => json.Array(texts, json.Text));
+    private static ApiResult List(ApiRequest request, IEnumerable<string> values) =>
+        Json(request, json => json.Array(values, json.Text));
 }

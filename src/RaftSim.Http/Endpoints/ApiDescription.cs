@@ -5,7 +5,7 @@ using RaftSim.Http.Access;
 namespace RaftSim.Http;
 
 /// <summary><c>GET /v1/openapi.json</c>: returns the OpenAPI document, which is an embedded resource.</summary>
-internal sealed class ApiDescription(ApiCalls calls)
+internal sealed class ApiDescription(ApiPipeline api)
 {
     private const string FileName = "openapi.json";
 
@@ -19,10 +19,10 @@ internal sealed class ApiDescription(ApiCalls calls)
 
     /// <summary>Maps the routes and their required permissions.</summary>
     public void MapTo(RouteGroupBuilder group) =>
-        group.Serve("/v1/openapi.json", ReadAsync, AccessRights.None);
+        group.Serve("/v1/openapi.json", ReadAsync, AclPermissions.None);
 
     /// <summary>Handles a request.</summary>
-    private Task ReadAsync(HttpContext context) => calls.ServeAsync(context, request => Task.FromResult(request.Method is "GET"
-        ? Answer.Json(_text.Value)
-        : ApiCalls.WrongMethod));
+    private Task ReadAsync(HttpContext context) => api.ServeAsync(context, request => Task.FromResult(request.Method is "GET"
+        ? ApiResult.Json(_text.Value)
+        : ApiPipeline.WrongMethod));
 }

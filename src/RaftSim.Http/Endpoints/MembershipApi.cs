@@ -3,12 +3,12 @@ using Microsoft.AspNetCore.Routing;
 using RaftSim.Http.Access;
 using RaftSim.Http.Go;
 using RaftSim.Server;
-using static RaftSim.Http.ApiCalls;
+using static RaftSim.Http.ApiPipeline;
 
 namespace RaftSim.Http;
 
 /// <summary>Lets servers join and leave through any server.</summary>
-internal sealed class MembershipApi(ApiCalls calls)
+internal sealed class MembershipApi(ApiPipeline api)
 {
     // Nomad's warning: it lets servers join without a token, but discourages it.
     private const string AnonymousJoin =
@@ -17,9 +17,9 @@ internal sealed class MembershipApi(ApiCalls calls)
     /// <summary>Maps the routes and their required permissions.</summary>
     public void MapTo(RouteGroupBuilder group)
     {
-        group.Serve("/v1/agent/join", JoinAsync, AccessRights.None);
-        group.Serve("/v1/agent/force-leave", ForceLeaveAsync, AccessRights.AgentWrite);
-        group.Serve("/v1/agent/leave", LeaveAsync, AccessRights.AgentWrite);
+        group.Serve("/v1/agent/join", JoinAsync, AclPermissions.None);
+        group.Serve("/v1/agent/force-leave", ForceLeaveAsync, AclPermissions.AgentWrite);
+        group.Serve("/v1/agent/leave", LeaveAsync, AclPermissions.AgentWrite);
     }
 
     /// <summary>
@@ -35,15 +35,16 @@ internal sealed class MembershipApi(ApiCalls calls)
 
         foreach (string address in addresses)
         {
-            if (TransferTarget.WhyNoAddress(address) is { Length: > 0 } reason)
+            if (TransferTarget.ValidateAddress(address) is { Length: > 0 } reason)
             {
-                return Task.FromResult(Reply(request, new JoinReply(0, $"address {GoText.Quote(address)}: {reason}", "")));
+                return Task.FromResult(JoinResponse(request, new JoinReply(0, $"address {GoText.Quote(address)}: {reason}", "")));
             }
         }
 
         JoinRequest join = new([.. addresses.Select(static address => new ServerAddress(address))]);
-        return AskAsync(request, join, (JoinReply reply) => Reply(
-            request, request.Has(AccessRights.AgentWrite) ? reply : reply with { Warning = Also(reply.Warning, AnonymousJoin) }));
+        return CallAsync(request, join, (JoinReply reply) => JoinResponse(
+            request,
+                request.Has(AclPermissions.AgentWrite) ? reply : reply with { Warning = Append(reply.Warning, AnonymousJoin) }));
     });
 
     /// <summary>
@@ -55,31 +56,31 @@ internal sealed class MembershipApi(ApiCalls calls)
         string? node = request.Query.NonEmpty("node");
         if (node is null)
         {
-            return Answer.Error(StatusCodes.Status400BadRequest, "missing node to force leave");
+            return ApiResult.Error(StatusCodes.Status400BadRequest, "missing node to force leave");
         }
 
         // The parameter is only checked. Servers here do not keep a separate list of members that could be pruned.
         if (request.Query.NonEmpty("prune") is { } prune && !Strconv.TryParseBool(prune, out _))
         {
-            return Answer.Error(StatusCodes.Status400BadRequest, "invalid prune value");
+            return ApiResult.Error(StatusCodes.Status400BadRequest, "invalid prune value");
         }
 
         ServerLabel? found = null;
-        Answer answer = await AskAsync(request, new GetRaftConfigurationRequest(false), (RaftConfigurationReply reply) =>
+        ApiResult response = await CallAsync(request, new GetRaftConfigurationRequest(false), (RaftConfigurationReply reply) =>
         {
             // A replaced server stays in the list of absent servers, so a name resolves to the current member first.
-            ServerChoice choice = new(node, NamedPeer.LabelsOf(reply.Servers, request.Server.Region));
+            ServerSelector choice = new(node, NamedPeer.LabelsOf(reply.Servers, request.Server.Region));
             choice = choice.IsUnknown ? new(node, NamedPeer.LabelsOf(reply.Absent, request.Server.Region)) : choice;
             found = choice.Server;
             return found is null && !choice.IsUnknown
-                ? Answer.Error(StatusCodes.Status400BadRequest, choice.Problem)
-                : Answer.Empty(StatusCodes.Status200OK);
+                ? ApiResult.Error(StatusCodes.Status400BadRequest, choice.Problem)
+                : ApiResult.Empty(StatusCodes.Status200OK);
         }).ConfigureAwait(false);
-        return found is null ? answer : await AskAsync(
+        return found is null ? response : await CallAsync(
             request,
             new RemoveServerRequest(found.Id, null) { OnlyFailed = true },
-            (DoneReply _) => answer,
-            failure => failure.Kind == ServerErrorKind.NotFound ? answer : null).ConfigureAwait(false);
+            (DoneReply _) => response,
+            failure => failure.Kind == ServerErrorKind.NotFound ? response : null).ConfigureAwait(false);
     });
 
     /// <summary>
@@ -87,16 +88,16 @@ internal sealed class MembershipApi(ApiCalls calls)
     /// stops.
     /// </summary>
     private Task LeaveAsync(HttpContext context) => WriteAsync(context, request =>
-        AskAsync(request, new LeaveRequest(), (DoneReply _) => Answer.Empty(StatusCodes.Status200OK)));
+        CallAsync(request, new LeaveRequest(), (DoneReply _) => ApiResult.Empty(StatusCodes.Status200OK)));
 
-    private Task WriteAsync(HttpContext context, Func<ApiRequest, Task<Answer>> answer) => calls.ServeAsync(
-        context, request => (request.Method is "PUT" or "POST" ? request.Denial : WrongMethod) is { } objection
-            ? Task.FromResult(objection)
-            : answer(request));
+    private Task WriteAsync(HttpContext context, Func<ApiRequest, Task<ApiResult>> response) => api.ServeAsync(
+        context, request => (request.Method is "PUT" or "POST" ? request.Denial : WrongMethod) is { } rejection
+            ? Task.FromResult(rejection)
+            : response(request));
 
-    private static string Also(string text, string more) => text.Length == 0 ? more : $"{text}; {more}";
+    private static string Append(string text, string more) => text.Length == 0 ? more : $"{text}; {more}";
 
-    private static Answer Reply(ApiRequest request, JoinReply reply) => Json(request, json =>
+    private static ApiResult JoinResponse(ApiRequest request, JoinReply reply) => Json(request, json =>
     {
         json.BeginObject();
         json.Text("error", reply.Error);

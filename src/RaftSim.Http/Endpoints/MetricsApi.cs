@@ -8,18 +8,18 @@ namespace RaftSim.Http;
 /// <summary>
 /// <c>GET /v1/metrics</c>: returns metrics as JSON in Nomad's format, or as Prometheus text.
 /// </summary>
-internal sealed class MetricsApi(ApiCalls calls, OperatorApiOptions options) : IDisposable
+internal sealed class MetricsApi(ApiPipeline api, OperatorApiOptions options) : IDisposable
 {
     private readonly Lazy<PrometheusText> _prometheus = new(static () => new PrometheusText());
 
     /// <summary>Maps the routes and their required permissions.</summary>
     public void MapTo(RouteGroupBuilder group) =>
-        group.Serve("/v1/metrics", MetricsAsync, AccessRights.None);
+        group.Serve("/v1/metrics", MetricsAsync, AclPermissions.None);
 
     /// <summary>Handles a request.</summary>
-    private Task MetricsAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method is "GET"
-        ? AnswerAsync(request)
-        : Task.FromResult(ApiCalls.WrongMethod));
+    private Task MetricsAsync(HttpContext context) => api.ServeAsync(context, request => request.Method is "GET"
+        ? RespondAsync(request)
+        : Task.FromResult(ApiPipeline.WrongMethod));
 
     /// <summary>Stops collecting metrics for Prometheus.</summary>
     public void Dispose()
@@ -30,16 +30,18 @@ internal sealed class MetricsApi(ApiCalls calls, OperatorApiOptions options) : I
         }
     }
 
-    private async Task<Answer> AnswerAsync(ApiRequest request)
+    private async Task<ApiResult> RespondAsync(ApiRequest request)
     {
         if (request.Query.First("format") is not "prometheus")
         {
-            return Answer.Json(MetricsBody.Encode(await Figures.AskAsync(request).ConfigureAwait(false), request.IsPretty));
+            return ApiResult.Json(
+                MetricsBody.Encode(await MetricsSnapshot.CollectAsync(request).ConfigureAwait(false), request.IsPretty));
         }
 
         return options.ServesPrometheus
             ? await _prometheus.Value.WriteAsync(
-                await Figures.AskAsync(request).ConfigureAwait(false), request.Context.RequestAborted).ConfigureAwait(false)
-            : Answer.Error(StatusCodes.Status415UnsupportedMediaType, "Prometheus is not enabled");
+                await MetricsSnapshot.CollectAsync(request).ConfigureAwait(false), request.Context.RequestAborted)
+                    .ConfigureAwait(false)
+            : ApiResult.Error(StatusCodes.Status415UnsupportedMediaType, "Prometheus is not enabled");
     }
 }

@@ -13,27 +13,27 @@ internal static class NamedPeer
     /// <param name="request">The request.</param>
     /// <param name="toRemove">Whether it removes the server.</param>
     /// <param name="withId">Serves it with the id of the server that was found.</param>
-    /// <param name="asGiven">Serves it as Nomad does, if it has a UUID or an address, or names no server.</param>
-    public static async Task<Answer> ServeAsync(
-        ApiRequest request, bool toRemove, Func<string, Task<Answer>> withId, Func<ApiRequest, Task<Answer>> asGiven)
+    /// <param name="fallback">Serves it as Nomad does, if it has a UUID or an address, or names no server.</param>
+    public static async Task<ApiResult> ServeAsync(
+        ApiRequest request, bool toRemove, Func<string, Task<ApiResult>> withId, Func<ApiRequest, Task<ApiResult>> fallback)
     {
-        string[] given = [.. request.Query.All("id"), .. request.Query.All("address")];
-        if (given is not [{ Length: > 0 } text] || Guid.TryParseExact(text, "D", out _)
-            || text.Contains(':', StringComparison.Ordinal) || ApiCalls.Refusal(request) is not null)
+        string[] values = [.. request.Query.All("id"), .. request.Query.All("address")];
+        if (values is not [{ Length: > 0 } text] || Guid.TryParseExact(text, "D", out _)
+            || text.Contains(':', StringComparison.Ordinal) || ApiPipeline.Rejection(request) is not null)
         {
-            return await asGiven(request).ConfigureAwait(false);
+            return await fallback(request).ConfigureAwait(false);
         }
 
         // A stale read of the local configuration, so that a request does not wait twice when there is no leader.
         ServerReply reply = await request.Server
             .RequestAsync(new GetRaftConfigurationRequest(true), request.Context.RequestAborted).ConfigureAwait(false);
-        ServerChoice choice = new(
+        ServerSelector choice = new(
             text, LabelsOf((reply as RaftConfigurationReply)?.Servers ?? [], request.Server.Region), toRemove);
         return await (choice switch
         {
             { Server: { } server } => withId(server.Id),
-            { IsUnknown: true } => asGiven(request),
-            _ => ApiCalls.BadRequest(choice.Problem),
+            { IsUnknown: true } => fallback(request),
+            _ => ApiPipeline.BadRequest(choice.Problem),
         }).ConfigureAwait(false);
     }
 }

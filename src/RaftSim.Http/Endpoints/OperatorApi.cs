@@ -5,65 +5,65 @@ using RaftSim.Http.Access;
 using RaftSim.Http.Go;
 using RaftSim.Http.Bodies;
 using RaftSim.Server;
-using static RaftSim.Http.ApiCalls;
+using static RaftSim.Http.ApiPipeline;
 
 namespace RaftSim.Http;
 
 /// <summary>The operator API's handlers: validate the parameters in Nomad's order, call the server, and respond.</summary>
-internal sealed class OperatorApi(ApiCalls calls, BodyReader bodies)
+internal sealed class OperatorApi(ApiPipeline api, BodyReader bodies)
 {
     // The response to a wrong method on most of these paths, where other APIs use status 405.
-    private static readonly Answer NotFound = Answer.Error(StatusCodes.Status404NotFound, "Invalid method");
+    private static readonly ApiResult NotFound = ApiResult.Error(StatusCodes.Status404NotFound, "Invalid method");
 
     private readonly SharedReads<RaftConfigurationReply> _raftConfiguration = new(
         stale => new GetRaftConfigurationRequest(stale),
-        (reply, isPretty) => Answer.Json(RaftConfigurationBody.Encode(reply, isPretty)));
+        (reply, isPretty) => ApiResult.Json(RaftConfigurationBody.Encode(reply, isPretty)));
 
     private readonly SharedReads<AutopilotConfigReply> _autopilotConfiguration = new(
         stale => new GetAutopilotConfigRequest(stale),
-        (reply, isPretty) => Answer.Json(AutopilotConfigurationBody.Encode(reply, isPretty)));
+        (reply, isPretty) => ApiResult.Json(AutopilotConfigurationBody.Encode(reply, isPretty)));
 
     private readonly SharedReads<AutopilotHealthReply> _autopilotHealth = new(
         _ => new GetAutopilotHealthRequest(),
-        (reply, isPretty) => Answer.Json(
+        (reply, isPretty) => ApiResult.Json(
             AutopilotHealthBody.Encode(reply.State, isPretty),
             reply.State is { Healthy: true } ? StatusCodes.Status200OK : StatusCodes.Status429TooManyRequests));
 
     /// <summary>Maps the routes and their required permissions.</summary>
     public void MapTo(RouteGroupBuilder group)
     {
-        group.Serve("/v1/operator/raft/configuration", RaftConfigurationAsync, AccessRights.Management);
-        group.Serve("/v1/operator/raft/peer", RaftPeerAsync, AccessRights.Management);
-        group.Serve("/v1/operator/raft/transfer-leadership", TransferLeadershipAsync, AccessRights.Management);
-        group.Serve("/v1/operator/raft/", UnknownRaftPathAsync, AccessRights.None);
-        foreach (string folder in new[] { "/v1/operator/autopilot/", "/operator/autopilot/" })
+        group.Serve("/v1/operator/raft/configuration", RaftConfigurationAsync, AclPermissions.Management);
+        group.Serve("/v1/operator/raft/peer", RaftPeerAsync, AclPermissions.Management);
+        group.Serve("/v1/operator/raft/transfer-leadership", TransferLeadershipAsync, AclPermissions.Management);
+        group.Serve("/v1/operator/raft/", UnknownRaftPathAsync, AclPermissions.None);
+        foreach (string prefix in new[] { "/v1/operator/autopilot/", "/operator/autopilot/" })
         {
             group.Serve(
-                folder + "configuration", AutopilotConfigurationAsync, AccessRights.OperatorRead, AccessRights.OperatorWrite);
-            group.Serve(folder + "health", AutopilotHealthAsync, AccessRights.OperatorRead);
-            group.Serve(folder + "explain", AutopilotExplanationAsync, AccessRights.OperatorRead);
-            group.Serve(folder + "state", AutopilotStateAsync, AccessRights.OperatorRead);
+                prefix + "configuration", AutopilotConfigurationAsync, AclPermissions.OperatorRead, AclPermissions.OperatorWrite);
+            group.Serve(prefix + "health", AutopilotHealthAsync, AclPermissions.OperatorRead);
+            group.Serve(prefix + "explain", AutopilotExplanationAsync, AclPermissions.OperatorRead);
+            group.Serve(prefix + "state", AutopilotStateAsync, AclPermissions.OperatorRead);
         }
     }
 
     /// <summary><c>GET /v1/operator/raft/configuration</c>.</summary>
-    private Task RaftConfigurationAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
+    private Task RaftConfigurationAsync(HttpContext context) => api.ServeAsync(context, request => request.Method switch
     {
         "GET" => _raftConfiguration.ReadAsync(request),
 
         // This is the only path that responds to an unsupported method with an empty body.
-        _ => Task.FromResult(Answer.Empty(StatusCodes.Status405MethodNotAllowed)),
+        _ => Task.FromResult(ApiResult.Empty(StatusCodes.Status405MethodNotAllowed)),
     });
 
     /// <summary><c>DELETE /v1/operator/raft/peer</c>.</summary>
-    private Task RaftPeerAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
+    private Task RaftPeerAsync(HttpContext context) => api.ServeAsync(context, request => request.Method switch
     {
         "DELETE" => NamedPeer.ServeAsync(request, toRemove: true, id => RemoveAsync(request, id, null), RemovePeerAsync),
         _ => Task.FromResult(NotFound),
     });
 
     /// <summary><c>PUT</c> or <c>POST /v1/operator/raft/transfer-leadership</c>.</summary>
-    private Task TransferLeadershipAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
+    private Task TransferLeadershipAsync(HttpContext context) => api.ServeAsync(context, request => request.Method switch
     {
         "PUT" or "POST" => NamedPeer.ServeAsync(
             request, toRemove: false, id => TransferAsync(request, new(id, null)), TransferAsync),
@@ -71,10 +71,10 @@ internal sealed class OperatorApi(ApiCalls calls, BodyReader bodies)
     });
 
     /// <summary>Handles every other path below <c>/v1/operator/raft/</c>, with any method.</summary>
-    private Task UnknownRaftPathAsync(HttpContext context) => calls.ServeAsync(context, _ => Task.FromResult(NotFound));
+    private Task UnknownRaftPathAsync(HttpContext context) => api.ServeAsync(context, _ => Task.FromResult(NotFound));
 
     /// <summary><c>GET</c> and <c>PUT …/autopilot/configuration</c>.</summary>
-    private Task AutopilotConfigurationAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
+    private Task AutopilotConfigurationAsync(HttpContext context) => api.ServeAsync(context, request => request.Method switch
     {
         "GET" => _autopilotConfiguration.ReadAsync(request),
         "PUT" => request.Denial is { } denial ? Task.FromResult(denial) : SetAutopilotConfigurationAsync(request),
@@ -85,7 +85,7 @@ internal sealed class OperatorApi(ApiCalls calls, BodyReader bodies)
     /// <c>GET …/autopilot/health</c>: returns 200 if the cluster is healthy, otherwise 429. Always served by the leader;
     /// <c>stale</c> is ignored.
     /// </summary>
-    private Task AutopilotHealthAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
+    private Task AutopilotHealthAsync(HttpContext context) => api.ServeAsync(context, request => request.Method switch
     {
         "GET" => _autopilotHealth.ReadAsync(request),
         _ => Task.FromResult(NotFound),
@@ -94,33 +94,33 @@ internal sealed class OperatorApi(ApiCalls calls, BodyReader bodies)
     /// <summary>
     /// <c>GET …/autopilot/explain</c>, which Nomad does not have. Always served by the leader; <c>stale</c> is ignored.
     /// </summary>
-    private Task AutopilotExplanationAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
+    private Task AutopilotExplanationAsync(HttpContext context) => api.ServeAsync(context, request => request.Method switch
     {
         "GET" => ReadAsync<AutopilotExplanationReply>(
             request,
             _ => new GetAutopilotExplanationRequest(),
-            reply => Answer.Json(AutopilotExplanationBody.Encode(reply.Explanation, request.IsPretty)),
+            reply => ApiResult.Json(AutopilotExplanationBody.Encode(reply.Explanation, request.IsPretty)),
 
             // Nomad has no such endpoint, so the message need not match Nomad's and can include the cause.
             failure => failure.Kind == ServerErrorKind.NoLeader
                 && failure.Text.StartsWith("No cluster leader: ", StringComparison.Ordinal)
-                ? Answer.Error(StatusCodes.Status500InternalServerError, failure.Text) : null),
+                ? ApiResult.Error(StatusCodes.Status500InternalServerError, failure.Text) : null),
         _ => Task.FromResult(NotFound),
     });
 
     /// <summary>
     /// <c>GET …/autopilot/state</c>, as in Consul: always returns 200. Always served by the leader; <c>stale</c> is ignored.
     /// </summary>
-    private Task AutopilotStateAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
+    private Task AutopilotStateAsync(HttpContext context) => api.ServeAsync(context, request => request.Method switch
     {
         "GET" => ReadAsync<AutopilotHealthReply>(
             request,
             _ => new GetAutopilotHealthRequest(),
-            reply => Answer.Json(AutopilotStateBody.Encode(reply.State, request.IsPretty))),
+            reply => ApiResult.Json(AutopilotStateBody.Encode(reply.State, request.IsPretty))),
         _ => Task.FromResult(NotFound),
     });
 
-    private static Task<Answer> RemovePeerAsync(ApiRequest request)
+    private static Task<ApiResult> RemovePeerAsync(ApiRequest request)
     {
         string? id = request.Query.First("id");
         string? address = request.Query.First("address");
@@ -138,30 +138,31 @@ internal sealed class OperatorApi(ApiCalls calls, BodyReader bodies)
         return RemoveAsync(request, id, address);
     }
 
-    private static Task<Answer> RemoveAsync(ApiRequest request, string? id, string? address) =>
-        AskAsync(request, new RemoveServerRequest(id, address), (DoneReply _) => Answer.Empty(StatusCodes.Status200OK));
+    private static Task<ApiResult> RemoveAsync(ApiRequest request, string? id, string? address) =>
+        CallAsync(request, new RemoveServerRequest(id, address), (DoneReply _) => ApiResult.Empty(StatusCodes.Status200OK));
 
-    private static Task<Answer> TransferAsync(ApiRequest request) =>
-        TransferTarget.TryRead(request.Query, out TransferLeadershipRequest question, out string error)
-            ? TransferAsync(request, question)
+    private static Task<ApiResult> TransferAsync(ApiRequest request) =>
+        TransferTarget.TryRead(request.Query, out TransferLeadershipRequest transfer, out string error)
+            ? TransferAsync(request, transfer)
             : BadRequest(error);
 
-    private static Task<Answer> TransferAsync(ApiRequest request, TransferLeadershipRequest question) => AskAsync(
+    private static Task<ApiResult> TransferAsync(ApiRequest request, TransferLeadershipRequest transfer) => CallAsync(
         request,
-        question,
-        (TransferLeadershipReply reply) => Answer.Json(TransferLeadershipBody.Encode(reply, request.IsPretty)),
+        transfer,
+        (TransferLeadershipReply reply) => ApiResult.Json(TransferLeadershipBody.Encode(reply, request.IsPretty)),
 
         // The only error to which Nomad assigns a status code. Such errors keep their message when they are forwarded.
-        failure => failure.Kind == ServerErrorKind.NotFound ? Answer.Error(StatusCodes.Status400BadRequest, failure.Text) : null);
+        failure =>
+            failure.Kind == ServerErrorKind.NotFound ? ApiResult.Error(StatusCodes.Status400BadRequest, failure.Text) : null);
 
     // Checks the body before cas, and both before it queries the cluster.
-    private async Task<Answer> SetAutopilotConfigurationAsync(ApiRequest request)
+    private async Task<ApiResult> SetAutopilotConfigurationAsync(ApiRequest request)
     {
-        (AutopilotConfig config, Answer? failure) = await bodies
+        (AutopilotConfig config, ApiResult? failure) = await bodies
             .ReadAsync(request.Context, DecodeConfiguration).ConfigureAwait(false);
-        if (failure is { } wrong)
+        if (failure is { } invalid)
         {
-            return wrong;
+            return invalid;
         }
 
         ulong? cas = null;
@@ -169,18 +170,18 @@ internal sealed class OperatorApi(ApiCalls calls, BodyReader bodies)
         {
             if (!Strconv.TryParseUint64(text, out ulong index, out string error))
             {
-                return Answer.Error(StatusCodes.Status400BadRequest, "Error parsing cas value: " + error);
+                return ApiResult.Error(StatusCodes.Status400BadRequest, "Error parsing cas value: " + error);
             }
 
             cas = index;
         }
 
         SetAutopilotConfigRequest set = new(config, cas) { IsCasShifted = cas > 0 };
-        return await AskAsync(request, set, (SetAutopilotConfigReply reply) =>
+        return await CallAsync(request, set, (SetAutopilotConfigReply reply) =>
             Json(request, json => json.Bool(reply.Applied))).ConfigureAwait(false);
     }
 
-    private static (AutopilotConfig Config, Answer? Failure) DecodeConfiguration(Body body)
+    private static (AutopilotConfig Config, ApiResult? Failure) DecodeConfiguration(Body body)
     {
         if (body.Failure is not null)
         {

@@ -20,52 +20,52 @@ internal sealed class PrometheusText : IDisposable
     // The adapter evicts metrics that have not changed for a while. A counter would then restart at 1, which no alert would
     // detect, so counters get the longest expiry that the adapter allows. Gauges are set on every scrape, so an old one is
     // stale, such as those of a former leader.
-    private static readonly TimeSpan _countsLast = TimeSpan.FromDays(1);
-    private static readonly TimeSpan _gaugesLast = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan _counterTtl = TimeSpan.FromDays(1);
+    private static readonly TimeSpan _gaugeTtl = TimeSpan.FromSeconds(5);
 
     private readonly CollectorRegistry _registry = Metrics.NewCustomRegistry();
     private readonly SemaphoreSlim _writing = new(1, 1);
     private readonly MetricFactory _metrics;
-    private readonly List<Gauge> _shown = [];
+    private readonly List<Gauge> _published = [];
     private readonly ConcurrentDictionary<string, string> _typeLines = new(StringComparer.Ordinal);
-    private readonly IDisposable _counts;
+    private readonly IDisposable _counters;
     private readonly IDisposable _gauges;
 
     /// <summary>Starts to collect metrics. Until then, instruments cost nothing.</summary>
     public PrometheusText()
     {
         _metrics = Metrics.WithCustomRegistry(_registry);
-        NoteCounter(NameOf(Figures.AppliedName));
+        DeclareCounter(NameOf(MetricsSnapshot.AppliedName));
         DotNetStats.Register(_registry);
-        _counts = Listen(_countsLast, static instrument => !instrument.IsObservable);
-        _gauges = Listen(_gaugesLast, static instrument => instrument.IsObservable);
+        _counters = Listen(_counterTtl, static instrument => !instrument.IsObservable);
+        _gauges = Listen(_gaugeTtl, static instrument => instrument.IsObservable);
     }
 
     /// <summary>Writes all metrics, including the given ones.</summary>
-    public async Task<Answer> WriteAsync(Figures figures, CancellationToken cancellation)
+    public async Task<ApiResult> WriteAsync(MetricsSnapshot stats, CancellationToken cancellation)
     {
         await _writing.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
             // A former leader must not keep publishing its last autopilot metrics.
-            _shown.ForEach(static gauge => gauge.Unpublish());
-            _shown.Clear();
-            foreach ((string name, double value) in figures.Gauges)
+            _published.ForEach(static gauge => gauge.Unpublish());
+            _published.Clear();
+            foreach ((string name, double value) in stats.Gauges)
             {
-                Show(name, name, value);
+                Publish(name, name, value);
             }
 
-            if (figures.Leader is { } leader)
+            if (stats.Leader is { } leader)
             {
-                Show(Figures.AppliedName, "Entries that this server has committed as the leader.", leader.Entries);
+                Publish(MetricsSnapshot.AppliedName, "Entries that this server has committed as the leader.", leader.Entries);
             }
 
             MemoryStream text = new();
             await using (text.ConfigureAwait(false))
             {
                 await _registry.CollectAndExportAsTextAsync(text, cancellation).ConfigureAwait(false);
-                text.Write(Encoding.UTF8.GetBytes(figures.Leader is { } measured ? ContactSummary(measured) : ""));
-                return new Answer(StatusCodes.Status200OK, ContentType, Corrected(text));
+                text.Write(Encoding.UTF8.GetBytes(stats.Leader is { } measured ? ContactSummary(measured) : ""));
+                return new ApiResult(StatusCodes.Status200OK, ContentType, Corrected(text));
             }
         }
         finally
@@ -77,20 +77,20 @@ internal sealed class PrometheusText : IDisposable
     /// <summary>Stops collecting metrics.</summary>
     public void Dispose()
     {
-        _counts.Dispose();
+        _counters.Dispose();
         _gauges.Dispose();
         _writing.Dispose();
     }
 
     // The library's summary would only see the values at each scrape.
-    private static string ContactSummary(LeaderFigures figures)
+    private static string ContactSummary(LeaderStats stats)
     {
-        string name = NameOf(Figures.ContactsName);
-        long[] sorted = [.. figures.RecentContacts.Order()];
+        string name = NameOf(MetricsSnapshot.ContactsName);
+        long[] sorted = [.. stats.RecentContacts.Order()];
         return string.Create(
             CultureInfo.InvariantCulture,
             $"# HELP {name} Time since the leader's last contact with each voter, in milliseconds.\n# TYPE {name} summary\n"
-                + $"{name}_sum {figures.ContactSum}\n{name}_count {figures.ContactCount}\n")
+                + $"{name}_sum {stats.ContactSum}\n{name}_count {stats.ContactCount}\n")
             + Quantile(0.5) + Quantile(0.9) + Quantile(0.99);
 
         string Quantile(double rank) =>
@@ -99,16 +99,16 @@ internal sealed class PrometheusText : IDisposable
         double ValueAt(double rank) => sorted is [] ? double.NaN : sorted[(int)Math.Ceiling(rank * sorted.Length) - 1];
     }
 
-    private IDisposable Listen(TimeSpan last, Func<Instrument, bool> isMeant) => MeterAdapter.StartListening(new()
+    private IDisposable Listen(TimeSpan ttl, Func<Instrument, bool> filter) => MeterAdapter.StartListening(new()
     {
         Registry = _registry,
         MetricFactory = _metrics,
-        MetricsExpireAfter = last,
+        MetricsExpireAfter = ttl,
         ResolveHistogramBuckets = static instrument =>
             instrument is Histogram<double> { Advice.HistogramBucketBoundaries: { } bounds }
                 ? [.. bounds]
                 : MeterAdapterOptions.DefaultHistogramBuckets,
-        InstrumentFilterPredicate = instrument => isMeant(instrument) && Accept(instrument),
+        InstrumentFilterPredicate = instrument => filter(instrument) && Accept(instrument),
     });
 
     private bool Accept(Instrument instrument)
@@ -116,19 +116,19 @@ internal sealed class PrometheusText : IDisposable
         bool isOurs = string.Equals(instrument.Meter.Name, ServerMetrics.MeterName, StringComparison.Ordinal);
         if (isOurs && instrument is Counter<long>)
         {
-            NoteCounter(NameOf($"{ServerMetrics.MeterName}.{instrument.Name}".ToLowerInvariant()));
+            DeclareCounter(NameOf($"{ServerMetrics.MeterName}.{instrument.Name}".ToLowerInvariant()));
         }
 
         return isOurs;
     }
 
-    private void NoteCounter(string name) => _typeLines[$"# TYPE {name} gauge"] = $"# TYPE {name} counter";
+    private void DeclareCounter(string name) => _typeLines[$"# TYPE {name} gauge"] = $"# TYPE {name} counter";
 
-    private void Show(string name, string help, double value)
+    private void Publish(string name, string help, double value)
     {
         Gauge gauge = _metrics.CreateGauge(NameOf(name), help);
         gauge.Set(value);
-        _shown.Add(gauge);
+        _published.Add(gauge);
     }
 
     // The library declares the counters of .NET as gauges, and its own counters cannot return to 0 when a server restarts in

@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Routing;
 using RaftSim.Http.Access;
 using RaftSim.Runtime;
 using RaftSim.Server;
-using static RaftSim.Http.ApiCalls;
+using static RaftSim.Http.ApiPipeline;
 
 namespace RaftSim.Http;
 
@@ -14,10 +14,10 @@ namespace RaftSim.Http;
 /// rather than in memory. A client that accepts <see cref="SnapshotFrames"/> gets progress reports, and its saves need no such
 /// file.
 /// </summary>
-internal sealed class SnapshotApi(ApiCalls calls)
+internal sealed class SnapshotApi(ApiPipeline api)
 {
     private const string DigestPrefix = "sha-256=";
-    private const int PieceBytes = 256 << 10;
+    private const int BufferBytes = 256 << 10;
 
     // A cluster executes only one restore at a time, but each upload needs a temporary file, and memory for its validation.
     private const int RestoresMax = 4;
@@ -26,10 +26,10 @@ internal sealed class SnapshotApi(ApiCalls calls)
 
     /// <summary>Maps the routes and their required permissions.</summary>
     public void MapTo(RouteGroupBuilder group) =>
-        group.Serve("/v1/operator/snapshot", SnapshotAsync, AccessRights.SnapshotSave, AccessRights.Management);
+        group.Serve("/v1/operator/snapshot", SnapshotAsync, AclPermissions.SnapshotSave, AclPermissions.Management);
 
     /// <summary>Saves the state for GET, and restores it for PUT and POST.</summary>
-    private Task SnapshotAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
+    private Task SnapshotAsync(HttpContext context) => api.ServeAsync(context, request => request.Method switch
     {
         "GET" => ReadOptions.TryRead(request.Query, out bool isStale, out string error)
             ? SaveAsync(request, isStale) : BadRequest(error),
@@ -37,11 +37,11 @@ internal sealed class SnapshotApi(ApiCalls calls)
         _ => Task.FromResult(WrongMethod),
     });
 
-    private static async Task<Answer> SaveAsync(ApiRequest request, bool isStale)
+    private static async Task<ApiResult> SaveAsync(ApiRequest request, bool isStale)
     {
-        if (Refusal(request) is { } refusal)
+        if (Rejection(request) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
         CancellationToken aborted = request.Context.RequestAborted;
@@ -64,10 +64,10 @@ internal sealed class SnapshotApi(ApiCalls calls)
             }
 
             archive.Position = 0;
-            byte[] sum = await SHA256.HashDataAsync(new BufferedStream(archive, PieceBytes), aborted).ConfigureAwait(false);
+            byte[] sum = await SHA256.HashDataAsync(new BufferedStream(archive, BufferBytes), aborted).ConfigureAwait(false);
             request.Context.Response.Headers["Digest"] = DigestPrefix + Convert.ToBase64String(sum);
             archive.Position = 0;
-            return Answer.File(archive, "application/x-gzip");
+            return ApiResult.File(archive, "application/x-gzip");
         }
         catch (IOException e)
         {
@@ -76,11 +76,11 @@ internal sealed class SnapshotApi(ApiCalls calls)
         }
     }
 
-    private async Task<Answer> RestoreAsync(ApiRequest request)
+    private async Task<ApiResult> RestoreAsync(ApiRequest request)
     {
-        if (Refusal(request) is { } refusal)
+        if (Rejection(request) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
         HttpContext context = request.Context;
@@ -98,7 +98,7 @@ internal sealed class SnapshotApi(ApiCalls calls)
 
         Stream archive = TemporaryFile.Open(request.Server);
         context.Response.RegisterForDisposeAsync(archive);
-        (ArchiveMeta? meta, Answer failure) = await ReceiveAsync(request, archive).ConfigureAwait(false);
+        (ArchiveMeta? meta, ApiResult failure) = await ReceiveAsync(request, archive).ConfigureAwait(false);
         if (meta is null)
         {
             return failure;
@@ -108,12 +108,12 @@ internal sealed class SnapshotApi(ApiCalls calls)
         if (!AcceptsFrames(request))
         {
             return await ReplaceAsync(request, meta, archive, null).ConfigureAwait(false)
-                ?? Answer.Empty(StatusCodes.Status200OK);
+                ?? ApiResult.Empty(StatusCodes.Status200OK);
         }
 
         return InFrames(async frames =>
         {
-            Answer? refused = await ReplaceAsync(
+            ApiResult? refused = await ReplaceAsync(
                 request, meta, archive, sent => frames.WriteProgressAsync(sent, meta.Size, aborted)).ConfigureAwait(false);
             if (refused is null)
             {
@@ -125,19 +125,19 @@ internal sealed class SnapshotApi(ApiCalls calls)
     }
 
     // Validates the archive while receiving it. Returns its metadata, or else the error response.
-    private static async Task<(ArchiveMeta? Meta, Answer Failure)> ReceiveAsync(ApiRequest request, Stream archive)
+    private static async Task<(ArchiveMeta? Meta, ApiResult Failure)> ReceiveAsync(ApiRequest request, Stream archive)
     {
         HttpContext context = request.Context;
         string sent = context.Request.Headers["Digest"].ToString();
         using IncrementalHash? hash = sent.Length > 0 ? IncrementalHash.CreateHash(HashAlgorithmName.SHA256) : null;
-        ObservedStream body = new(context.Request.Body, piece =>
+        ObservedStream body = new(context.Request.Body, chunk =>
         {
-            hash?.AppendData(piece.Span);
+            hash?.AppendData(chunk.Span);
             return ValueTask.CompletedTask;
         });
         try
         {
-            DiskSpace.RequireRoom(archive, context.Request.ContentLength ?? 0);
+            DiskSpace.RequireFreeSpace(archive, context.Request.ContentLength ?? 0);
             ArchiveMeta meta =
                 await SnapshotArchive.ReadAsync(body, archive, context.RequestAborted, request.Server).ConfigureAwait(false);
             await body.CopyToAsync(Stream.Null, context.RequestAborted).ConfigureAwait(false);
@@ -150,14 +150,14 @@ internal sealed class SnapshotApi(ApiCalls calls)
         {
             // Only a failure to read the request body is a client error.
             await archive.DisposeAsync().ConfigureAwait(false);
-            return (null, body.Failure is { } broken
-                ? Answer.Error(StatusCodes.Status400BadRequest, "failed to read stream: " + broken.Message)
-                : NotRestored(e.Message) with { SkipsRequestBody = true });
+            return (null, body.Failure is { } readError
+                ? ApiResult.Error(StatusCodes.Status400BadRequest, "failed to read stream: " + readError.Message)
+                : NotRestored(e.Message) with { DrainsRequestBody = true });
         }
     }
 
     // Returns null for success.
-    private static async Task<Answer?> ReplaceAsync(
+    private static async Task<ApiResult?> ReplaceAsync(
         ApiRequest request, ArchiveMeta meta, Stream archive, Func<long, Task>? report)
     {
         try
@@ -180,8 +180,8 @@ internal sealed class SnapshotApi(ApiCalls calls)
         request.Context.Request.Headers.Accept.ToString().Contains(SnapshotFrames.MediaType, StringComparison.Ordinal);
 
     // A failure before the first frame is sent as an ordinary error response.
-    private static Answer InFrames(Func<SnapshotFrames, Task<Answer?>> write) =>
-        Answer.Stream(SnapshotFrames.MediaType, async (response, aborted) =>
+    private static ApiResult InFrames(Func<SnapshotFrames, Task<ApiResult?>> write) =>
+        ApiResult.Stream(SnapshotFrames.MediaType, async (response, aborted) =>
         {
             SnapshotFrames frames = new(response.Body);
             if (await write(frames).ConfigureAwait(false) is { } failure)
@@ -192,7 +192,7 @@ internal sealed class SnapshotApi(ApiCalls calls)
             }
         });
 
-    private static Answer Failed(string text) => Answer.Error(StatusCodes.Status500InternalServerError, text);
+    private static ApiResult Failed(string text) => ApiResult.Error(StatusCodes.Status500InternalServerError, text);
 
-    private static Answer NotRestored(string reason) => Failed("failed to restore from snapshot: " + reason);
+    private static ApiResult NotRestored(string reason) => Failed("failed to restore from snapshot: " + reason);
 }

@@ -23,13 +23,13 @@ internal static class TransferTarget
         {
             (0, 0) => "must specify id or address",
             ( > 0, > 0) => "must specify either id or address",
-            ( > 0, _) => WhyNot("id", ids, "id must be a uuid: ", WhyNoUuid),
-            _ => WhyNot("address", addresses, "address must be in IP:port format: ", WhyNoAddress),
+            ( > 0, _) => Validate("id", ids, "id must be a uuid: ", ValidateUuid),
+            _ => Validate("address", addresses, "address must be in IP:port format: ", ValidateAddress),
         };
         return error.Length == 0;
     }
 
-    private static string WhyNot(string name, IReadOnlyList<string> values, string prefix, Func<string, string> judge)
+    private static string Validate(string name, IReadOnlyList<string> values, string prefix, Func<string, string> validate)
     {
         if (values[0].Length == 0)
         {
@@ -41,11 +41,11 @@ internal static class TransferTarget
             return $"must specify only one {name}";
         }
 
-        string reason = judge(values[0]);
+        string reason = validate(values[0]);
         return reason.Length == 0 ? "" : prefix + reason;
     }
 
-    private static string WhyNoUuid(string text)
+    private static string ValidateUuid(string text)
     {
         if (text.Length != UuidLength)
         {
@@ -56,7 +56,7 @@ internal static class TransferTarget
     }
 
     /// <summary>Returns the validation error of an address, or an empty string if it is valid.</summary>
-    internal static string WhyNoAddress(string text)
+    internal static string ValidateAddress(string text)
     {
         int colon = text.LastIndexOf(':');
         if (colon < 0)
@@ -94,7 +94,7 @@ internal static class TransferTarget
         string problem = isIPv6 switch
         {
             true when IPAddress.TryParse(bare, out _) => "",
-            false when bare.Contains('.', StringComparison.Ordinal) => GoAddress.WhyNoIPv4(bare),
+            false when bare.Contains('.', StringComparison.Ordinal) => GoAddress.ValidateIPv4(bare),
             _ => "unable to parse IP",
         };
         if (problem.Length > 0)

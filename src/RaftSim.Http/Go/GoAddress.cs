@@ -10,7 +10,7 @@ internal static class GoAddress
     private const int FieldCount = 4;
 
     /// <summary>Returns the validation error of an IPv4 address, or an empty string if it is valid.</summary>
-    public static string WhyNoIPv4(string text)
+    public static string ValidateIPv4(string text)
     {
         string[] fields = text.Split('.', FieldCount + 1);
         int start = 0;

@@ -9,10 +9,10 @@ namespace RaftSim.Http.Go;
 internal ref struct GoJsonSyntax
 {
     /// <summary>The error for a body that contains only white space.</summary>
-    public const string Nothing = "EOF";
+    public const string Eof = "EOF";
 
     /// <summary>The error for a body that ends inside a value.</summary>
-    public const string CutOff = "unexpected EOF";
+    public const string UnexpectedEof = "unexpected EOF";
 
     private const int DepthMax = 10_000;
 
@@ -44,7 +44,7 @@ internal ref struct GoJsonSyntax
         syntax.SkipSpace();
         int start = syntax._position;
         value = default;
-        error = start == data.Length ? Nothing : syntax.Scan() ?? "";
+        error = start == data.Length ? Eof : syntax.Scan() ?? "";
         if (error.Length > 0)
         {
             return false;
@@ -63,7 +63,7 @@ internal ref struct GoJsonSyntax
             SkipSpace();
             if (_position == _data.Length)
             {
-                return CutOff;
+                return UnexpectedEof;
             }
 
             expect = expect switch
@@ -93,13 +93,13 @@ internal ref struct GoJsonSyntax
                 Text();
                 break;
             case (byte)'t':
-                Word("true"u8);
+                Literal("true"u8);
                 break;
             case (byte)'f':
-                Word("false"u8);
+                Literal("false"u8);
                 break;
             case (byte)'n':
-                Word("null"u8);
+                Literal("null"u8);
                 break;
             case (byte)'-' or (>= (byte)'0' and <= (byte)'9'):
                 Number();
@@ -210,7 +210,7 @@ internal ref struct GoJsonSyntax
             }
         }
 
-        _error ??= CutOff;
+        _error ??= UnexpectedEof;
     }
 
     private void Escape()
@@ -235,18 +235,18 @@ internal ref struct GoJsonSyntax
         }
     }
 
-    private void Word(ReadOnlySpan<byte> word)
+    private void Literal(ReadOnlySpan<byte> literal)
     {
         _position++;
-        for (int i = 1; i < word.Length && _error is null; i++)
+        for (int i = 1; i < literal.Length && _error is null; i++)
         {
-            if (_position < _data.Length && _data[_position] == word[i])
+            if (_position < _data.Length && _data[_position] == literal[i])
             {
                 _position++;
             }
             else
             {
-                Invalid($"in literal {Encoding.ASCII.GetString(word)} (expecting '{(char)word[i]}')");
+                Invalid($"in literal {Encoding.ASCII.GetString(literal)} (expecting '{(char)literal[i]}')");
             }
         }
     }
@@ -310,6 +310,6 @@ internal ref struct GoJsonSyntax
     }
 
     private void Invalid(string where) => _error = _position == _data.Length
-        ? CutOff
+        ? UnexpectedEof
         : $"invalid character {Strconv.QuoteByte(_data[_position])} {where}";
 }

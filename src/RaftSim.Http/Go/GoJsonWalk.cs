@@ -126,7 +126,7 @@ internal ref struct GoJsonWalk(ReadOnlySpan<byte> value)
                     _position++;
                     break;
                 default:
-                    SkipWord();
+                    SkipLiteral();
                     break;
             }
         }
@@ -148,7 +148,7 @@ internal ref struct GoJsonWalk(ReadOnlySpan<byte> value)
         _position++;
     }
 
-    private void SkipWord()
+    private void SkipLiteral()
     {
         while (_data[_position] is not ((byte)',' or (byte)':' or (byte)'}' or (byte)']'
             or (byte)' ' or (byte)'\t' or (byte)'\r' or (byte)'\n'))

@@ -30,7 +30,7 @@ internal sealed class NomadJson
     }
 
     /// <summary>Returns an ordinary response. An indented one ends with a newline.</summary>
-    public static byte[] Reply(bool pretty, Action<NomadJson> write)
+    public static byte[] Encode(bool pretty, Action<NomadJson> write)
     {
         NomadJson json = new(pretty, escapeHtml: false);
         write(json);
@@ -46,13 +46,13 @@ internal sealed class NomadJson
     /// Returns an ordinary response that is an array, in chunks. Each chunk is valid until the next is requested.
     /// </summary>
     public static async IAsyncEnumerable<ReadOnlyMemory<byte>> ArrayAsync(
-        bool pretty, IAsyncEnumerable<IEnumerable<JsonNode>> parts)
+        bool pretty, IAsyncEnumerable<IEnumerable<JsonNode>> chunks)
     {
         NomadJson json = new(pretty, escapeHtml: false);
         json.BeginArray();
-        await foreach (IEnumerable<JsonNode> part in parts.ConfigureAwait(false))
+        await foreach (IEnumerable<JsonNode> chunk in chunks.ConfigureAwait(false))
         {
-            foreach (JsonNode item in part)
+            foreach (JsonNode item in chunk)
             {
                 json.Element();
                 json.Value(item);
@@ -67,7 +67,7 @@ internal sealed class NomadJson
         yield return json._output.WrittenMemory;
     }
 
-    /// <summary>Returns the compact text of a type with its own encoder, for <see cref="Pasted"/>.</summary>
+    /// <summary>Returns the compact text of a type with its own encoder, for <see cref="RawValue"/>.</summary>
     public static byte[] Compact(Action<NomadJson> write)
     {
         NomadJson json = new(pretty: false, escapeHtml: true);
@@ -186,7 +186,7 @@ internal sealed class NomadJson
     }
 
     /// <summary>Writes a value that is already encoded. It stays compact, even in an indented response.</summary>
-    public void Pasted(ReadOnlySpan<byte> compact) => Put(compact);
+    public void RawValue(ReadOnlySpan<byte> compact) => Put(compact);
 
     private void Begin(ReadOnlySpan<byte> bracket)
     {

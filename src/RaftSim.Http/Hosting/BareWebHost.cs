@@ -44,21 +44,21 @@ internal static class BareWebHost
         WebApplicationOptions options = new() { ContentRootPath = AppContext.BaseDirectory };
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(options);
         builder.Services.AddRoutingCore();
-        builder.Services.AddSingleton<IHostLifetime, CallerLifetime>();
+        builder.Services.AddSingleton<IHostLifetime, ManualLifetime>();
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = _shutdownTimeout);
-        builder.Services.AddSingleton(services => PlacesOf(services, isGrpc: protocols is HttpProtocols.Http2));
-        builder.Services.AddSingleton<IStartupFilter>(static services => services.GetRequiredService<ConnectionPlaces>());
+        builder.Services.AddSingleton(services => CreateLimiter(services, isGrpc: protocols is HttpProtocols.Http2));
+        builder.Services.AddSingleton<IStartupFilter>(static services => services.GetRequiredService<ConnectionLimiter>());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;
             OperatorApiOptions options = kestrel.ApplicationServices
-                .GetRequiredService<IOptions<OperatorApiOptions>>().Value.Checked();
+                .GetRequiredService<IOptions<OperatorApiOptions>>().Value.Validated();
             HttpLimits limits = options.Limits;
             ILoggerFactory loggers = kestrel.ApplicationServices.GetRequiredService<ILoggerFactory>();
             TlsCertificates? certificates = options.Certificates is { Options.Http: true } given ? given : null;
             SecureConnections security = new(certificates, loggers.CreateLogger(typeof(OperatorWebHost)));
-            ServerLog.WarnIfOpen(
-                loggers.CreateLogger(ServerHost.EventLogCategory), "the API", address, Missing(options, certificates));
+            ServerLog.WarnIfUnprotected(
+                loggers.CreateLogger(ServerHost.EventLogCategory), "the API", address, MissingProtections(options, certificates));
             kestrel.Listen(address, listen =>
             {
                 if (protocols is { } chosen)
@@ -66,8 +66,8 @@ internal static class BareWebHost
                     listen.Protocols = chosen;
                 }
 
-                listen.Use(kestrel.ApplicationServices.GetRequiredService<ConnectionPlaces>().FreeAfter);
-                listen.CloseAfter(limits.RequestTimeout.ToTimeSpan());
+                listen.Use(kestrel.ApplicationServices.GetRequiredService<ConnectionLimiter>().ReleaseOnClose);
+                listen.UseFirstByteTimeout(limits.RequestTimeout.ToTimeSpan());
                 security.Apply(listen, limits.RequestTimeout.ToTimeSpan());
             });
             Apply(limits, kestrel.Limits);
@@ -75,23 +75,23 @@ internal static class BareWebHost
 
         // Kestrel prefers the last listener that can bind an address.
         builder.WebHost.UseSockets(static sockets => sockets.Backlog = Backlog);
-        builder.Services.AddSingleton<IConnectionListenerFactory>(services => new PlacedListener(
+        builder.Services.AddSingleton<IConnectionListenerFactory>(services => new LimitedListener(
             address,
             ActivatorUtilities.CreateInstance<SocketTransportFactory>(services),
-            services.GetRequiredService<ConnectionPlaces>()));
+            services.GetRequiredService<ConnectionLimiter>()));
         return builder;
     }
 
     // gRPC calls are limited by memory use rather than by count.
-    private static ConnectionPlaces PlacesOf(IServiceProvider services, bool isGrpc)
+    private static ConnectionLimiter CreateLimiter(IServiceProvider services, bool isGrpc)
     {
         HttpLimits limits = services.GetRequiredService<IOptions<OperatorApiOptions>>().Value.Limits;
-        int places = OpenFiles.ConnectionsMax(limits.ConnectionsMax);
+        int slots = OpenFileLimit.ConnectionsMax(limits.ConnectionsMax);
         ILogger logger = services.GetRequiredService<ILoggerFactory>().CreateLogger(typeof(OperatorWebHost));
-        return new(places, isGrpc ? int.MaxValue : places, logger, services.GetService<TimeProvider>() ?? TimeProvider.System);
+        return new(slots, isGrpc ? int.MaxValue : slots, logger, services.GetService<TimeProvider>() ?? TimeProvider.System);
     }
 
-    private static List<string> Missing(OperatorApiOptions options, TlsCertificates? certificates)
+    private static List<string> MissingProtections(OperatorApiOptions options, TlsCertificates? certificates)
     {
         List<string> missing = [];
         if (certificates is null)
@@ -127,7 +127,7 @@ internal static class BareWebHost
     }
 
     /// <summary>A host lifetime that ignores console signals, so that only the owner stops the host.</summary>
-    private sealed class CallerLifetime : IHostLifetime
+    private sealed class ManualLifetime : IHostLifetime
     {
         public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 

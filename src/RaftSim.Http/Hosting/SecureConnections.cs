@@ -20,7 +20,7 @@ internal sealed class SecureConnections(TlsCertificates? certificates, ILogger l
     private static readonly byte[] _needsTls = Encoding.ASCII.GetBytes(
         "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n");
 
-    private readonly TcpRefusals _refusals = new(logger, TimeProvider.System);
+    private readonly TcpRejectionLog _refusals = new(logger, TimeProvider.System);
 
     /// <summary>Prepares an endpoint.</summary>
     /// <param name="listen">The endpoint.</param>
@@ -34,7 +34,7 @@ internal sealed class SecureConnections(TlsCertificates? certificates, ILogger l
             {
                 HandshakeTimeout = timeout,
                 OnConnection = context => ValueTask.FromResult(
-                    certificates.OfHttps(reason => Refuse(context.Connection, reason))),
+                    certificates.HttpsOptions(reason => Refuse(context.Connection, reason))),
             });
         }
     }
@@ -80,6 +80,6 @@ internal sealed class SecureConnections(TlsCertificates? certificates, ILogger l
     private void Refuse(BaseConnectionContext connection, string reason)
     {
         _refusals.Flush();
-        _refusals.Add(TcpRefusal.Certificate, connection.RemoteEndPoint?.ToString() ?? "", reason);
+        _refusals.Add(TcpRejection.Certificate, connection.RemoteEndPoint?.ToString() ?? "", reason);
     }
 }

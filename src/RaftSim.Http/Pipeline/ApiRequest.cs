@@ -9,8 +9,8 @@ namespace RaftSim.Http;
 /// <summary>An API request, with the server that handles it.</summary>
 /// <param name="context">The ASP.NET context of the request.</param>
 /// <param name="server">The server to query.</param>
-/// <param name="rights">The permissions of the client.</param>
-internal sealed class ApiRequest(HttpContext context, IOperator server, AccessRights rights)
+/// <param name="granted">The permissions of the client.</param>
+internal sealed class ApiRequest(HttpContext context, IOperator server, AclPermissions granted)
 {
     /// <summary>The ASP.NET context of the request.</summary>
     public HttpContext Context => context;
@@ -29,19 +29,19 @@ internal sealed class ApiRequest(HttpContext context, IOperator server, AccessRi
 
     /// <summary>
     /// The error response if the client lacks permission; otherwise <see langword="null"/>. Nomad checks this after the
-    /// parameters, when it calls the servers, and so does <see cref="ApiCalls.AskAsync"/>.
+    /// parameters, when it calls the servers, and so does <see cref="ApiPipeline.CallAsync"/>.
     /// </summary>
-    public Answer? Denial => AccessControl.Denial(rights, NeededBy(context)) is { } denial ? AnswerTo(denial) : null;
+    public ApiResult? Denial => AccessControl.Denial(granted, RequiredBy(context)) is { } denial ? ToResponse(denial) : null;
 
     /// <summary>Returns the response to a client whose permissions are insufficient or unknown.</summary>
-    public static Answer AnswerTo(ErrorReply denial) => Answer.Error(
+    public static ApiResult ToResponse(ErrorReply denial) => ApiResult.Error(
         denial.Kind == ServerErrorKind.Refused ? StatusCodes.Status403Forbidden : StatusCodes.Status500InternalServerError,
         denial.Text);
 
     /// <summary>Whether the client has all of these permissions.</summary>
-    public bool Has(AccessRights needed) => (rights & needed) == needed;
+    public bool Has(AclPermissions required) => (granted & required) == required;
 
     /// <summary>Returns the permissions that a request needs.</summary>
-    public static AccessRights NeededBy(HttpContext context) =>
-        context.GetEndpoint()?.Metadata.GetMetadata<EndpointAccess>()?.For(context.Request.Method) ?? AccessRights.Management;
+    public static AclPermissions RequiredBy(HttpContext context) =>
+        context.GetEndpoint()?.Metadata.GetMetadata<EndpointAccess>()?.For(context.Request.Method) ?? AclPermissions.Management;
 }

@@ -12,44 +12,44 @@ internal readonly record struct Body(ReadOnlyMemory<byte> Bytes, int BytesMax, (
     /// <summary>
     /// The response if the body with an autopilot configuration could not be read, or <see langword="null"/> if it could.
     /// </summary>
-    public Answer? Failure => Fault is { } fault ? Error(fault.Status, fault.Reason) : null;
+    public ApiResult? Failure => Fault is { } fault ? Error(fault.Status, fault.Reason) : null;
 
     /// <summary>Creates the result for a body that could not be read.</summary>
     public static Body Failed(int status, string reason) => new(default, 0, (status, reason));
 
     /// <summary>Converts a span into the corresponding slice of the memory that contains it.</summary>
-    public static ReadOnlyMemory<byte> PartOf(ReadOnlyMemory<byte> whole, ReadOnlySpan<byte> part) =>
+    public static ReadOnlyMemory<byte> SliceOf(ReadOnlyMemory<byte> whole, ReadOnlySpan<byte> part) =>
         whole.Span.Overlaps(part, out int start) ? whole.Slice(start, part.Length) : default;
 
     /// <summary>Finds the first JSON value. Returns the error response, or <see langword="null"/> on success.</summary>
     /// <param name="json">The value.</param>
     /// <param name="errorPrefix">The prefix for syntax error messages.</param>
-    public Answer? FindJson(out ReadOnlyMemory<byte> json, string errorPrefix = "")
+    public ApiResult? FindJson(out ReadOnlyMemory<byte> json, string errorPrefix = "")
     {
         json = default;
         if (Fault is { } fault)
         {
-            return Answer.Error(fault.Status, fault.Reason);
+            return ApiResult.Error(fault.Status, fault.Reason);
         }
 
         if (Bytes.Length > BytesMax)
         {
-            return Answer.Error(StatusCodes.Status413PayloadTooLarge, $"Request body is larger than {BytesMax} bytes");
+            return ApiResult.Error(StatusCodes.Status413PayloadTooLarge, $"Request body is larger than {BytesMax} bytes");
         }
 
         bool isFound = GoJsonSyntax.TryFindValue(Bytes.Span, out ReadOnlySpan<byte> value, out string error);
-        json = PartOf(Bytes, value);
-        return isFound ? null : Answer.Error(StatusCodes.Status400BadRequest, errorPrefix + error);
+        json = SliceOf(Bytes, value);
+        return isFound ? null : ApiResult.Error(StatusCodes.Status400BadRequest, errorPrefix + error);
     }
 
     /// <summary>Creates the response to an autopilot configuration that could not be decoded.</summary>
-    public Answer DecodingFailed(string reason) =>
+    public ApiResult DecodingFailed(string reason) =>
 
         // If the JSON value was still incomplete at the limit, its size is the actual error.
-        Bytes.Length > BytesMax && reason is GoJsonSyntax.CutOff or GoJsonSyntax.Nothing
+        Bytes.Length > BytesMax && reason is GoJsonSyntax.UnexpectedEof or GoJsonSyntax.Eof
             ? Error(StatusCodes.Status413PayloadTooLarge, $"Request body is larger than {BytesMax} bytes")
             : Error(StatusCodes.Status400BadRequest, reason);
 
-    private static Answer Error(int status, string reason) =>
-        Answer.Error(status, "Error parsing autopilot config: " + reason);
+    private static ApiResult Error(int status, string reason) =>
+        ApiResult.Error(status, "Error parsing autopilot config: " + reason);
 }

@@ -51,21 +51,21 @@ internal sealed class BodyReader(HttpLimits limits, long largeBytesMax = 64 << 2
         PipeReader body = context.Request.BodyReader;
         using CancellationTokenSource deadline = new(limits.RequestTimeout.ToTimeSpan());
         await using ConfiguredAsyncDisposable end = deadline.Token.Register(body.CancelPendingRead).ConfigureAwait(false);
-        bool isWhole = false;
-        while (!isWhole && bytes.Length <= limits.BodyBytesMax)
+        bool isComplete = false;
+        while (!isComplete && bytes.Length <= limits.BodyBytesMax)
         {
-            ReadResult read = await ConnectionPlaces.ReceiveAsync(context, body.ReadAsync(context.RequestAborted))
+            ReadResult read = await ConnectionLimiter.ReceiveAsync(context, body.ReadAsync(context.RequestAborted))
                 .ConfigureAwait(false);
             long before = bytes.Length;
-            foreach (ReadOnlyMemory<byte> piece in read.Buffer)
+            foreach (ReadOnlyMemory<byte> segment in read.Buffer)
             {
-                bytes.Write(piece.Span);
+                bytes.Write(segment.Span);
             }
 
             long more = Math.Max(0, bytes.Length - Math.Max(before, SmallBytesMax));
-            bool isTooMuch = more > 0 && Interlocked.Add(ref _largeBytes, more) > largeBytesMax;
+            bool isOverBudget = more > 0 && Interlocked.Add(ref _largeBytes, more) > largeBytesMax;
             body.AdvanceTo(read.Buffer.End);
-            if (isTooMuch)
+            if (isOverBudget)
             {
                 return Body.Failed(
                     StatusCodes.Status503ServiceUnavailable, "too many large request bodies at the same time; try again");
@@ -77,7 +77,7 @@ internal sealed class BodyReader(HttpLimits limits, long largeBytesMax = 64 << 2
                     StatusCodes.Status408RequestTimeout, $"Request body did not arrive within {limits.RequestTimeout}");
             }
 
-            isWhole = read.IsCompleted;
+            isComplete = read.IsCompleted;
         }
 
         return new(bytes.GetBuffer().AsMemory(0, (int)bytes.Length), limits.BodyBytesMax, null);

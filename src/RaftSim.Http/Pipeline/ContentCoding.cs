@@ -56,7 +56,7 @@ internal static class ContentCodings
     }
 
     /// <summary>Sets <c>Vary</c> on every response, and <c>Content-Encoding</c> if the body is compressed.</summary>
-    public static void Announce(IHeaderDictionary response, ContentCoding coding)
+    public static void SetHeaders(IHeaderDictionary response, ContentCoding coding)
     {
         // Adds to the header instead of replacing it, because the host application may vary its responses by other headers
         // (CORS adds Origin).

@@ -7,7 +7,7 @@ internal static class ErrorText
 {
     private const string ForwardedPrefix = "rpc error: ";
     private const string UnknownPrefix = "outcome unknown";
-    private const string Gap = "...";
+    private const string Ellipsis = "...";
     private const int LengthMax = 1_000;
 
     /// <summary>Returns the message. It has Nomad's RPC prefix if the error was forwarded from the leader.</summary>
@@ -34,10 +34,10 @@ internal static class ErrorText
     /// truncated in the middle, because the offending value comes first and the violated rule last.
     /// </summary>
     public static string OneLine(string text) => text.Any(char.IsControl)
-        ? Cut(string.Concat(Cut(text).Select(static c => char.IsControl(c) ? GoText.Quote($"{c}")[1..^1] : $"{c}")))
-        : Cut(text);
+        ? Truncate(string.Concat(Truncate(text).Select(static c => char.IsControl(c) ? GoText.Quote($"{c}")[1..^1] : $"{c}")))
+        : Truncate(text);
 
-    private static string Cut(string text) => text.Length <= LengthMax
+    private static string Truncate(string text) => text.Length <= LengthMax
         ? text
-        : string.Concat(text.AsSpan(0, (LengthMax / 2) - Gap.Length), Gap, text.AsSpan(text.Length - (LengthMax / 2)));
+        : string.Concat(text.AsSpan(0, (LengthMax / 2) - Ellipsis.Length), Ellipsis, text.AsSpan(text.Length - (LengthMax / 2)));
 }

@@ -45,7 +45,7 @@ internal static partial class FailureGuard
         // The exception's message may contain file paths, which not every client should see.
         string text = $"the server failed to handle the request ({cause.GetType().Name}); its log has the cause";
         context.Response.Headers.Remove("Digest");
-        await Answer
+        await ApiResult
             .Error(StatusCodes.Status500InternalServerError, context.Request.Method is "GET" ? text : "outcome unknown: " + text)
             .WriteAsync(context).ConfigureAwait(false);
     }

@@ -19,7 +19,7 @@ internal static class Routes
     /// <param name="read">The permission that GET needs.</param>
     /// <param name="write">The permission that all other methods require, if it differs.</param>
     public static void Serve(
-        this RouteGroupBuilder group, string path, RequestDelegate handler, AccessRights read, AccessRights? write = null)
+        this RouteGroupBuilder group, string path, RequestDelegate handler, AclPermissions read, AclPermissions? write = null)
     {
         bool isPrefix = path.EndsWith('/');
         RoutePattern pattern = RoutePatternFactory.Parse(

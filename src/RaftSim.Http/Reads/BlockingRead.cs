@@ -15,7 +15,7 @@ internal static class BlockingRead
     private static readonly TimeSpan _waitMax = TimeSpan.FromMinutes(5);
 
     /// <summary>Returns the client's last seen index, or 0, and how long to wait for a higher one.</summary>
-    public static (ulong After, TimeSpan Wait) WaitOf(GoQuery query)
+    public static (ulong After, TimeSpan Wait) ParseWait(GoQuery query)
     {
         TimeSpan wait = Duration.TryParse(query.First("wait") ?? "", out Duration given, out _) ? given.ToTimeSpan() : default;
         return (
@@ -24,7 +24,8 @@ internal static class BlockingRead
     }
 
     /// <summary>Creates a token source that is cancelled when the client disconnects or the application stops.</summary>
-    public static CancellationTokenSource EndOf(HttpContext context) => CancellationTokenSource.CreateLinkedTokenSource(
+    public static CancellationTokenSource LinkCancellation(HttpContext context) =>
+        CancellationTokenSource.CreateLinkedTokenSource(
         context.RequestAborted, context.RequestServices.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default);
 
     /// <summary>Sets the header with the index of the response's last change.</summary>
@@ -34,12 +35,12 @@ internal static class BlockingRead
     /// <summary>Sets the headers that indicate how stale the response may be.</summary>
     public static async Task SetLeaderAsync(ApiRequest request, bool isStale)
     {
-        AgentReply? own = isStale && request.Server is not ServerHost { Status.Role: RaftRole.Leader }
+        AgentReply? agent = isStale && request.Server is not ServerHost { Status.Role: RaftRole.Leader }
             ? await request.Server.RequestAsync(new GetAgentRequest(), request.Context.RequestAborted).ConfigureAwait(false)
                 as AgentReply
             : null;
         IHeaderDictionary headers = request.Context.Response.Headers;
-        headers["X-Nomad-KnownLeader"] = own is { Status.Leader.IsNone: true } ? "false" : "true";
-        headers["X-Nomad-LastContact"] = ((own?.LeaderContact?.Nanos ?? 0) / 1_000_000).ToString(CultureInfo.InvariantCulture);
+        headers["X-Nomad-KnownLeader"] = agent is { Status.Leader.IsNone: true } ? "false" : "true";
+        headers["X-Nomad-LastContact"] = ((agent?.LeaderContact?.Nanos ?? 0) / 1_000_000).ToString(CultureInfo.InvariantCulture);
     }
 }

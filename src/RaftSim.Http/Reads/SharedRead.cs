@@ -8,10 +8,10 @@ namespace RaftSim.Http;
 /// Coalesces identical concurrent reads into one request to the server and one shared response.
 /// <see cref="ReadRounds{TServer, TRound}"/> decides which clients share a request.
 /// </summary>
-/// <param name="question">The request to the server.</param>
-/// <param name="answer">Maps the server's reply to the response for all clients.</param>
+/// <param name="request">The request to the server.</param>
+/// <param name="toResponse">Maps the server's reply to the response for all clients.</param>
 /// <param name="time">The clock for the timeout on waiting for the previous request.</param>
-internal sealed class SharedRead(ServerRequest question, Func<ServerReply, Answer> answer, TimeProvider time)
+internal sealed class SharedRead(ServerRequest request, Func<ServerReply, ApiResult> toResponse, TimeProvider time)
 {
     private readonly Lock _gate = new();
     private readonly ReadRounds<IOperator, Round> _rounds = new(static server => new(server, new()));
@@ -21,8 +21,8 @@ internal sealed class SharedRead(ServerRequest question, Func<ServerReply, Answe
     /// sent when the current one completes.
     /// </summary>
     /// <param name="server">The server to query.</param>
-    /// <param name="caller">Cancelled when the client disconnects. The request is cancelled if all its clients do.</param>
-    public async Task<Answer> ReadAsync(IOperator server, CancellationToken caller)
+    /// <param name="aborted">Cancelled when the client disconnects. The request is cancelled if all its clients do.</param>
+    public async Task<ApiResult> ReadAsync(IOperator server, CancellationToken aborted)
     {
         Round round = Join(server, out bool isFirst);
         if (isFirst)
@@ -36,9 +36,9 @@ internal sealed class SharedRead(ServerRequest question, Func<ServerReply, Answe
 
         try
         {
-            return await round.Answer.WaitAsync(caller).ConfigureAwait(false);
+            return await round.Response.WaitAsync(aborted).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (caller.IsCancellationRequested)
+        catch (OperationCanceledException) when (aborted.IsCancellationRequested)
         {
             Leave(round);
             throw;
@@ -70,10 +70,10 @@ internal sealed class SharedRead(ServerRequest question, Func<ServerReply, Answe
     {
         while (round is not null)
         {
-            Task<Answer> asked = AskAsync(round);
-            await ((Task)asked).WaitAsync(ReadLimits.Patience.ToTimeSpan(), time)
+            Task<ApiResult> pending = SendAsync(round);
+            await ((Task)pending).WaitAsync(ReadLimits.PreviousRoundTimeout.ToTimeSpan(), time)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            _ = round.CompleteAsync(asked);
+            _ = round.CompleteAsync(pending);
 
             // Yield, so that requests that have already arrived join the next round. While clients are waiting, other thread
             // pool work also goes first, because fewer, larger rounds cost the servers less.
@@ -83,7 +83,7 @@ internal sealed class SharedRead(ServerRequest question, Func<ServerReply, Answe
                 await Task.Yield();
             }
             while (_rounds.HasNext && ThreadPool.PendingWorkItemCount > 0
-                && Stopwatch.GetElapsedTime(since) < ReadLimits.GatherMax.ToTimeSpan());
+                && Stopwatch.GetElapsedTime(since) < ReadLimits.BatchDelayMax.ToTimeSpan());
 
             lock (_gate)
             {
@@ -92,24 +92,24 @@ internal sealed class SharedRead(ServerRequest question, Func<ServerReply, Answe
         }
     }
 
-    private async Task<Answer> AskAsync(Round round) =>
-        answer(await round.Server.RequestAsync(question, round.Cancelled).ConfigureAwait(false));
+    private async Task<ApiResult> SendAsync(Round round) =>
+        toResponse(await round.Server.RequestAsync(request, round.Cancelled).ConfigureAwait(false));
 
     // One request and the clients that share it. Its token source has no timer, so it needs no disposal.
     private sealed class Round(IOperator server, CancellationTokenSource cancellation) : ReadRound<IOperator>(server)
     {
-        private readonly TaskCompletionSource<Answer> _answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private readonly TaskCompletionSource<ApiResult> _response = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public Task<Answer> Answer => _answer.Task;
+        public Task<ApiResult> Response => _response.Task;
 
         public CancellationToken Cancelled => cancellation.Token;
 
         public void Cancel() => cancellation.Cancel();
 
-        public async Task CompleteAsync(Task<Answer> asked)
+        public async Task CompleteAsync(Task<ApiResult> pending)
         {
-            await ((Task)asked).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            _answer.SetFromTask(asked);
+            await ((Task)pending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            _response.SetFromTask(pending);
         }
     }
 }

@@ -6,27 +6,27 @@ namespace RaftSim.Http;
 /// Handles the reads of one path. Reads with equivalent parameters are coalesced by a <see cref="SharedRead"/>.
 /// </summary>
 /// <typeparam name="TReply">The type of the server's reply if it succeeds.</typeparam>
-/// <param name="ask">Creates the request to the server. The argument is whether a stale read is allowed.</param>
-/// <param name="answer">Creates the response. The second argument is whether its JSON is indented.</param>
-internal sealed class SharedReads<TReply>(Func<bool, ServerRequest> ask, Func<TReply, bool, Answer> answer)
+/// <param name="createRequest">Creates the request to the server. The argument is whether a stale read is allowed.</param>
+/// <param name="toResponse">Creates the response. The second argument is whether its JSON is indented.</param>
+internal sealed class SharedReads<TReply>(Func<bool, ServerRequest> createRequest, Func<TReply, bool, ApiResult> toResponse)
     where TReply : ServerReply
 {
-    private readonly SharedRead _plain = Create(ask(false), answer, isPretty: false);
-    private readonly SharedRead _pretty = Create(ask(false), answer, isPretty: true);
-    private readonly SharedRead _stalePlain = Create(ask(true), answer, isPretty: false);
-    private readonly SharedRead _stalePretty = Create(ask(true), answer, isPretty: true);
+    private readonly SharedRead _plain = Create(createRequest(false), toResponse, isPretty: false);
+    private readonly SharedRead _pretty = Create(createRequest(false), toResponse, isPretty: true);
+    private readonly SharedRead _stalePlain = Create(createRequest(true), toResponse, isPretty: false);
+    private readonly SharedRead _stalePretty = Create(createRequest(true), toResponse, isPretty: true);
 
     /// <summary>Validates the parameters, checks the client's permissions, and queries the server.</summary>
-    public Task<Answer> ReadAsync(ApiRequest request)
+    public Task<ApiResult> ReadAsync(ApiRequest request)
     {
         if (!ReadOptions.TryRead(request.Query, out bool isStale, out string error))
         {
-            return ApiCalls.BadRequest(error);
+            return ApiPipeline.BadRequest(error);
         }
 
-        if (ApiCalls.Refusal(request) is { } refusal)
+        if (ApiPipeline.Rejection(request) is { } rejection)
         {
-            return Task.FromResult(refusal);
+            return Task.FromResult(rejection);
         }
 
         SharedRead read = (isStale, request.IsPretty) switch
@@ -39,8 +39,8 @@ internal sealed class SharedReads<TReply>(Func<bool, ServerRequest> ask, Func<TR
         return read.ReadAsync(request.Server, request.Context.RequestAborted);
     }
 
-    private static SharedRead Create(ServerRequest question, Func<TReply, bool, Answer> answer, bool isPretty) => new(
-        question,
-        reply => ApiCalls.AnswerTo<TReply>(question, reply, result => answer(result, isPretty)),
+    private static SharedRead Create(ServerRequest serverRequest, Func<TReply, bool, ApiResult> toResponse, bool isPretty) => new(
+        serverRequest,
+        reply => ApiPipeline.ToResponse<TReply>(serverRequest, reply, result => toResponse(result, isPretty)),
         TimeProvider.System);
 }

@@ -60,7 +60,7 @@ internal sealed record ClusterView
     public IReadOnlyList<ServerView> Servers { get; init; } = [];
 
     /// <summary>The servers removed from the configuration in the last hour, oldest first.</summary>
-    public IReadOnlyList<GoneView> Gone { get; init; } = [];
+    public IReadOnlyList<RemovedServerView> Gone { get; init; } = [];
 
     /// <summary>The redundancy zones.</summary>
     public IReadOnlyList<ZoneView> Zones { get; init; } = [];
@@ -122,7 +122,7 @@ internal sealed record ServerView
 }
 
 /// <summary>A server that is no longer in the configuration, and since when.</summary>
-internal sealed record GoneView(string Id, string Name, long Time);
+internal sealed record RemovedServerView(string Id, string Name, long Time);
 
 /// <summary>Statistics of the leader's recent commits. Times are in milliseconds.</summary>
 /// <param name="Span">The time window that the statistics cover.</param>

@@ -38,7 +38,7 @@ public sealed class RaftWebSocketOptions
     public bool? UseTls { get; set; }
 
     /// <summary>Returns the first invalid setting with its rule; <see langword="null"/> if there is none.</summary>
-    internal string? FindProblem() => this switch
+    internal string? Validate() => this switch
     {
         { Path: not ['/', ..] } => $"Path \"{Path}\": must begin with a slash",
         { Secret.Length: < SecretLengthMin } => $"Secret: must have at least {SecretLengthMin} characters, not {Secret.Length}",

@@ -19,10 +19,10 @@ internal sealed class WebSocketAuthenticator(RaftWebSocketOptions options, TimeP
         options.Secret is { } secret ? Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(secret))) : null;
 
     private readonly TlsTrust? _trust =
-        options.CertificateAuthority is { } authority ? new([authority], nameof(options.CertificateAuthority)) : null;
+        options.CertificateAuthority is { } ca ? new([ca], nameof(options.CertificateAuthority)) : null;
 
     /// <summary>Returns why a request fails to authenticate as a server; <see langword="null"/> if it succeeds.</summary>
-    public string? FindRefusal(HttpContext context)
+    public string? FindRejectionReason(HttpContext context)
     {
         // Browsers always send Origin, and would present the user's client certificate on behalf of any web page.
         if (context.Request.Headers.Origin.Count > 0)
@@ -40,7 +40,7 @@ internal sealed class WebSocketAuthenticator(RaftWebSocketOptions options, TimeP
         {
             (null, _) => null,
             (_, null) => "it has presented no client certificate; the web server must ask for one",
-            (_, var presented) => _trust!.WhyNot(presented, [], TlsChain.ClientAuthentication, time.GetUtcNow()),
+            (_, var presented) => _trust!.TrustError(presented, [], TlsChain.ClientAuthentication, time.GetUtcNow()),
         };
     }
 
@@ -49,17 +49,17 @@ internal sealed class WebSocketAuthenticator(RaftWebSocketOptions options, TimeP
     /// </summary>
     public async Task<WebSocket> ConnectAsync(Stream connection, Uri endpoint, CancellationToken cancellation)
     {
-        string? untrusted = null;
+        string? trustError = null;
         SocketsHttpHandler handler = new()
         {
             ConnectCallback = (_, _) => ValueTask.FromResult(connection), UseProxy = false, AllowAutoRedirect = false,
         };
-        handler.SslOptions.ClientCertificates = options.ClientCertificate is { } own ? [own] : null;
+        handler.SslOptions.ClientCertificates = options.ClientCertificate is { } clientCertificate ? [clientCertificate] : null;
         if (_trust is not null)
         {
             handler.SslOptions.CertificateChainPolicy = TlsTrust.NewPolicy();
             handler.SslOptions.RemoteCertificateValidationCallback =
-                (_, certificate, chain, errors) => (untrusted = WhyUntrusted(certificate, chain, errors)) is null;
+                (_, certificate, chain, errors) => (trustError = FindTrustError(certificate, chain, errors)) is null;
         }
 
         // TCP keepalives detect a dead peer. Pings would need a pending read, which an idle stream does not have.
@@ -71,22 +71,22 @@ internal sealed class WebSocketAuthenticator(RaftWebSocketOptions options, TimeP
             await socket.ConnectAsync(endpoint, invoker, cancellation).ConfigureAwait(false);
             return socket;
         }
-        catch (WebSocketException fault)
+        catch (WebSocketException e)
         {
             throw new IOException(
                 (int)socket.HttpStatusCode switch
                 {
-                    0 => untrusted ?? $"{endpoint}: {fault.GetBaseException().Message}",
+                    0 => trustError ?? $"{endpoint}: {e.GetBaseException().Message}",
                     StatusCodes.Status403Forbidden => $"{endpoint} does not accept this server's credentials; its log says why",
                     StatusCodes.Status404NotFound => $"{endpoint} does not exist; the program must call MapRaftWebSockets",
                     var status => $"{endpoint} responds with status {status}",
                 },
-                fault);
+                e);
         }
     }
 
-    private string? WhyUntrusted(X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors) =>
+    private string? FindTrustError(X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors) =>
         certificate is X509Certificate2 presented && !errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch)
-            ? _trust!.WhyNot(presented, chain?.ChainPolicy.ExtraStore ?? [], TlsChain.ServerAuthentication, time.GetUtcNow())
+            ? _trust!.TrustError(presented, chain?.ChainPolicy.ExtraStore ?? [], TlsChain.ServerAuthentication, time.GetUtcNow())
             : "its HTTPS certificate is for another host";
 }

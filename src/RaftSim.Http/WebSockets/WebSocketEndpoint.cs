@@ -28,13 +28,13 @@ internal sealed class WebSocketEndpoint(
     /// <summary>Configures a server to use this transport.</summary>
     public void Configure(RaftServerOptions server)
     {
-        if (_options.FindProblem() is { } problem)
+        if (_options.Validate() is { } problem)
         {
             throw new OptionsValidationException(Options.DefaultName, typeof(RaftServerOptions), [$"WebSockets: {problem}"]);
         }
 
         server.SharesHttpPort = true;
-        server.Address = OwnPlace.Of(server).Address;
+        server.Address = ServerEndpoints.Of(server).Address;
         server.Transport = received => Open(server, received);
     }
 
@@ -45,9 +45,9 @@ internal sealed class WebSocketEndpoint(
             ? new IPEndPoint(ip, context.Connection.RemotePort).ToString()
             : context.Connection.Id;
         TcpTransport? transport = _transport;
-        if (_authenticator.FindRefusal(context) is { } refusal)
+        if (_authenticator.FindRejectionReason(context) is { } rejection)
         {
-            transport?.Refusals.Add(TcpRefusal.Certificate, remote, refusal);
+            transport?.Rejections.Add(TcpRejection.Certificate, remote, rejection);
             context.Response.StatusCode = StatusCodes.Status403Forbidden;
             return;
         }
@@ -61,7 +61,7 @@ internal sealed class WebSocketEndpoint(
 
         if (context.Features.Get<IConnectionSocketFeature>()?.Socket is { ProtocolType: ProtocolType.Tcp } tcp)
         {
-            TcpSockets.Prepare(tcp, transport.Options.WriteTimeout);
+            TcpSockets.Configure(tcp, transport.Options.WriteTimeout);
         }
 
         WebSocket socket = await context.WebSockets
@@ -79,21 +79,21 @@ internal sealed class WebSocketEndpoint(
                     UpgradeAsync(connection, server.Address, peer, cancellation),
             },
             received,
-            logger: QueuedLoggers.Of(loggers).CreateLogger<TcpTransport>());
+            logger: QueuedLoggerFactory.Of(loggers).CreateLogger<TcpTransport>());
         transport.StartWithoutListener();
         return _transport = transport;
     }
 
     private async Task<WebSocket> UpgradeAsync(
-        Stream connection, ServerAddress own, ServerAddress peer, CancellationToken cancellation)
+        Stream connection, ServerAddress localAddress, ServerAddress peer, CancellationToken cancellation)
     {
-        bool usesTls = _options.UseTls ?? !await ServesPlainHttpAsync(own, cancellation).ConfigureAwait(false);
+        bool usesTls = _options.UseTls ?? !await ServesPlainHttpAsync(localAddress, cancellation).ConfigureAwait(false);
         Uri endpoint = new($"{(usesTls ? "wss" : "ws")}://{peer}{_options.Path}");
         return await _authenticator.ConnectAsync(connection, endpoint, cancellation).ConfigureAwait(false);
     }
 
     // The Raft server starts before the web server, whose addresses are known only then.
-    private async Task<bool> ServesPlainHttpAsync(ServerAddress own, CancellationToken cancellation)
+    private async Task<bool> ServesPlainHttpAsync(ServerAddress localAddress, CancellationToken cancellation)
     {
         TaskCompletionSource started = new(TaskCreationOptions.RunContinuationsAsynchronously);
         await using (lifetime.ApplicationStarted.Register(started.SetResult).ConfigureAwait(false))
@@ -102,6 +102,7 @@ internal sealed class WebSocketEndpoint(
         }
 
         return (services.GetService<IServer>()?.Features.Get<IServerAddressesFeature>()?.Addresses ?? [])
-            .Select(BindingAddress.Parse).Any(bound => bound.Scheme is "http" && bound.Port == TcpAddress.Parse(own)?.Port);
+            .Select(BindingAddress.Parse)
+                .Any(bound => bound.Scheme is "http" && bound.Port == TcpAddress.Parse(localAddress)?.Port);
     }
 }

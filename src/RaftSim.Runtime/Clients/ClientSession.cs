@@ -19,10 +19,10 @@ public sealed class ClientSession : IAsyncDisposable
     private readonly MonotonicClock _clock;
     private readonly Lock _gate = new();
     private readonly SessionCalls _calls;
-    private readonly Dictionary<SessionCall, TaskCompletionSource> _turns = [];
-    private readonly CancellationTokenSource _isEnding = new();
-    private SessionKeeper? _keeper;
-    private Task _keeping = Task.CompletedTask;
+    private readonly Dictionary<SessionCall, TaskCompletionSource> _slotWaiters = [];
+    private readonly CancellationTokenSource _closing = new();
+    private SessionProvider? _provider;
+    private Task _keepAlive = Task.CompletedTask;
 
     private ClientSession(IReadOnlyList<IOperator> servers, ClientSessionOptions options)
     {
@@ -33,17 +33,17 @@ public sealed class ClientSession : IAsyncDisposable
     }
 
     /// <summary>The session ID: the index of the entry that opened it.</summary>
-    public LogIndex Id => _keeper?.Current?.Id ?? _calls.Id;
+    public LogIndex Id => _provider?.Current?.Id ?? _calls.Id;
 
     /// <summary>Whether the keep-alive loop is still running.</summary>
-    internal bool IsKept => !_keeping.IsCompleted && !_isEnding.IsCancellationRequested;
+    internal bool IsRenewing => !_keepAlive.IsCompleted && !_closing.IsCancellationRequested;
 
-    /// <summary>Returns a session that delegates to the current session of a <see cref="SessionKeeper"/>.</summary>
-    internal static ClientSession Lasting(IOperator server, ClientSessionOptions options) =>
-        new([server], options) { _keeper = new(server, options) };
+    /// <summary>Returns a session that delegates to the current session of a <see cref="SessionProvider"/>.</summary>
+    internal static ClientSession AutoReopening(IOperator server, ClientSessionOptions options) =>
+        new([server], options) { _provider = new(server, options) };
 
     /// <summary>Stops renewing the session, so that it expires. In-flight commands may still complete.</summary>
-    internal Task AbandonAsync() => _isEnding.IsCancellationRequested ? Task.CompletedTask : _isEnding.CancelAsync();
+    internal Task AbandonAsync() => _closing.IsCancellationRequested ? Task.CompletedTask : _closing.CancelAsync();
 
     /// <summary>
     /// Opens a session. Throws <see cref="ArgumentException"/> without servers or for a setting out of range, and
@@ -74,21 +74,22 @@ public sealed class ClientSession : IAsyncDisposable
             throw new ArgumentException("no servers: at least one is needed", nameof(servers));
         }
 
-        if (options.Problem() is { } problem)
+        if (options.Validate() is { } problem)
         {
             throw new ArgumentException(problem, nameof(options));
         }
 
         ClientSession session = new(servers, options);
         ServerReply opened =
-            await session.AskAsync(session._calls.Open(session._clock.Now), null, cancellationToken).ConfigureAwait(false);
+            await session.SendWithRetriesAsync(session._calls.Open(session._clock.Now), null, cancellationToken)
+                .ConfigureAwait(false);
         if (opened is ErrorReply error)
         {
             return (null, error);
         }
 
         Invariant.Require(opened is SessionReply, $"unexpected reply to opening a session: {opened}");
-        session._keeping = options.KeepsAlive ? session.KeepAliveAsync() : Task.CompletedTask;
+        session._keepAlive = options.KeepsAlive ? session.KeepAliveAsync() : Task.CompletedTask;
         return (session, null);
     }
 
@@ -127,7 +128,7 @@ public sealed class ClientSession : IAsyncDisposable
     [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
     public Task<TAnswer> ApplyAsync<TCommand, TAnswer>(
         TCommand command, RaftSerializer serializer, CancellationToken cancellationToken = default) =>
-        RaftClient.AskTypedAsync<TCommand, TAnswer>(command, serializer, ApplyAsync, cancellationToken);
+        RaftClient.SendTypedAsync<TCommand, TAnswer>(command, serializer, ApplyAsync, cancellationToken);
 
     /// <summary>Applies a typed command, and returns its result with its <see cref="AppliedEntry.Index"/>.</summary>
     /// <inheritdoc cref="ApplyAsync{TCommand, TAnswer}"/>
@@ -157,24 +158,24 @@ public sealed class ClientSession : IAsyncDisposable
             return new ErrorReply(ServerErrorKind.Refused, problem);
         }
 
-        if (_keeper is not null)
+        if (_provider is not null)
         {
-            return await _keeper.ProposeAsync(payload, _isEnding.Token, cancellationToken).ConfigureAwait(false);
+            return await _provider.ProposeAsync(payload, _closing.Token, cancellationToken).ConfigureAwait(false);
         }
 
-        ReadOnlyMemory<byte> command = RaftClient.Kept(payload, cancellationToken);
+        ReadOnlyMemory<byte> command = RaftClient.CopyIfCancellable(payload, cancellationToken);
         SessionCall call;
-        TaskCompletionSource? turn = null;
+        TaskCompletionSource? slot = null;
         lock (_gate)
         {
             call = _calls.Propose(command, _clock.Now);
             if (call.IsWaiting)
             {
-                _turns[call] = turn = new(TaskCreationOptions.RunContinuationsAsynchronously);
+                _slotWaiters[call] = slot = new(TaskCreationOptions.RunContinuationsAsynchronously);
             }
         }
 
-        return await AskAsync(call, turn?.Task, cancellationToken).ConfigureAwait(false);
+        return await SendWithRetriesAsync(call, slot?.Task, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -183,7 +184,8 @@ public sealed class ClientSession : IAsyncDisposable
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<ServerReply> KeepAsync(CancellationToken cancellationToken = default) =>
-        _keeper?.Current?.KeepAsync(cancellationToken) ?? AskAsync(_calls.Keep(_clock.Now), null, cancellationToken);
+        _provider?.Current?.KeepAsync(cancellationToken)
+            ?? SendWithRetriesAsync(_calls.Renew(_clock.Now), null, cancellationToken);
 
     /// <summary>
     /// Closes the session. Tries each server once until one succeeds, which can take as long as a server waits for a leader. If
@@ -191,33 +193,33 @@ public sealed class ClientSession : IAsyncDisposable
     /// </summary>
     public async ValueTask DisposeAsync()
     {
-        if (_isEnding.IsCancellationRequested)
+        if (_closing.IsCancellationRequested)
         {
             return;
         }
 
-        await _isEnding.CancelAsync().ConfigureAwait(false);
-        await _keeping.ConfigureAwait(false);
-        if (_keeper is null)
+        await _closing.CancelAsync().ConfigureAwait(false);
+        await _keepAlive.ConfigureAwait(false);
+        if (_provider is null)
         {
-            await AskAsync(_calls.Close(_clock.Now), null, CancellationToken.None).ConfigureAwait(false);
+            await SendWithRetriesAsync(_calls.Close(_clock.Now), null, CancellationToken.None).ConfigureAwait(false);
         }
-        else if (_keeper.Current is { } current)
+        else if (_provider.Current is { } current)
         {
             await current.DisposeAsync().ConfigureAwait(false);
         }
 
-        _isEnding.Dispose();
+        _closing.Dispose();
     }
 
     // Waits for a slot in the session window if necessary, then sends the request and retries with backoff.
-    private async Task<ServerReply> AskAsync(SessionCall call, Task? turn, CancellationToken cancellationToken)
+    private async Task<ServerReply> SendWithRetriesAsync(SessionCall call, Task? slot, CancellationToken cancellationToken)
     {
         try
         {
-            if (turn is not null && !await AwaitTurnAsync(turn, cancellationToken).ConfigureAwait(false))
+            if (slot is not null && !await WaitForSlotAsync(slot, cancellationToken).ConfigureAwait(false))
             {
-                return _calls.NoTurn;
+                return _calls.TimedOut;
             }
 
             while (true)
@@ -225,12 +227,12 @@ public sealed class ClientSession : IAsyncDisposable
                 ServerRequest request = Attempt(call);
                 IOperator server = _servers[call.Server % _servers.Count];
                 ServerReply reply = await server.RequestAsync(request, cancellationToken).ConfigureAwait(false);
-                if (Answer(call, reply) is { } final)
+                if (HandleReply(call, reply) is { } final)
                 {
                     return final;
                 }
 
-                await Task.Delay(call.Pause.ToTimeSpan(), _time, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(call.Backoff.ToTimeSpan(), _time, cancellationToken).ConfigureAwait(false);
             }
         }
         finally
@@ -239,12 +241,12 @@ public sealed class ClientSession : IAsyncDisposable
         }
     }
 
-    private async Task<bool> AwaitTurnAsync(Task turn, CancellationToken cancellationToken)
+    private async Task<bool> WaitForSlotAsync(Task slot, CancellationToken cancellationToken)
     {
-        TimeSpan patience = _calls.Patience?.ToTimeSpan() is { } limit && limit < _timerMax ? limit : Timeout.InfiniteTimeSpan;
+        TimeSpan timeout = _calls.QueueTimeout?.ToTimeSpan() is { } limit && limit < _timerMax ? limit : Timeout.InfiniteTimeSpan;
         try
         {
-            await turn.WaitAsync(patience, _time, cancellationToken).ConfigureAwait(false);
+            await slot.WaitAsync(timeout, _time, cancellationToken).ConfigureAwait(false);
             return true;
         }
         catch (TimeoutException)
@@ -262,12 +264,12 @@ public sealed class ClientSession : IAsyncDisposable
         }
     }
 
-    private ServerReply? Answer(SessionCall call, ServerReply reply)
+    private ServerReply? HandleReply(SessionCall call, ServerReply reply)
     {
         MonoTime now = _clock.Now;
         lock (_gate)
         {
-            return _calls.Answer(call, reply, now);
+            return _calls.HandleReply(call, reply, now);
         }
     }
 
@@ -275,19 +277,19 @@ public sealed class ClientSession : IAsyncDisposable
     {
         lock (_gate)
         {
-            _turns.Remove(call);
+            _slotWaiters.Remove(call);
             foreach (SessionCall admitted in _calls.End(call))
             {
-                _turns[admitted].SetResult();
+                _slotWaiters[admitted].SetResult();
             }
         }
     }
 
-    private MonoTime KeepAt()
+    private MonoTime RenewAt()
     {
         lock (_gate)
         {
-            return _calls.KeepAt;
+            return _calls.RenewAt;
         }
     }
 
@@ -296,15 +298,15 @@ public sealed class ClientSession : IAsyncDisposable
     {
         try
         {
-            for (MonoTime due = KeepAt(); due != MonoTime.Never; due = KeepAt())
+            for (MonoTime due = RenewAt(); due != MonoTime.Never; due = RenewAt())
             {
                 // Round up: timers have millisecond resolution, and a shorter delay would not wait at all.
-                TimeSpan left = TimeSpan.FromMilliseconds(Math.Ceiling((due - _clock.Now).ToTimeSpan().TotalMilliseconds));
-                Task step = left > TimeSpan.Zero ? Task.Delay(left, _time, _isEnding.Token) : KeepAsync(_isEnding.Token);
+                TimeSpan remaining = TimeSpan.FromMilliseconds(Math.Ceiling((due - _clock.Now).ToTimeSpan().TotalMilliseconds));
+                Task step = remaining > TimeSpan.Zero ? Task.Delay(remaining, _time, _closing.Token) : KeepAsync(_closing.Token);
                 await step.ConfigureAwait(false);
             }
         }
-        catch (OperationCanceledException) when (_isEnding.IsCancellationRequested)
+        catch (OperationCanceledException) when (_closing.IsCancellationRequested)
         {
             // The session is being disposed.
         }

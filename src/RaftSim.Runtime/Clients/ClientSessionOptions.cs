@@ -25,7 +25,7 @@ public sealed record ClientSessionOptions
     /// <summary>
     /// Returns the first invalid setting with its value and rule; <see langword="null"/> when all are valid.
     /// </summary>
-    internal string? Problem()
+    internal string? Validate()
     {
         if (Lifetime < OpenSessionRequest.LifetimeMin || Lifetime > OpenSessionRequest.LifetimeMax)
         {

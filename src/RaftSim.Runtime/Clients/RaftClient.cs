@@ -34,7 +34,8 @@ public sealed class RaftClient(IOperator server)
     /// <exception cref="RaftRequestException">The request failed.</exception>
     public async Task<ReadOnlyMemory<byte>> ApplyAsync(
         ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
-        ResultOf(await AskAsync(new ProposeRequest(Kept(command, cancellationToken)), cancellationToken).ConfigureAwait(false));
+        ResultOf(await SendAsync(new ProposeRequest(CopyIfCancellable(command, cancellationToken)), cancellationToken)
+            .ConfigureAwait(false));
 
     /// <summary>
     /// Queries the state machine. The read is linearizable: the result reflects every command that completed earlier, through any
@@ -45,7 +46,7 @@ public sealed class RaftClient(IOperator server)
     /// <exception cref="RaftRequestException">The request failed, or <see cref="IStateMachine.Query"/> has thrown.</exception>
     public async Task<ReadOnlyMemory<byte>> QueryAsync(
         ReadOnlyMemory<byte> query, CancellationToken cancellationToken = default) =>
-        ResultOf(await AskAsync(new QueryRequest(query), cancellationToken).ConfigureAwait(false));
+        ResultOf(await SendAsync(new QueryRequest(query), cancellationToken).ConfigureAwait(false));
 
     /// <summary>
     /// Queries this server's state machine without contacting the leader. This is the fastest read and needs no quorum, but the
@@ -56,13 +57,14 @@ public sealed class RaftClient(IOperator server)
     /// <exception cref="RaftRequestException">The request failed, or <see cref="IStateMachine.Query"/> has thrown.</exception>
     public async Task<ReadOnlyMemory<byte>> QueryStaleAsync(
         ReadOnlyMemory<byte> query, CancellationToken cancellationToken = default) =>
-        ResultOf(await AskAsync(new QueryRequest(query, Stale: true), cancellationToken).ConfigureAwait(false));
+        ResultOf(await SendAsync(new QueryRequest(query, Stale: true), cancellationToken).ConfigureAwait(false));
 
     /// <summary>Like <see cref="ApplyAsync"/>, but also returns the command's <see cref="AppliedEntry.Index"/>.</summary>
     /// <inheritdoc cref="ApplyAsync"/>
     public async Task<CommandReply> ApplyWithIndexAsync(
         ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) => Expect<CommandReply>(
-        await AskAsync(new ProposeRequest(Kept(command, cancellationToken)), cancellationToken).ConfigureAwait(false));
+        await SendAsync(new ProposeRequest(CopyIfCancellable(command, cancellationToken)), cancellationToken)
+            .ConfigureAwait(false));
 
     /// <summary>
     /// Like <see cref="QueryAsync"/>, but also returns the applied index of the state that was read. <see cref="WatchAsync"/>
@@ -74,7 +76,7 @@ public sealed class RaftClient(IOperator server)
     /// <exception cref="RaftRequestException">The request failed, or <see cref="IStateMachine.Query"/> has thrown.</exception>
     public async Task<QueryReply> QueryWithIndexAsync(
         ReadOnlyMemory<byte> query, bool stale = false, CancellationToken cancellationToken = default) =>
-        Expect<QueryReply>(await AskAsync(new QueryRequest(query, stale), cancellationToken).ConfigureAwait(false));
+        Expect<QueryReply>(await SendAsync(new QueryRequest(query, stale), cancellationToken).ConfigureAwait(false));
 
     /// <summary>
     /// Writes a snapshot archive of the replicated state, of any size. It reflects every command that completed earlier. The
@@ -87,7 +89,7 @@ public sealed class RaftClient(IOperator server)
     /// <exception cref="IOException">The archive cannot be written, or its disk is nearly full.</exception>
     public async Task SaveAsync(Stream archive, bool stale = false, CancellationToken cancellationToken = default) =>
         ThrowIfFailed(await OperatorSnapshot
-            .SaveAsync(_server, stale, Seekable(archive), TimeProvider.System.GetUtcNow(), cancellationToken, isKept: true)
+            .SaveAsync(_server, stale, Seekable(archive), TimeProvider.System.GetUtcNow(), cancellationToken, willSync: true)
             .ConfigureAwait(false));
 
     /// <summary>
@@ -139,14 +141,14 @@ public sealed class RaftClient(IOperator server)
     public async IAsyncEnumerable<EventBatch> WatchAsync(
         LogIndex after, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Stopping);
+        using CancellationTokenSource linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Stopping);
         while (true)
         {
             WatchReply reply;
             try
             {
                 WatchRequest request = new(after) { NeedsLeader = !WatchesStale };
-                reply = await WaitAsync(request, ended.Token).ConfigureAwait(false);
+                reply = await WaitAsync(request, linked.Token).ConfigureAwait(false);
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
             {
@@ -179,7 +181,7 @@ public sealed class RaftClient(IOperator server)
     [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
     public Task<TAnswer> ApplyAsync<TCommand, TAnswer>(
         TCommand command, RaftSerializer serializer, CancellationToken cancellationToken = default) =>
-        AskTypedAsync<TCommand, TAnswer>(command, serializer, ApplyAsync, cancellationToken);
+        SendTypedAsync<TCommand, TAnswer>(command, serializer, ApplyAsync, cancellationToken);
 
     /// <summary>Runs a typed query. The read is linearizable.</summary>
     /// <typeparam name="TQuery">The exact type that the state machine reads, not a derived type.</typeparam>
@@ -191,7 +193,7 @@ public sealed class RaftClient(IOperator server)
     [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
     public Task<TResult> QueryAsync<TQuery, TResult>(
         TQuery query, RaftSerializer serializer, CancellationToken cancellationToken = default) =>
-        AskTypedAsync<TQuery, TResult>(query, serializer, QueryAsync, cancellationToken);
+        SendTypedAsync<TQuery, TResult>(query, serializer, QueryAsync, cancellationToken);
 
     /// <summary>Runs a typed query on this server's local state. The result may be stale.</summary>
     /// <typeparam name="TQuery">The exact type that the state machine reads, not a derived type.</typeparam>
@@ -203,7 +205,7 @@ public sealed class RaftClient(IOperator server)
     [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
     public Task<TResult> QueryStaleAsync<TQuery, TResult>(
         TQuery query, RaftSerializer serializer, CancellationToken cancellationToken = default) =>
-        AskTypedAsync<TQuery, TResult>(query, serializer, QueryStaleAsync, cancellationToken);
+        SendTypedAsync<TQuery, TResult>(query, serializer, QueryStaleAsync, cancellationToken);
 
     /// <summary>Applies a typed command, and returns its result with its <see cref="AppliedEntry.Index"/>.</summary>
     /// <inheritdoc cref="ApplyAsync{TCommand, TAnswer}"/>
@@ -256,14 +258,14 @@ public sealed class RaftClient(IOperator server)
     /// <summary>
     /// Copies the command if the call is cancellable: the server may still propose it after the caller has reused the buffer.
     /// </summary>
-    internal static ReadOnlyMemory<byte> Kept(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+    internal static ReadOnlyMemory<byte> CopyIfCancellable(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
         cancellationToken.CanBeCanceled && command.Length <= Limits.CommandBytesMax ? command.ToArray() : command;
 
     /// <summary>Returns the state machine's result, or throws the error.</summary>
     internal static ReadOnlyMemory<byte> ResultOf(ServerReply reply) => reply switch
     {
         CommandReply applied => applied.Result,
-        QueryReply answer => answer.Result,
+        QueryReply queried => queried.Result,
         ErrorReply error => throw RaftRequestException.Of(error),
         _ => throw new InvariantException($"{reply.GetType().Name} is not a reply to a command or a query"),
     };
@@ -281,12 +283,12 @@ public sealed class RaftClient(IOperator server)
     /// <summary>Serializes a typed command or query, sends it, and deserializes the result.</summary>
     /// <typeparam name="TRequest">The type of the command or query.</typeparam>
     /// <typeparam name="TResult">The type of the result.</typeparam>
-    internal static async Task<TResult> AskTypedAsync<TRequest, TResult>(
+    internal static async Task<TResult> SendTypedAsync<TRequest, TResult>(
         TRequest request, RaftSerializer serializer,
-        Func<ReadOnlyMemory<byte>, CancellationToken, Task<ReadOnlyMemory<byte>>> ask, CancellationToken cancellationToken)
+        Func<ReadOnlyMemory<byte>, CancellationToken, Task<ReadOnlyMemory<byte>>> send, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(serializer);
-        return serializer.Read<TResult>(await ask(serializer.ToBytes(request), cancellationToken).ConfigureAwait(false));
+        return serializer.Read<TResult>(await send(serializer.ToBytes(request), cancellationToken).ConfigureAwait(false));
     }
 
     /// <summary>Throws if the request exceeds the size limit that all servers enforce.</summary>
@@ -313,7 +315,7 @@ public sealed class RaftClient(IOperator server)
     private async Task<WatchReply> WaitAsync(WaitRequest request, CancellationToken cancellationToken) =>
         Expect<WatchReply>(await _server.RequestAsync(request, cancellationToken).ConfigureAwait(false));
 
-    private Task<ServerReply> AskAsync(ServerRequest request, CancellationToken cancellationToken)
+    private Task<ServerReply> SendAsync(ServerRequest request, CancellationToken cancellationToken)
     {
         CheckSize(request);
         return _server.RequestAsync(request, cancellationToken);

@@ -8,17 +8,17 @@ namespace RaftSim.Runtime;
 /// </summary>
 public sealed class DataFolder : IDisposable
 {
-    private static readonly LogPaging _paging = new(new(16 << 20), IsLandmark: static (_, _) => false);
+    private static readonly LogPaging _paging = new(new(16 << 20), IsAlwaysLoaded: static (_, _) => false);
 
-    private readonly string _folder;
+    private readonly string _directory;
     private readonly IDisk _disk;
-    private readonly Func<DiskCompletion> _next;
+    private readonly Func<DiskCompletion> _nextCompletion;
 
-    private DataFolder(string folder, IDisk disk, Func<DiskCompletion> next)
+    private DataFolder(string folder, IDisk disk, Func<DiskCompletion> nextCompletion)
     {
-        _folder = folder;
+        _directory = folder;
         _disk = disk;
-        _next = next;
+        _nextCompletion = nextCompletion;
     }
 
     /// <summary>
@@ -28,7 +28,7 @@ public sealed class DataFolder : IDisposable
     public static DataFolder OpenToRead(string folder)
     {
         ArgumentException.ThrowIfNullOrEmpty(folder);
-        EngineMark.RequireNone(folder);
+        EngineMarker.RequireNone(folder);
         ReadOnlyFileDisk disk = new(folder);
         return new DataFolder(Path.GetFullPath(folder), disk, disk.TakeCompletion);
     }
@@ -40,11 +40,11 @@ public sealed class DataFolder : IDisposable
     public static DataFolder OpenToAppend(string folder)
     {
         // Opening for writing would initialize any directory as a data directory, so first check that it contains a log.
-        using (DataFolder look = OpenToRead(folder))
+        using (DataFolder probe = OpenToRead(folder))
         {
-            if (!Directory.EnumerateFiles(look._folder, "log-*.seg").Any())
+            if (!Directory.EnumerateFiles(probe._directory, "log-*.seg").Any())
             {
-                throw new DataFolderException(look._folder, "contains no server log");
+                throw new DataFolderException(probe._directory, "contains no server log");
             }
         }
 
@@ -58,7 +58,7 @@ public sealed class DataFolder : IDisposable
     public LogReading Read(Action<LogProgress>? progress = null) => Read(new LogReader(_disk), progress);
 
     /// <summary>Reads the log with bounded memory. The entries of a long log are re-read on demand while this is open.</summary>
-    internal LogReading ReadOutline(Action<LogProgress> progress)
+    internal LogReading ReadPaged(Action<LogProgress> progress)
     {
         LogReading reading = Read(new LogReader(_disk, _paging, visit: null), progress);
         reading.ReadAgain = visit => Read(new LogReader(_disk, _paging, visit), progress);
@@ -78,10 +78,10 @@ public sealed class DataFolder : IDisposable
         WriteAheadLog log = new(
             _disk, new() { RequestedId = reading.Id, NewId = reading.Id, NewDisk = reading.Disk, Paging = _paging });
         log.Open();
-        Await(log, WriteAheadLogEventKind.Opened);
+        WaitForEvent(log, WriteAheadLogEventKind.Opened);
         log.Append(batch);
         log.Flush();
-        Await(log, WriteAheadLogEventKind.Durable);
+        WaitForEvent(log, WriteAheadLogEventKind.Durable);
     }
 
     /// <summary>Releases the directory.</summary>
@@ -92,24 +92,24 @@ public sealed class DataFolder : IDisposable
         reader.Open();
         while (reader.Result is null)
         {
-            reader.Complete(_next());
+            reader.Complete(_nextCompletion());
             progress?.Invoke(reader.Progress);
         }
 
         return reader.Result;
     }
 
-    private void Await(WriteAheadLog log, WriteAheadLogEventKind kind)
+    private void WaitForEvent(WriteAheadLog log, WriteAheadLogEventKind kind)
     {
-        WriteAheadLogEvent happened;
-        while (!log.TryTakeEvent(out happened))
+        WriteAheadLogEvent logEvent;
+        while (!log.TryTakeEvent(out logEvent))
         {
-            log.Complete(_next());
+            log.Complete(_nextCompletion());
         }
 
-        if (happened.Kind != kind)
+        if (logEvent.Kind != kind)
         {
-            throw new DataFolderException(_folder, happened.Text);
+            throw new DataFolderException(_directory, logEvent.Text);
         }
     }
 }

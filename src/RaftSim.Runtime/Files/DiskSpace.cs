@@ -6,32 +6,33 @@ namespace RaftSim.Runtime;
 internal static class DiskSpace
 {
     /// <summary>Returns the bytes that this process may still write; <see langword="null"/> if that is not known.</summary>
-    public static long? FreeIn(string? folder) => Ask(
-        folder, static drive => drive.AvailableFreeSpace is var free && (free > 0 || drive.TotalSize > 0) ? free : (long?)null);
+    public static long? FreeBytes(string? directory) => QueryDrive(
+        directory, static drive =>
+            drive.AvailableFreeSpace is var free && (free > 0 || drive.TotalSize > 0) ? free : (long?)null);
 
     /// <summary>Whether the files of a directory are kept in memory, as in a tmpfs.</summary>
-    public static bool IsMemory(string folder) => Ask(folder, static drive => drive.DriveType == DriveType.Ram);
+    public static bool IsMemory(string directory) => QueryDrive(directory, static drive => drive.DriveType == DriveType.Ram);
 
     /// <summary>
-    /// Throws <see cref="IOException"/> unless a file can grow by <paramref name="more"/> bytes and still leave a reserve on its
-    /// volume, which may also hold a server's log. Does nothing for other streams.
+    /// Throws <see cref="IOException"/> unless a file can grow by <paramref name="extraBytes"/> bytes and still leave a reserve
+    /// on its volume, which may also hold a server's log. Does nothing for other streams.
     /// </summary>
-    public static void RequireRoom(Stream target, long more)
+    public static void RequireFreeSpace(Stream target, long extraBytes)
     {
-        if (target is FileStream { CanSeek: true } file && Path.GetDirectoryName(file.Name) is var folder
-            && FreeIn(folder) is { } free
-            && RestoreSpace.ReserveFor(file.Position + more) is var reserve && free - reserve < more)
+        if (target is FileStream { CanSeek: true } file && Path.GetDirectoryName(file.Name) is var directory
+            && FreeBytes(directory) is { } free
+            && RestoreSpace.ReserveFor(file.Position + extraBytes) is var reserve && free - reserve < extraBytes)
         {
-            throw new IOException($"{folder} has {ByteCount.Text(free)} of free disk space, but the archive needs at least "
-                + $"{ByteCount.Text(more)} more, and {ByteCount.Text(reserve)} must stay free");
+            throw new IOException($"{directory} has {ByteCount.Format(free)} of free disk space, but the archive needs at least "
+                + $"{ByteCount.Format(extraBytes)} more, and {ByteCount.Format(reserve)} must stay free");
         }
     }
 
-    private static T? Ask<T>(string? folder, Func<DriveInfo, T> question)
+    private static T? QueryDrive<T>(string? directory, Func<DriveInfo, T> selector)
     {
         try
         {
-            return string.IsNullOrEmpty(folder) ? default : question(new DriveInfo(Path.GetFullPath(folder)));
+            return string.IsNullOrEmpty(directory) ? default : selector(new DriveInfo(Path.GetFullPath(directory)));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {

@@ -12,15 +12,15 @@ public sealed class FileDisk : IDisk, IDisposable
     private const int DiskFullOnWindows = unchecked((int)0x80070070);
     private const int SharingViolationOnWindows = unchecked((int)0x80070020);
 
-    private readonly string _folder;
+    private readonly string _directory;
     private readonly Action<DiskCompletion> _completed;
     private readonly SafeFileHandle _lock;
-    private readonly Dictionary<string, SafeFileHandle> _open = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, SafeFileHandle> _handles = new(StringComparer.Ordinal);
     private readonly WorkQueue<DiskOp> _queue = new();
     private readonly Preallocator _preallocator = new();
     private readonly Thread _thread;
     private ServerMetrics? _metrics;
-    private string? _lost;
+    private string? _syncFailure;
     private int _isDisposed;
 
     /// <summary>Opens the directory. If it does not exist, creates it with owner-only permissions.</summary>
@@ -32,10 +32,10 @@ public sealed class FileDisk : IDisk, IDisposable
     {
         ArgumentException.ThrowIfNullOrEmpty(folder);
         ArgumentNullException.ThrowIfNull(completed);
-        _folder = Path.GetFullPath(folder);
+        _directory = Path.GetFullPath(folder);
         _completed = completed;
-        _lock = OpenFolder(_folder);
-        _thread = new(Run) { IsBackground = true, Name = "disk " + Path.GetFileName(_folder) };
+        _lock = OpenDirectory(_directory);
+        _thread = new(Run) { IsBackground = true, Name = "disk " + Path.GetFileName(_directory) };
         _thread.Start();
     }
 
@@ -46,16 +46,17 @@ public sealed class FileDisk : IDisk, IDisposable
     /// Called on the disk thread after it has reported completions, before the next operation. If set, <see cref="Submit"/> does
     /// not wake that thread, so <see cref="Wake"/> must follow.
     /// </summary>
-    internal Action? Reported { private get; set; }
+    internal Action? OnCompletionsReported { private get; set; }
 
     /// <summary>The number of queued operations.</summary>
     internal int Depth => _queue.Count;
 
     /// <inheritdoc/>
-    long? IDisk.FreeBytes => DiskSpace.FreeIn(_folder);
+    long? IDisk.FreeBytes => DiskSpace.FreeBytes(_directory);
 
     /// <summary>Queues one operation. Throws <see cref="ObjectDisposedException"/> after <see cref="Dispose"/>.</summary>
-    public void Submit(in DiskOp op) => ObjectDisposedException.ThrowIf(!_queue.TryAdd(op, wakes: Reported is null), this);
+    public void Submit(in DiskOp op) =>
+        ObjectDisposedException.ThrowIf(!_queue.TryAdd(op, wakes: OnCompletionsReported is null), this);
 
     /// <summary>Wakes the disk thread for the queued operations.</summary>
     internal void Wake() => _queue.Wake();
@@ -72,7 +73,7 @@ public sealed class FileDisk : IDisk, IDisposable
 
         _queue.Complete();
         _thread.Join();
-        foreach (SafeFileHandle handle in _open.Values)
+        foreach (SafeFileHandle handle in _handles.Values)
         {
             handle.Dispose();
         }
@@ -81,7 +82,7 @@ public sealed class FileDisk : IDisk, IDisposable
     }
 
     /// <summary>Sets the metrics that record sync latency. Must be called before the first operation.</summary>
-    internal void Measure(ServerMetrics metrics) => _metrics = metrics;
+    internal void SetMetrics(ServerMetrics metrics) => _metrics = metrics;
 
     /// <summary>Whether a file could not be opened because another process holds it.</summary>
     internal static bool IsInUse(IOException e) => e.HResult == SharingViolationOnWindows || IsWouldBlock(e.HResult);
@@ -105,17 +106,17 @@ public sealed class FileDisk : IDisk, IDisposable
     {
         FileId[] files = [.. Directory.EnumerateFiles(folder)
             .Select(path => new FileId(Path.GetFileName(path)))
-            .Where(file => !FolderLock.Is(file.Name))];
+            .Where(file => !DirectoryLock.IsLockFile(file.Name))];
         Array.Sort(files);
         return files;
     }
 
-    private static SafeFileHandle OpenFolder(string folder)
+    private static SafeFileHandle OpenDirectory(string folder)
     {
         try
         {
-            PrivateFiles.CreateFolder(folder);
-            return FolderLock.LockExclusive(folder);
+            PrivateFiles.CreateDirectory(folder);
+            return DirectoryLock.LockExclusive(folder);
         }
         catch (IOException e) when (IsInUse(e))
         {
@@ -136,47 +137,47 @@ public sealed class FileDisk : IDisk, IDisposable
 
     private void Run()
     {
-        DiskCompletion? written = null;
+        DiskCompletion? deferredWrite = null;
         while (_queue.TryTake(out DiskOp op))
         {
-            DiskCompletion completion = Complete(op);
-            if (written is { } before)
+            DiskCompletion completion = ExecuteWithRetries(op);
+            if (deferredWrite is { } before)
             {
                 _completed(before);
-                written = null;
+                deferredWrite = null;
             }
 
             // A write is reported together with the sync that follows it, so that the server wakes only once.
             if (completion.Status == DiskStatus.Ok && op.Kind == DiskOpKind.Write
                 && _queue.TryPeek(out DiskOp next) && next.Kind == DiskOpKind.Sync && next.File == op.File)
             {
-                written = completion;
+                deferredWrite = completion;
             }
             else
             {
                 _completed(completion);
-                Reported?.Invoke();
+                OnCompletionsReported?.Invoke();
             }
         }
     }
 
-    private DiskCompletion Complete(in DiskOp op)
+    private DiskCompletion ExecuteWithRetries(in DiskOp op)
     {
         // After a failed fsync the OS may have dropped the dirty pages, so all further operations must fail.
-        if (_lost is not null)
+        if (_syncFailure is not null)
         {
-            return new(op.Ticket, DiskStatus.Failed, Detail: "an earlier sync failed: " + _lost);
+            return new(op.Ticket, DiskStatus.Failed, Detail: "an earlier sync failed: " + _syncFailure);
         }
 
-        for (int repeats = 0; ; repeats++)
+        for (int retries = 0; ; retries++)
         {
             try
             {
                 return Execute(op);
             }
-            catch (Exception e) when (repeats < FileMove.RepeatsMax && !IsSync(op.Kind) && FileMove.IsHeld(e))
+            catch (Exception e) when (retries < FileMove.RetriesMax && !IsSync(op.Kind) && FileMove.IsLockedByOtherProcess(e))
             {
-                FileMove.Wait(repeats);
+                FileMove.Backoff(retries);
             }
             catch (FileNotFoundException e)
             {
@@ -184,7 +185,7 @@ public sealed class FileDisk : IDisk, IDisposable
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or NotSupportedException)
             {
-                _lost = IsSync(op.Kind) ? e.Message : null;
+                _syncFailure = IsSync(op.Kind) ? e.Message : null;
                 return new(op.Ticket, StatusOf(op.Kind, e), Detail: e.Message);
             }
         }
@@ -205,9 +206,9 @@ public sealed class FileDisk : IDisk, IDisposable
         switch (op.Kind)
         {
             case DiskOpKind.List:
-                return new(op.Ticket, DiskStatus.Ok, Files: List(_folder));
+                return new(op.Ticket, DiskStatus.Ok, Files: List(_directory));
             case DiskOpKind.Create:
-                _open.Add(op.File.Name, PrivateFiles.OpenHandle(
+                _handles.Add(op.File.Name, PrivateFiles.OpenHandle(
                     PathOf(op.File), FileMode.CreateNew, FileShare.ReadWrite | FileShare.Delete));
                 break;
             case DiskOpKind.Size:
@@ -218,7 +219,7 @@ public sealed class FileDisk : IDisk, IDisposable
                 break;
             case DiskOpKind.Write:
                 RandomAccess.Write(Open(op.File), op.Data.Span, op.Offset);
-                _preallocator.Wrote(op.File, op.Data.Length);
+                _preallocator.RecordWrite(op.File, op.Data.Length);
                 break;
             case DiskOpKind.Sync or DiskOpKind.SyncDirectory:
                 Sync(op);
@@ -253,21 +254,21 @@ public sealed class FileDisk : IDisk, IDisposable
         }
         else
         {
-            FileSync.SyncFolder(_folder);
+            FileSync.SyncDirectory(_directory);
         }
 
         _metrics?.EndSync(op.Kind, startedAt);
     }
 
-    private string PathOf(FileId file) => Path.Combine(_folder, file.Name);
+    private string PathOf(FileId file) => Path.Combine(_directory, file.Name);
 
     private SafeFileHandle Open(FileId file)
     {
-        if (!_open.TryGetValue(file.Name, out SafeFileHandle? handle))
+        if (!_handles.TryGetValue(file.Name, out SafeFileHandle? handle))
         {
             handle = File.OpenHandle(
                 PathOf(file), FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
-            _open.Add(file.Name, handle);
+            _handles.Add(file.Name, handle);
         }
 
         return handle;
@@ -275,7 +276,7 @@ public sealed class FileDisk : IDisk, IDisposable
 
     private void Close(FileId file)
     {
-        if (_open.Remove(file.Name, out SafeFileHandle? handle))
+        if (_handles.Remove(file.Name, out SafeFileHandle? handle))
         {
             handle.Dispose();
         }
@@ -286,7 +287,7 @@ public sealed class FileDisk : IDisk, IDisposable
         SafeFileHandle handle = Open(file);
         Close(target);
         Move(PathOf(file), PathOf(target));
-        _open.Remove(file.Name);
-        _open.Add(target.Name, handle);
+        _handles.Remove(file.Name);
+        _handles.Add(target.Name, handle);
     }
 }

@@ -8,7 +8,7 @@ namespace RaftSim.Runtime;
 internal static partial class FileMove
 {
     /// <summary>The maximum number of retries while another process holds a file. The backoffs total 2.5 s.</summary>
-    public const int RepeatsMax = 8;
+    public const int RetriesMax = 8;
 
     private const int ReplaceExisting = 1;
     private const int WriteThrough = 8;
@@ -27,7 +27,7 @@ internal static partial class FileMove
         {
             File.Move(from, to, overwrite: true);
         }
-        else if (!MoveFile(Extended(from), Extended(to), ReplaceExisting | WriteThrough))
+        else if (!MoveFile(ToExtendedPath(from), ToExtendedPath(to), ReplaceExisting | WriteThrough))
         {
             int error = Marshal.GetLastPInvokeError();
             throw new IOException($"{new Win32Exception(error).Message} {to}", HResultOfWindows | error);
@@ -35,19 +35,19 @@ internal static partial class FileMove
     }
 
     /// <summary>Whether another process holds the file, which is probably transient.</summary>
-    public static bool IsHeld(Exception e) =>
+    public static bool IsLockedByOtherProcess(Exception e) =>
         e.HResult is SharingViolation or LockViolation
         || (OperatingSystem.IsWindows() && e.HResult == (HResultOfWindows | 5));
 
     /// <summary>Sleeps before a retry, with exponential backoff.</summary>
-    /// <param name="repeats">The number of retries so far.</param>
-    public static void Wait(int repeats)
+    /// <param name="retries">The number of retries so far.</param>
+    public static void Backoff(int retries)
     {
         using ManualResetEventSlim never = new();
-        never.Wait(TimeSpan.FromMilliseconds(10 << repeats));
+        never.Wait(TimeSpan.FromMilliseconds(10 << retries));
     }
 
-    private static string Extended(string path) =>
+    private static string ToExtendedPath(string path) =>
         path.Length < LongPath || path.StartsWith(@"\\", StringComparison.Ordinal) ? path : @"\\?\" + path;
 
     [LibraryImport("kernel32", EntryPoint = "MoveFileExW", SetLastError = true, StringMarshalling = StringMarshalling.Utf16)]

@@ -26,33 +26,33 @@ internal static partial class FileSync
         }
         else if (OperatingSystem.IsLinux())
         {
-            Require(path, isFolder: false, () => ErrnoOf(DataSync(file)));
+            SyncWithFallback(path, isDirectory: false, () => ErrnoOf(DataSync(file)));
         }
         else
         {
-            RequireFullSync(file, path, isFolder: false);
+            FullSyncOrThrow(file, path, isDirectory: false);
         }
     }
 
     /// <summary>
     /// Makes a directory's entries durable. Does nothing on Windows, where <see cref="FileMove"/> writes through.
     /// </summary>
-    internal static void SyncFolder(string folder)
+    internal static void SyncDirectory(string directory)
     {
         if (OperatingSystem.IsWindows())
         {
             return;
         }
 
-        int descriptor = OpenFile(folder, CloseOnExec);
+        int descriptor = OpenFile(directory, CloseOnExec);
         if (descriptor < 0)
         {
             int errno = Marshal.GetLastPInvokeError();
-            throw new IOException($"{TextOf(errno)}: {folder}", errno);
+            throw new IOException($"{DescribeErrno(errno)}: {directory}", errno);
         }
 
         using SafeFileHandle handle = new(descriptor, ownsHandle: true);
-        RequireFullSync(handle, folder, isFolder: true);
+        FullSyncOrThrow(handle, directory, isDirectory: true);
     }
 
     /// <summary>
@@ -60,14 +60,14 @@ internal static partial class FileSync
     /// none is supported.
     /// </summary>
     /// <param name="path">The file or directory, for the error message.</param>
-    /// <param name="isFolder">Whether it is a directory.</param>
-    /// <param name="ways">System calls that return 0 or an errno, in order of preference.</param>
-    internal static void Require(string path, bool isFolder, params ReadOnlySpan<Func<int>> ways)
+    /// <param name="isDirectory">Whether it is a directory.</param>
+    /// <param name="syncCalls">System calls that return 0 or an errno, in order of preference.</param>
+    internal static void SyncWithFallback(string path, bool isDirectory, params ReadOnlySpan<Func<int>> syncCalls)
     {
         int errno = 0;
-        foreach (Func<int> sync in ways)
+        foreach (Func<int> sync in syncCalls)
         {
-            errno = Repeat(sync);
+            errno = RetryOnInterrupt(sync);
             if (!IsUnsupported(errno))
             {
                 break;
@@ -76,13 +76,13 @@ internal static partial class FileSync
 
         if (errno != 0)
         {
-            string rule = isFolder && IsUnsupported(errno) ? "this file system cannot sync directories: " : "";
-            throw new IOException($"{rule}{TextOf(errno)}: {path}", errno);
+            string prefix = isDirectory && IsUnsupported(errno) ? "this file system cannot sync directories: " : "";
+            throw new IOException($"{prefix}{DescribeErrno(errno)}: {path}", errno);
         }
     }
 
     /// <summary>Retries a system call while it fails with EINTR.</summary>
-    internal static int Repeat(Func<int> call)
+    internal static int RetryOnInterrupt(Func<int> call)
     {
         int errno;
         do
@@ -97,18 +97,18 @@ internal static partial class FileSync
     internal static int ErrnoOf(int result) => result < 0 ? Marshal.GetLastPInvokeError() : 0;
 
     /// <summary>Formats an errno with its message.</summary>
-    internal static string TextOf(int errno) => $"{Marshal.GetPInvokeErrorMessage(errno)} (errno {errno})";
+    internal static string DescribeErrno(int errno) => $"{Marshal.GetPInvokeErrorMessage(errno)} (errno {errno})";
 
-    private static void RequireFullSync(SafeFileHandle file, string path, bool isFolder)
+    private static void FullSyncOrThrow(SafeFileHandle file, string path, bool isDirectory)
     {
         if (OperatingSystem.IsMacOS())
         {
             // Network file systems and some drives do not support F_FULLFSYNC.
-            Require(path, isFolder, () => ErrnoOf(Control(file, FullSyncCommand)), () => ErrnoOf(FullSync(file)));
+            SyncWithFallback(path, isDirectory, () => ErrnoOf(Control(file, FullSyncCommand)), () => ErrnoOf(FullSync(file)));
         }
         else
         {
-            Require(path, isFolder, () => ErrnoOf(FullSync(file)));
+            SyncWithFallback(path, isDirectory, () => ErrnoOf(FullSync(file)));
         }
     }
 

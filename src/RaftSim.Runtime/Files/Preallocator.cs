@@ -25,7 +25,7 @@ internal sealed partial class Preallocator
     public Action<SafeFileHandle, long> Reserve { private get; init; } = ReserveOnLinux;
 
     /// <summary>Counts a write.</summary>
-    public void Wrote(FileId file, int bytes)
+    public void RecordWrite(FileId file, int bytes)
     {
         if (file == _file)
         {
@@ -44,11 +44,11 @@ internal sealed partial class Preallocator
         }
 
         (_file, _writes, _bytes) = (file, 0, 0);
-        for (long at = RandomAccess.GetLength(handle); at < length;)
+        for (long offset = RandomAccess.GetLength(handle); offset < length;)
         {
-            int count = (int)Math.Min(Zeros.Length, length - at);
-            RandomAccess.Write(handle, Zeros.AsSpan(0, count), at);
-            at += count;
+            int count = (int)Math.Min(Zeros.Length, length - offset);
+            RandomAccess.Write(handle, Zeros.AsSpan(0, count), offset);
+            offset += count;
         }
     }
 

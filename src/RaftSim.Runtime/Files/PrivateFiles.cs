@@ -8,15 +8,15 @@ namespace RaftSim.Runtime;
 /// </summary>
 internal static class PrivateFiles
 {
-    private const UnixFileMode ForFile = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-    private const UnixFileMode ForFolder = ForFile | UnixFileMode.UserExecute;
+    private const UnixFileMode FilePermissions = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    private const UnixFileMode DirectoryPermissions = FilePermissions | UnixFileMode.UserExecute;
 
     /// <summary>Creates a directory and its missing parents, and syncs their directory entries.</summary>
-    public static void CreateFolder(string folder)
+    public static void CreateDirectory(string directory)
     {
         // .NET would give the mode only to the last directory of the path.
         Stack<string> missing = new();
-        string? path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder));
+        string? path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory));
         for (; path is not null && !Directory.Exists(path); path = Path.GetDirectoryName(path))
         {
             missing.Push(path);
@@ -24,10 +24,11 @@ internal static class PrivateFiles
 
         foreach (string next in missing)
         {
-            _ = OperatingSystem.IsWindows() ? Directory.CreateDirectory(next) : Directory.CreateDirectory(next, ForFolder);
+            _ = OperatingSystem.IsWindows() ? Directory.CreateDirectory(next) : Directory.CreateDirectory(
+                next, DirectoryPermissions);
             if (Path.GetDirectoryName(next) is { } parent)
             {
-                FileSync.SyncFolder(parent);
+                FileSync.SyncDirectory(parent);
             }
         }
     }
@@ -44,7 +45,7 @@ internal static class PrivateFiles
     {
         if (!OperatingSystem.IsWindows())
         {
-            options.UnixCreateMode = ForFile;
+            options.UnixCreateMode = FilePermissions;
         }
 
         return new FileStream(path, options);
@@ -68,7 +69,7 @@ internal static class PrivateFiles
     {
         if (!OperatingSystem.IsWindows())
         {
-            created.UnixFileMode = created is DirectoryInfo ? ForFolder : ForFile;
+            created.UnixFileMode = created is DirectoryInfo ? DirectoryPermissions : FilePermissions;
         }
     }
 }

@@ -10,17 +10,17 @@ namespace RaftSim.Runtime;
 /// </summary>
 internal sealed class ReadOnlyFileDisk : IDisk, IDisposable
 {
-    private readonly string _folder;
+    private readonly string _directory;
     private readonly SafeFileHandle? _lock;
     private readonly Queue<DiskCompletion> _completions = new();
 
     /// <summary>
     /// Opens an existing directory. Throws <see cref="DataFolderException"/> when it does not exist or is in use.
     /// </summary>
-    public ReadOnlyFileDisk(string folder)
+    public ReadOnlyFileDisk(string directory)
     {
-        _folder = Path.GetFullPath(folder);
-        _lock = OpenFolder(_folder);
+        _directory = Path.GetFullPath(directory);
+        _lock = OpenDirectory(_directory);
     }
 
     /// <inheritdoc/>
@@ -48,24 +48,24 @@ internal sealed class ReadOnlyFileDisk : IDisk, IDisposable
 
     // A server holds the lock exclusively, so a shared lock proves that none is running. A copied directory may have no lock
     // file.
-    private static SafeFileHandle? OpenFolder(string folder)
+    private static SafeFileHandle? OpenDirectory(string directory)
     {
-        if (!Directory.Exists(folder))
+        if (!Directory.Exists(directory))
         {
-            throw new DataFolderException(folder, File.Exists(folder) ? "is a file, not a folder" : "does not exist");
+            throw new DataFolderException(directory, File.Exists(directory) ? "is a file, not a folder" : "does not exist");
         }
 
         try
         {
-            return FolderLock.LockShared(folder);
+            return DirectoryLock.LockShared(directory);
         }
         catch (IOException e) when (FileDisk.IsInUse(e))
         {
-            throw new DataFolderException(folder, "is in use by a running server; stop it first", e);
+            throw new DataFolderException(directory, "is in use by a running server; stop it first", e);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new DataFolderException(folder, "cannot be read: " + e.Message, e);
+            throw new DataFolderException(directory, "cannot be read: " + e.Message, e);
         }
     }
 
@@ -73,7 +73,7 @@ internal sealed class ReadOnlyFileDisk : IDisk, IDisposable
     {
         if (op.Kind == DiskOpKind.List)
         {
-            return new(op.Ticket, DiskStatus.Ok, Files: FileDisk.List(_folder));
+            return new(op.Ticket, DiskStatus.Ok, Files: FileDisk.List(_directory));
         }
 
         if (op.Kind is not (DiskOpKind.Size or DiskOpKind.Read))
@@ -81,7 +81,7 @@ internal sealed class ReadOnlyFileDisk : IDisk, IDisposable
             return new(op.Ticket, DiskStatus.Failed, Detail: "the folder is open for reading only");
         }
 
-        string path = Path.Combine(_folder, op.File.Name);
+        string path = Path.Combine(_directory, op.File.Name);
         using SafeFileHandle file = File.OpenHandle(
             path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
         return new(op.Ticket, DiskStatus.Ok, op.Kind == DiskOpKind.Size

@@ -7,18 +7,18 @@ internal static class TemporaryFile
 {
     /// <summary>
     /// Creates an empty file in the system's directory for temporary files or in the data directory of a server, as
-    /// <see cref="BestFirst"/> orders them. Without either, the content is kept in memory, and the stream throws
+    /// <see cref="ByPreference"/> orders them. Without either, the content is kept in memory, and the stream throws
     /// <see cref="IOException"/> when it gets too large.
     /// </summary>
     /// <param name="server">The server that needs the file; <see langword="null"/> for a CLI command.</param>
     public static Stream Open(IOperator? server)
     {
         List<string> failures = [];
-        foreach (string folder in BestFirst([Path.GetTempPath(), DataFolderOf(server)]))
+        foreach (string directory in ByPreference([Path.GetTempPath(), DataDirectoryOf(server)]))
         {
             try
             {
-                return OpenIn(folder);
+                return OpenIn(directory);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -26,20 +26,21 @@ internal static class TemporaryFile
             }
         }
 
-        return new InMemory(string.Join(' ', failures));
+        return new BoundedMemoryStream(string.Join(' ', failures));
     }
 
     /// <summary>Orders directories: those on a disk before those in memory, and then by their free space.</summary>
-    public static IEnumerable<string> BestFirst(string?[] folders) =>
-        folders.OfType<string>().OrderBy(DiskSpace.IsMemory).ThenByDescending(static folder => DiskSpace.FreeIn(folder));
+    public static IEnumerable<string> ByPreference(string?[] directories) =>
+        directories.OfType<string>().OrderBy(DiskSpace.IsMemory)
+            .ThenByDescending(static directory => DiskSpace.FreeBytes(directory));
 
     /// <summary>Returns the data directory of a server in this process, or <see langword="null"/>.</summary>
-    public static string? DataFolderOf(IOperator? server) =>
-        (server as ServerHost)?.DataFolder ?? (server as LocalServer)?.Options.DataFolder;
+    public static string? DataDirectoryOf(IOperator? server) =>
+        (server as ServerHost)?.DataDirectory ?? (server as LocalServer)?.Options.DataFolder;
 
-    private static FileStream OpenIn(string folder)
+    private static FileStream OpenIn(string directory)
     {
-        string path = Path.Combine(folder, "raftsim-" + Path.GetRandomFileName());
+        string path = Path.Combine(directory, "raftsim-" + Path.GetRandomFileName());
         FileStream file = PrivateFiles.Open(path, new FileStreamOptions
         {
             Mode = FileMode.CreateNew,
@@ -59,7 +60,7 @@ internal static class TemporaryFile
         return file;
     }
 
-    private sealed class InMemory(string whyNoFile) : MemoryStream
+    private sealed class BoundedMemoryStream(string fileErrors) : MemoryStream
     {
         private const int BytesMax = 64 << 20;
 
@@ -70,7 +71,8 @@ internal static class TemporaryFile
             set => base.Capacity = value < 2 * BytesMax
                 ? value
                 : throw new IOException(
-                    $"more than {BytesMax} bytes need a temporary file; set {ScratchFolder.Variable} to a folder. {whyNoFile}");
+                    $"more than {BytesMax} bytes need a temporary file; set {ScratchDirectory.EnvironmentVariable} to a "
+                        + $"folder. {fileErrors}");
         }
     }
 }

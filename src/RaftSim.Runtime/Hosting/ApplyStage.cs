@@ -7,20 +7,20 @@ namespace RaftSim.Runtime;
 /// </summary>
 internal sealed class ApplyStage : IApplyStage
 {
-    private const int UnawaitedMilliseconds = 2;
+    private const int CoalesceMilliseconds = 2;
 
     private readonly SessionMachine _machine;
     private readonly StateMachineRunner _runner;
     private readonly QueryThreads _queries;
     private readonly Inbox _inbox;
-    private readonly Action<Exception> _failed;
+    private readonly Action<Exception> _onFailure;
     private readonly WorkQueue<Job> _queue = new();
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     // The apply thread captures and releases snapshots, and pool threads read them, one at a time. A read can be slow, so only
     // the release of the same snapshot waits for it. Lock order: _readLock, then _sourcesLock.
-    private readonly Lock _reading = new();
-    private readonly Lock _sources = new();
+    private readonly Lock _readLock = new();
+    private readonly Lock _sourcesLock = new();
     private ulong _beingRead;
     private readonly Thread _thread;
     private volatile bool _isStopping;
@@ -30,14 +30,14 @@ internal sealed class ApplyStage : IApplyStage
     /// <param name="name">The server's name.</param>
     /// <param name="machine">The state machine; <see langword="null"/> for none.</param>
     /// <param name="inbox">Receives the results.</param>
-    /// <param name="failed">Called when the state machine throws. Nothing is applied after that.</param>
-    public ApplyStage(string name, IStateMachine? machine, Inbox inbox, Action<Exception> failed)
+    /// <param name="onFailure">Called when the state machine throws. Nothing is applied after that.</param>
+    public ApplyStage(string name, IStateMachine? machine, Inbox inbox, Action<Exception> onFailure)
     {
         _machine = new SessionMachine(machine ?? new NoStateMachine());
         _runner = new StateMachineRunner(_machine);
         _queries = new QueryThreads(name);
         _inbox = inbox;
-        _failed = failed;
+        _onFailure = onFailure;
         _thread = new Thread(Run) { Name = $"apply {name}", IsBackground = true };
         _thread.Start();
     }
@@ -52,13 +52,13 @@ internal sealed class ApplyStage : IApplyStage
     }
 
     /// <summary>The directory of an on-disk state machine.</summary>
-    public string Folder
+    public string StateDirectory
     {
-        init => (_runner.Folder, _runner.SyncFolder) = (value, FileSync.SyncFolder);
+        init => (_runner.StateDirectory, _runner.SyncDirectory) = (value, FileSync.SyncDirectory);
     }
 
     /// <summary>Whether this server is the leader in a given term.</summary>
-    public Func<Term, bool> LeadsIn { get; init; } = static _ => false;
+    public Func<Term, bool> IsLeaderInTerm { get; init; } = static _ => false;
 
     /// <inheritdoc cref="RaftServerOptions.ApplyObserver"/>
     public IApplyObserver? Observer { get; init; }
@@ -67,13 +67,13 @@ internal sealed class ApplyStage : IApplyStage
     public ServerMetrics? Metrics { get; init; }
 
     /// <summary>Called after a result is posted; <see langword="null"/> to wake the server thread instead.</summary>
-    public Action? Posted { get; init; }
+    public Action? OnPosted { get; init; }
 
     /// <summary>How long a query result may be deferred to batch it with later ones; <see langword="null"/> for never.</summary>
     public Duration? DeferMax { get; init; }
 
     /// <summary>Whether the calling thread runs the state machine or one of its queries.</summary>
-    public bool IsCalling => Thread.CurrentThread == _thread || _queries.IsCalling;
+    public bool IsStateMachineThread => Thread.CurrentThread == _thread || _queries.IsQueryThread;
 
     /// <summary>The number of queued jobs.</summary>
     public int Depth => _queue.Count;
@@ -89,11 +89,11 @@ internal sealed class ApplyStage : IApplyStage
     {
         if (!_isStopping)
         {
-            _queue.TryAdd(new Job(entries, through, null, default, default), wakes: Posted is null);
+            _queue.TryAdd(new Job(entries, through, null, default, default), wakes: OnPosted is null);
         }
     }
 
-    /// <summary>Wakes the thread for commands and queries. Only a stage with <see cref="Posted"/> needs this.</summary>
+    /// <summary>Wakes the thread for commands and queries. Only a stage with <see cref="OnPosted"/> needs this.</summary>
     /// <param name="isAwaited">Whether a client may be waiting for them. Otherwise, wake-ups are coalesced across rounds.</param>
     public void Wake(bool isAwaited)
     {
@@ -103,7 +103,7 @@ internal sealed class ApplyStage : IApplyStage
         }
         else
         {
-            _queue.WakeWithin(UnawaitedMilliseconds);
+            _queue.WakeWithin(CoalesceMilliseconds);
         }
     }
 
@@ -115,7 +115,7 @@ internal sealed class ApplyStage : IApplyStage
     {
         if (!_isStopping)
         {
-            _queue.TryAdd(new Job(default, LogIndex.Zero, number, request, default), wakes: Posted is null);
+            _queue.TryAdd(new Job(default, LogIndex.Zero, number, request, default), wakes: OnPosted is null);
         }
     }
 
@@ -160,8 +160,8 @@ internal sealed class ApplyStage : IApplyStage
     {
         try
         {
-            StopServerOnFailure(CarryOutJobs);
-            _queries.Finish();
+            StopServerOnFailure(ExecuteJobs);
+            _queries.DrainAndStop();
             StopServerOnFailure(Close);
         }
         finally
@@ -178,11 +178,11 @@ internal sealed class ApplyStage : IApplyStage
         }
         catch (InvariantException e)
         {
-            _failed(new ServerFailedException(e.Message, e.InnerException ?? e));
+            _onFailure(new ServerFailedException(e.Message, e.InnerException ?? e));
         }
     }
 
-    private void CarryOutJobs()
+    private void ExecuteJobs()
     {
         while (_queue.TryTake(out Job job))
         {
@@ -194,7 +194,7 @@ internal sealed class ApplyStage : IApplyStage
             Observer?.Gate.Enter();
             try
             {
-                CarryOut(job);
+                Execute(job);
             }
             finally
             {
@@ -203,11 +203,11 @@ internal sealed class ApplyStage : IApplyStage
         }
     }
 
-    private void CarryOut(in Job job)
+    private void Execute(in Job job)
     {
-        if (job.Question is { } number)
+        if (job.QueryId is { } id)
         {
-            Answer(number, job.Query!);
+            RunQuery(id, job.Query!);
         }
         else if (job.Poll is { } poll)
         {
@@ -215,7 +215,7 @@ internal sealed class ApplyStage : IApplyStage
         }
         else if (job.Snapshot.Number > 0)
         {
-            CarryOut(job.Snapshot);
+            Execute(job.Snapshot);
         }
         else
         {
@@ -239,9 +239,9 @@ internal sealed class ApplyStage : IApplyStage
 
             // Only a rejection by the leader aborts a restore. Followers and log replay must apply what is committed.
             if (entries[i].Restore is { Verb: < RestoreVerb.Commit } && results[i].Outcome == ApplyOutcome.Applied
-                && LeadsIn(entries[i].Term) && HeapHeadroom.FindShortage() is { } shortage)
+                && IsLeaderInTerm(entries[i].Term) && HeapHeadroom.FindShortage() is { } shortage)
             {
-                results[i] = _runner.RefuseRestore(entries[i].Index, shortage);
+                results[i] = _runner.RejectRestore(entries[i].Index, shortage);
             }
         }
 
@@ -249,36 +249,36 @@ internal sealed class ApplyStage : IApplyStage
         Post(ServerInput.Applied(through, results));
     }
 
-    private void Answer(ulong number, QueryRequest request)
+    private void RunQuery(ulong id, QueryRequest request)
     {
-        Func<QueryResult>? rest = null;
-        if ((ResultIfAbandoned(request) ?? _runner.BeginQuery(request.Query, out rest)) is not { } answer)
+        Func<QueryResult>? continuation = null;
+        if ((ResultIfAbandoned(request) ?? _runner.BeginQuery(request.Query, out continuation)) is not { } queryResult)
         {
-            AnswerBeside(number, request, rest!);
+            RunConcurrently(id, request, continuation!);
         }
-        else if (DeferMax is { } limit && _queue.TryPeek(out Job next) && next.Question is not null)
+        else if (DeferMax is { } limit && _queue.TryPeek(out Job next) && next.QueryId is not null)
         {
-            _inbox.TryDefer(ServerInput.Queried(number, answer), limit);
+            _inbox.TryDefer(ServerInput.Queried(id, queryResult), limit);
         }
         else
         {
-            Post(ServerInput.Queried(number, answer));
+            Post(ServerInput.Queried(id, queryResult));
         }
     }
 
-    private void AnswerBeside(ulong number, QueryRequest request, Func<QueryResult> rest) => _queries.Add(() =>
-        Post(ServerInput.Queried(number, (_machine.Inner.CanAbandonQueries ? ResultIfAbandoned(request) : null) ?? rest())));
+    private void RunConcurrently(ulong id, QueryRequest request, Func<QueryResult> continuation) => _queries.Add(() =>
+        Post(ServerInput.Queried(id, (_machine.Inner.CanAbandonQueries ? ResultIfAbandoned(request) : null) ?? continuation())));
 
     private static QueryResult? ResultIfAbandoned(QueryRequest request) =>
         request.IsAbandoned?.Invoke() == true ? new(null, "the caller no longer waits") : null;
 
     private void Post(in ServerInput result)
     {
-        _inbox.TryPost(result, wakes: Posted is null);
-        Posted?.Invoke();
+        _inbox.TryPost(result, wakes: OnPosted is null);
+        OnPosted?.Invoke();
     }
 
-    private void CarryOut(SnapshotOp op)
+    private void Execute(SnapshotOp op)
     {
         if (op.Kind is SnapshotOpKind.Capture or SnapshotOpKind.CaptureCopy or SnapshotOpKind.Release)
         {
@@ -292,7 +292,7 @@ internal sealed class ApplyStage : IApplyStage
 
     private SnapshotOpResult? CaptureOrRelease(SnapshotOp op)
     {
-        lock (_sources)
+        lock (_sourcesLock)
         {
             if (op.Number != _beingRead)
             {
@@ -300,7 +300,7 @@ internal sealed class ApplyStage : IApplyStage
             }
         }
 
-        lock (_reading)
+        lock (_readLock)
         {
             return _runner.CarryOut(op);
         }
@@ -309,16 +309,16 @@ internal sealed class ApplyStage : IApplyStage
     private void Read(SnapshotOp op)
     {
         SnapshotOpResult result;
-        lock (_reading)
+        lock (_readLock)
         {
             ISnapshotSource? source;
-            lock (_sources)
+            lock (_sourcesLock)
             {
                 (source, _beingRead) = (_runner.SourceOf(op.Number), op.Number);
             }
 
             result = _runner.Read(source, op);
-            lock (_sources)
+            lock (_sourcesLock)
             {
                 _beingRead = 0;
             }
@@ -327,17 +327,17 @@ internal sealed class ApplyStage : IApplyStage
         Report(op.Number, result);
     }
 
-    private void Report(ulong number, SnapshotOpResult? result)
+    private void Report(ulong id, SnapshotOpResult? result)
     {
         if (result is not null)
         {
-            _inbox.TryPost(ServerInput.SnapshotStep(number, result));
+            _inbox.TryPost(ServerInput.SnapshotStep(id, result));
         }
     }
 
     private void Close()
     {
-        lock (_reading)
+        lock (_readLock)
         {
             _runner.Close();
         }
@@ -347,7 +347,7 @@ internal sealed class ApplyStage : IApplyStage
     private readonly record struct Job(
         ReadOnlyMemory<AppliedEntry> Entries,
         LogIndex Through,
-        ulong? Question,
+        ulong? QueryId,
         QueryRequest? Query,
         SnapshotOp Snapshot,
         ChecksumPoll? Poll = null);

@@ -18,7 +18,7 @@ internal sealed class ConfigurationBinding(IConfigurationRoot? root)
     private const int UnknownShownMax = 3;
 
     // Converters for scalar types, with the validation rule if the converter's exception does not state it.
-    private static readonly Dictionary<Type, (TypeConverter Converter, string? Rule)> _values = new()
+    private static readonly Dictionary<Type, (TypeConverter Converter, string? Rule)> _converters = new()
     {
         [typeof(string)] = (new StringConverter(), null),
         [typeof(bool)] = (new BooleanConverter(), "must be true or false"),
@@ -32,7 +32,7 @@ internal sealed class ConfigurationBinding(IConfigurationRoot? root)
         [typeof(IPEndPoint)] = (new IPEndPointConverter(), null),
     };
 
-    private readonly List<string> _problems = [];
+    private readonly List<string> _errors = [];
 
     /// <summary>
     /// Binds the options. Returns the errors, one line each with the key, the value and the rule. If there are any, the options
@@ -42,17 +42,17 @@ internal sealed class ConfigurationBinding(IConfigurationRoot? root)
     {
         ConfigurationBinding binding = new(section as IConfigurationRoot ?? root);
         binding.Fill(section, new RaftServerOptions());
-        if (binding._problems.Count == 0)
+        if (binding._errors.Count == 0)
         {
             binding.Fill(section, options);
         }
 
-        return binding._problems;
+        return binding._errors;
     }
 
     private static string Range(Int128 min, Int128 max) => FormattableString.Invariant($"must be a number from {min} to {max}");
 
-    private static bool IsCode(Type type) =>
+    private static bool IsCodeOnly(Type type) =>
         type.IsAssignableTo(typeof(Delegate)) || type == typeof(TlsCertificates) || type == typeof(IRaftEngine);
 
     // The attribute preserves the properties when the application is trimmed.
@@ -61,7 +61,7 @@ internal sealed class ConfigurationBinding(IConfigurationRoot? root)
         where T : notnull
     {
         PropertyInfo[] properties = typeof(T).GetProperties(BindingFlags.Public | BindingFlags.Instance);
-        PropertyInfo[] settings = Array.FindAll(properties, property => !IsCode(property.PropertyType));
+        PropertyInfo[] settings = Array.FindAll(properties, property => !IsCodeOnly(property.PropertyType));
         object filled = target;
         List<string> unknown = [];
         foreach (IConfigurationSection entry in section.GetChildren())
@@ -80,7 +80,7 @@ internal sealed class ConfigurationBinding(IConfigurationRoot? root)
         if (unknown.Count > 0)
         {
             string more = unknown.Count > UnknownShownMax ? $" and {unknown.Count - UnknownShownMax} more" : "";
-            _problems.Add($"{string.Join(", ", unknown.Take(UnknownShownMax))}{more}: no such setting; the settings are "
+            _errors.Add($"{string.Join(", ", unknown.Take(UnknownShownMax))}{more}: no such setting; the settings are "
                 + string.Join(", ", settings.Select(setting => setting.Name)));
         }
 
@@ -121,18 +121,18 @@ internal sealed class ConfigurationBinding(IConfigurationRoot? root)
     // the provider with the higher precedence wins.
     private void AddItems<T>(IConfigurationSection entry, IList<T> list, Func<IConfigurationSection, T> read)
     {
-        T[] listed = [.. entry.GetChildren().Select(read)];
-        IEnumerable<T> items = string.IsNullOrEmpty(entry.Value) || IsListStronger(entry)
-            ? listed
+        T[] children = [.. entry.GetChildren().Select(read)];
+        IEnumerable<T> items = string.IsNullOrEmpty(entry.Value) || ListTakesPrecedence(entry)
+            ? children
             : entry.Value.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
-                .Select(static text => (T)_values[typeof(T)].Converter.ConvertFromInvariantString(text)!);
+                .Select(static text => (T)_converters[typeof(T)].Converter.ConvertFromInvariantString(text)!);
         foreach (T item in items)
         {
             list.Add(item);
         }
     }
 
-    private bool IsListStronger(IConfigurationSection entry) =>
+    private bool ListTakesPrecedence(IConfigurationSection entry) =>
         root is not null && string.Equals(root[entry.Path], entry.Value, StringComparison.Ordinal)
         && root.Providers.Reverse().TakeWhile(source => !source.TryGet(entry.Path, out _))
             .Any(source => source.GetChildKeys([], entry.Path).Any());
@@ -147,11 +147,11 @@ internal sealed class ConfigurationBinding(IConfigurationRoot? root)
     {
         if (entry.GetChildren().Any())
         {
-            _problems.Add($"{entry.Path}: must be a single value");
+            _errors.Add($"{entry.Path}: must be a single value");
             return null;
         }
 
-        (TypeConverter converter, string? rule) = _values[type];
+        (TypeConverter converter, string? rule) = _converters[type];
         try
         {
             object? value = converter.ConvertFromInvariantString(entry.Value ?? "");
@@ -175,5 +175,5 @@ internal sealed class ConfigurationBinding(IConfigurationRoot? root)
     }
 
     private void Report(IConfigurationSection entry, string rule) =>
-        _problems.Add($"{entry.Path} {(entry.Value is null ? "null" : $"\"{entry.Value}\"")}: {rule}");
+        _errors.Add($"{entry.Path} {(entry.Value is null ? "null" : $"\"{entry.Value}\"")}: {rule}");
 }

@@ -19,7 +19,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
     private MonoTime _deadline;
     private MonoTime _sleepsUntil;
     private bool _isAsleep;
-    private bool _isWoken;
+    private bool _isSignaled;
     private bool _isBorrowed;
     private bool _isClosed;
 
@@ -30,13 +30,13 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
         {
             lock (_gate)
             {
-                return _inputs.Count + _inputs.HeldCount;
+                return _inputs.Count + _inputs.BatchedCount;
             }
         }
     }
 
     /// <summary>The number of requests in the pending batch. Read without the lock, so it may be slightly stale.</summary>
-    public int HeldCount => _inputs.HeldCount;
+    public int BatchedCount => _inputs.BatchedCount;
 
     /// <summary>Posts a message from another server; false when it was dropped.</summary>
     /// <param name="envelope">The message.</param>
@@ -58,7 +58,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
 
             _inputs.Post(input);
             _receivedCount += isMessage ? 1 : 0;
-            _isWoken |= wakes;
+            _isSignaled |= wakes;
         }
 
         if (wakes)
@@ -70,10 +70,10 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
     }
 
     /// <summary>
-    /// Buffers a request until <see cref="Release"/> or the next posted request, but no longer than the limit. Returns false if
-    /// the server has stopped.
+    /// Buffers a request until <see cref="ReleaseBatch"/> or the next posted request, but no longer than the limit. Returns false
+    /// if the server has stopped.
     /// </summary>
-    public bool TryHold(ulong id, ServerRequest request, Duration limit)
+    public bool TryAddToBatch(ulong id, ServerRequest request, Duration limit)
     {
         lock (_gate)
         {
@@ -82,13 +82,13 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
                 return false;
             }
 
-            if (!_inputs.Hold(id, request))
+            if (!_inputs.AddToBatch(id, request))
             {
                 return true;
             }
 
-            _inputs.LimitHold(clock.Now, limit);
-            if (_sleepsUntil <= _inputs.HeldUntil)
+            _inputs.SetBatchDeadline(clock.Now, limit);
+            if (_sleepsUntil <= _inputs.BatchDeadline)
             {
                 return true;
             }
@@ -111,7 +111,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
                 return false;
             }
 
-            if (!_inputs.Defer(input) || !_inputs.LimitDeferral(clock.Now, limit))
+            if (!_inputs.Defer(input) || !_inputs.SetDeferralDeadline(clock.Now, limit))
             {
                 return true;
             }
@@ -131,11 +131,11 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
     }
 
     /// <summary>Posts the batched requests. <see cref="TryBorrow"/> must follow.</summary>
-    public void Release()
+    public void ReleaseBatch()
     {
         lock (_gate)
         {
-            _inputs.Release();
+            _inputs.ReleaseBatch();
         }
     }
 
@@ -145,7 +145,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
     /// </summary>
     public bool TryTake(MonoTime deadline, out ReadOnlySpan<ServerInput> inputs)
     {
-        _inputs.Forget();
+        _inputs.ClearTaken();
         _deadline = deadline;
         while (true)
         {
@@ -161,7 +161,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
                 }
 
                 // The thread that has borrowed the inputs wakes this one when it returns them.
-                _isWoken &= _isBorrowed;
+                _isSignaled &= _isBorrowed;
                 _sleepsUntil = _isBorrowed ? limit : MonoTime.Min(_deadline, limit);
             }
 
@@ -177,7 +177,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
     {
         lock (_gate)
         {
-            if (!_isAsleep || _isWoken || _isBorrowed || _isClosed || _inputs.Count == 0)
+            if (!_isAsleep || _isSignaled || _isBorrowed || _isClosed || _inputs.Count == 0)
             {
                 inputs = default;
                 return false;
@@ -194,12 +194,12 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
     /// <returns>Whether more inputs are queued. If so, <see cref="TryBorrow"/> or <see cref="Wake"/> must follow.</returns>
     public bool Return(MonoTime deadline)
     {
-        _inputs.Forget();
+        _inputs.ClearTaken();
         lock (_gate)
         {
             _isBorrowed = false;
             _deadline = deadline;
-            if (!_isWoken && !_isClosed && MonoTime.Min(deadline, _inputs.HeldUntil) >= _sleepsUntil)
+            if (!_isSignaled && !_isClosed && MonoTime.Min(deadline, _inputs.BatchDeadline) >= _sleepsUntil)
             {
                 return _inputs.IsRoundDue;
             }

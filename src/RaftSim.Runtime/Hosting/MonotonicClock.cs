@@ -19,7 +19,7 @@ internal sealed class MonotonicClock
         _time = time;
         IsSystem = isSystem;
         _origin = time.GetTimestamp();
-        WallClockOrigin = StartTime = OriginBy(time.GetUtcNow(), default);
+        WallClockOrigin = StartTime = OriginFrom(time.GetUtcNow(), default);
     }
 
     /// <summary>Whether this is the machine's clock, so that a thread can sleep until a deadline.</summary>
@@ -28,7 +28,7 @@ internal sealed class MonotonicClock
     /// <summary>The wall clock at the creation of this clock. It never changes.</summary>
     public WallTime StartTime { get; }
 
-    /// <summary>The wall clock at <see cref="MonoTime"/> 0, as of the last <see cref="FollowWallClock"/>.</summary>
+    /// <summary>The wall clock at <see cref="MonoTime"/> 0, as of the last <see cref="SyncWallClock"/>.</summary>
     public WallTime WallClockOrigin { get; private set; }
 
     /// <summary>The current time.</summary>
@@ -39,9 +39,9 @@ internal sealed class MonotonicClock
     /// This can happen when a machine boots with a wrong clock.
     /// </summary>
     /// <param name="now">The current time.</param>
-    public bool FollowWallClock(MonoTime now)
+    public bool SyncWallClock(MonoTime now)
     {
-        WallTime origin = OriginBy(_time.GetUtcNow(), now);
+        WallTime origin = OriginFrom(_time.GetUtcNow(), now);
         if (Math.Abs((origin - WallClockOrigin).Nanos) < _correctionMin.Nanos)
         {
             return false;
@@ -51,7 +51,7 @@ internal sealed class MonotonicClock
         return true;
     }
 
-    private static WallTime OriginBy(DateTimeOffset wall, MonoTime now) =>
+    private static WallTime OriginFrom(DateTimeOffset wall, MonoTime now) =>
         new(((wall - DateTimeOffset.UnixEpoch).Ticks * NanosPerTick) - now.Nanos);
 
     /// <summary>Waits until the signal is set or the deadline passes. May return early.</summary>

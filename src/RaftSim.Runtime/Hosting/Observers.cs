@@ -5,7 +5,7 @@ namespace RaftSim.Runtime;
 internal sealed class Observers<T>
     where T : class
 {
-    private readonly Lock _changing = new();
+    private readonly Lock _gate = new();
     private T[] _all = [];
 
     /// <summary>All callbacks, in the order in which they were added.</summary>
@@ -15,7 +15,7 @@ internal sealed class Observers<T>
     public IDisposable Add(T observer)
     {
         ArgumentNullException.ThrowIfNull(observer);
-        lock (_changing)
+        lock (_gate)
         {
             _all = [.. _all, observer];
         }
@@ -25,10 +25,10 @@ internal sealed class Observers<T>
 
     private void Remove(T observer)
     {
-        lock (_changing)
+        lock (_gate)
         {
-            int at = Array.IndexOf(_all, observer);
-            _all = at < 0 ? _all : [.. _all[..at], .. _all[(at + 1)..]];
+            int index = Array.IndexOf(_all, observer);
+            _all = index < 0 ? _all : [.. _all[..index], .. _all[(index + 1)..]];
         }
     }
 

@@ -12,33 +12,33 @@ internal sealed class QueryThreads(string server)
     private const int ThreadsMax = 256;
 
     private readonly object _gate = new();
-    private readonly Queue<Action> _waiting = new();
+    private readonly Queue<Action> _queue = new();
     private volatile ImmutableHashSet<Thread> _threads = [];
     private int _idle;
-    private bool _isFinishing;
+    private bool _isStopping;
 
     // Whether a worker was woken or started and has not checked the queue yet. That worker wakes the next one if needed.
-    private bool _isThreadComing;
+    private bool _isWakePending;
 
     /// <summary>Whether the calling thread is one of these.</summary>
-    public bool IsCalling => _threads.Contains(Thread.CurrentThread);
+    public bool IsQueryThread => _threads.Contains(Thread.CurrentThread);
 
     /// <summary>Queues a query, which must not throw.</summary>
     public void Add(Action query)
     {
         lock (_gate)
         {
-            _waiting.Enqueue(query);
-            CallThread();
+            _queue.Enqueue(query);
+            EnsureWorker();
         }
     }
 
     /// <summary>Waits until all queries have run, and ends the threads. Nothing may be added afterwards.</summary>
-    public void Finish()
+    public void DrainAndStop()
     {
         lock (_gate)
         {
-            _isFinishing = true;
+            _isStopping = true;
             Monitor.PulseAll(_gate);
         }
 
@@ -48,21 +48,21 @@ internal sealed class QueryThreads(string server)
         }
     }
 
-    private void CallThread()
+    private void EnsureWorker()
     {
-        if (_isThreadComing || _isFinishing || _waiting.Count == 0)
+        if (_isWakePending || _isStopping || _queue.Count == 0)
         {
             return;
         }
 
         if (_idle > 0)
         {
-            _isThreadComing = true;
+            _isWakePending = true;
             Monitor.Pulse(_gate);
         }
         else if (_threads.Count < ThreadsMax)
         {
-            _isThreadComing = true;
+            _isWakePending = true;
             Thread thread = new(Run) { Name = $"query {server}", IsBackground = true };
             _threads = _threads.Add(thread);
             thread.UnsafeStart();
@@ -73,7 +73,7 @@ internal sealed class QueryThreads(string server)
     {
         lock (_gate)
         {
-            _isThreadComing = false;
+            _isWakePending = false;
         }
 
         while (RunNext())
@@ -87,9 +87,9 @@ internal sealed class QueryThreads(string server)
         Action? query;
         lock (_gate)
         {
-            while (!_waiting.TryDequeue(out query))
+            while (!_queue.TryDequeue(out query))
             {
-                if (_isFinishing)
+                if (_isStopping)
                 {
                     return false;
                 }
@@ -97,10 +97,10 @@ internal sealed class QueryThreads(string server)
                 _idle++;
                 Monitor.Wait(_gate);
                 _idle--;
-                _isThreadComing = false;
+                _isWakePending = false;
             }
 
-            CallThread();
+            EnsureWorker();
         }
 
         query();

@@ -12,24 +12,24 @@ internal sealed class RaftHealthCheck(ServerHost server, TimeSpan timeout) : IHe
     public async Task<HealthCheckResult> CheckHealthAsync(
         HealthCheckContext context, CancellationToken cancellationToken = default)
     {
-        using CancellationTokenSource patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        patience.CancelAfter(timeout);
+        using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        deadline.CancelAfter(timeout);
         LogIndex committed = LogIndex.Zero;
-        string? problem;
+        string? error;
         try
         {
             // The leader responds only while it has a quorum.
             ServerReply reply =
-                await server.RequestAsync(new GetRaftConfigurationRequest(Stale: false), patience.Token).ConfigureAwait(false);
-            problem = (reply as ErrorReply)?.Text;
+                await server.RequestAsync(new GetRaftConfigurationRequest(Stale: false), deadline.Token).ConfigureAwait(false);
+            error = (reply as ErrorReply)?.Text;
             committed = (reply as RaftConfigurationReply)?.Commit ?? LogIndex.Zero;
-            await server.WhenAppliedAsync(committed, patience.Token).ConfigureAwait(false);
+            await server.WhenAppliedAsync(committed, deadline.Token).ConfigureAwait(false);
             committed = LogIndex.Zero;
-            problem ??= await ProblemOfVoteAsync((RaftConfigurationReply)reply, patience.Token).ConfigureAwait(false);
+            error ??= await CheckSuffrageAsync((RaftConfigurationReply)reply, deadline.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            problem = committed == LogIndex.Zero
+            error = committed == LogIndex.Zero
                 ? $"{server.Name} received no response from a leader"
                 : $"{server.Name} has applied the log up to {server.Status.Applied}, but {committed} is committed";
         }
@@ -42,31 +42,31 @@ internal sealed class RaftHealthCheck(ServerHost server, TimeSpan timeout) : IHe
             ["term"] = status.Term.Value,
             ["applied"] = status.Applied.Value,
         };
-        if (problem is null && status.Divergence is { IsFound: true } divergence)
+        if (error is null && status.Divergence is { IsDetected: true } divergence)
         {
             // A tie flags every server, and a load balancer must not drop them all. Version skew must not block an upgrade.
             HealthStatus health =
-                divergence is { IsTie: false, IsOfVersions: false } ? context.Registration.FailureStatus : HealthStatus.Degraded;
-            return new(health, divergence.ReportOn(server.Name), data: data);
+                divergence is { IsTie: false, IsVersionSkew: false } ? context.Registration.FailureStatus : HealthStatus.Degraded;
+            return new(health, divergence.DescribeFor(server.Name), data: data);
         }
 
-        return new(problem is null ? HealthStatus.Healthy : context.Registration.FailureStatus, problem, data: data);
+        return new(error is null ? HealthStatus.Healthy : context.Registration.FailureStatus, error, data: data);
     }
 
     // A rolling update stops the next server when this one is ready. If this one is not a voter by then, quorum may be lost.
-    private async Task<string?> ProblemOfVoteAsync(RaftConfigurationReply configuration, CancellationToken cancellation)
+    private async Task<string?> CheckSuffrageAsync(RaftConfigurationReply configuration, CancellationToken cancellation)
     {
-        ServerId own = server.Status.Id;
-        if (configuration.Servers.Any(one => one.Id == own && one.Suffrage == Suffrage.Voter))
+        ServerId localId = server.Status.Id;
+        if (configuration.Servers.Any(member => member.Id == localId && member.Suffrage == Suffrage.Voter))
         {
             return null;
         }
 
         ServerReply reply = await server.RequestAsync(new GetAutopilotExplanationRequest(), cancellation).ConfigureAwait(false);
-        return (reply as AutopilotExplanationReply)?.Explanation.Servers.FirstOrDefault(one => one.Id == own) switch
+        return (reply as AutopilotExplanationReply)?.Explanation.Servers.FirstOrDefault(member => member.Id == localId) switch
         {
             null => (reply as ErrorReply)?.Text ?? $"{server.Name} has not joined the cluster yet",
-            { IsOwedVote: true } waiting => $"{server.Name} has no vote yet: {waiting.Outlook}",
+            { AwaitsPromotion: true } waiting => $"{server.Name} has no vote yet: {waiting.Outlook}",
             _ => null,
         };
     }
@@ -76,7 +76,7 @@ internal sealed class RaftHealthCheck(ServerHost server, TimeSpan timeout) : IHe
 public static class RaftHealthCheckExtensions
 {
     // Kubernetes probes time out after one second.
-    internal static TimeSpan UsualTimeout => TimeSpan.FromMilliseconds(800);
+    internal static TimeSpan DefaultTimeout => TimeSpan.FromMilliseconds(800);
 
     /// <summary>
     /// Adds a readiness check for the server that <see cref="RaftServerExtensions"/> has added. It is healthy while a leader with
@@ -100,7 +100,7 @@ public static class RaftHealthCheckExtensions
         ArgumentNullException.ThrowIfNull(builder);
         return builder.Add(new HealthCheckRegistration(
             name,
-            provider => new RaftHealthCheck(provider.GetRequiredService<ServerHost>(), timeout ?? UsualTimeout),
+            provider => new RaftHealthCheck(provider.GetRequiredService<ServerHost>(), timeout ?? DefaultTimeout),
             failureStatus,
             tags));
     }

@@ -342,7 +342,7 @@ public sealed class RaftServerOptions
         }
 
         problems.AddRange(Tls.Problems(Region).Select(static problem => $"{nameof(Tls)}:{problem}"));
-        if (Transport is not null && (Certificates?.Options ?? Tls) is { IsOn: true, Rpc: true })
+        if (Transport is not null && (Certificates?.Options ?? Tls) is { IsEnabled: true, Rpc: true })
         {
             problems.Add("Transport: must be TCP for TLS between servers; turn Rpc off if yours is secure");
         }
@@ -363,9 +363,10 @@ public sealed class RaftServerOptions
         }
 
         // The port may not be known yet, and the other rules do not depend on the address.
-        OwnPlace place = OwnPlace.Of(this);
-        ServerAddress address = place.Address.IsNone ? new ServerAddress(place.Listen?.ToString() ?? "?") : place.Address;
-        if (OwnPlace.Problem(this) is { } missing)
+        ServerEndpoints endpoints = ServerEndpoints.Of(this);
+        ServerAddress address =
+            endpoints.Address.IsNone ? new ServerAddress(endpoints.Listen?.ToString() ?? "?") : endpoints.Address;
+        if (ServerEndpoints.Validate(this) is { } missing)
         {
             problems.Add(missing);
             address = Peers[0].Address;
@@ -402,7 +403,7 @@ public sealed class RaftServerOptions
     {
         TcpTransportOptions options = new()
         {
-            Listen = OwnPlace.Of(this).Listen, Certificates = Certificates, SystemTime = SystemTime,
+            Listen = ServerEndpoints.Of(this).Listen, Certificates = Certificates, SystemTime = SystemTime,
         };
         return Tcp?.Invoke(options) ?? options;
     }

@@ -29,7 +29,7 @@ internal sealed class RaftServerService(
         }
         catch (OperationCanceledException e) when (lifetime.ApplicationStopping.IsCancellationRequested)
         {
-            throw UncaughtFailure.MarkAsStop(e);
+            throw UnhandledFailureHandler.MarkAsShutdown(e);
         }
 
         await base.StartAsync(cancellationToken).ConfigureAwait(false);
@@ -89,18 +89,18 @@ internal sealed record BoundSection(IConfiguration Section);
 internal sealed class RaftServerOptionsValidator(IEnumerable<BoundSection> sections) : IValidateOptions<RaftServerOptions>
 {
     public ValidateOptionsResult Validate(string? name, RaftServerOptions options) =>
-        options.Problems() is { Count: > 0 } problems
-            ? ValidateOptionsResult.Fail(problems.Select(WithSource))
+        options.Problems() is { Count: > 0 } errors
+            ? ValidateOptionsResult.Fail(errors.Select(WithSource))
             : ValidateOptionsResult.Success;
 
     // Each error message begins with the property name.
-    private string WithSource(string problem)
+    private string WithSource(string error)
     {
-        string property = problem.Split(' ', ':')[0];
+        string property = error.Split(' ', ':')[0];
         IConfigurationSection? source = sections
             .Select(bound => bound.Section.GetSection(property))
             .FirstOrDefault(entry => entry.Exists());
-        return source is null ? problem : source.Path + problem[property.Length..];
+        return source is null ? error : source.Path + error[property.Length..];
     }
 }
 
@@ -151,7 +151,7 @@ public static class RaftServerExtensions
         ArgumentNullException.ThrowIfNull(configure);
         if (exitOnUncaughtFailure)
         {
-            UncaughtFailure.EndWithOneLine();
+            UnhandledFailureHandler.Install();
         }
 
         services.AddOptions<RaftServerOptions>().Configure(configure).ValidateOnStart();
@@ -167,7 +167,7 @@ public static class RaftServerExtensions
         {
             Stopping = provider.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default,
         });
-        services.TryAddSingleton(static provider => ClientSession.Lasting(
+        services.TryAddSingleton(static provider => ClientSession.AutoReopening(
             provider.GetRequiredService<IOperator>(),
             new() { Time = provider.GetService<TimeProvider>() ?? TimeProvider.System }));
         services.AddHostedService<RaftServerService>();
@@ -229,9 +229,9 @@ public static class RaftServerExtensions
         void Bind(RaftServerOptions options, IServiceProvider provider)
         {
             IConfigurationRoot? root = provider.GetService<IConfiguration>() as IConfigurationRoot;
-            if (ConfigurationBinding.Bind(section, options, root) is { Count: > 0 } problems)
+            if (ConfigurationBinding.Bind(section, options, root) is { Count: > 0 } errors)
             {
-                throw new OptionsValidationException(Options.DefaultName, typeof(RaftServerOptions), problems);
+                throw new OptionsValidationException(Options.DefaultName, typeof(RaftServerOptions), errors);
             }
 
             options.SkipSetting = section.GetSection(nameof(options.SkipCommands)).Path;

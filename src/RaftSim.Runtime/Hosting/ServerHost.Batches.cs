@@ -5,22 +5,22 @@ namespace RaftSim.Runtime;
 // Flushes batched commands and deferred queries to the server from the thread pool. PendingCalls decides when.
 public sealed partial class ServerHost
 {
-    private const int FullBatch = 64;
+    private const int FullBatchSize = 64;
 
     private bool _isBatchScheduled;
     private bool _areQueriesScheduled;
 
     /// <summary>The maximum delay, after which the server thread takes batched commands and deferred inputs itself.</summary>
-    internal Duration HoldMax { private get; set; } = InputQueue.HoldMax;
+    internal Duration BatchDelayMax { private get; set; } = InputQueue.BatchDelayMax;
 
     /// <summary>The number of commands in the pending batch.</summary>
-    internal int HeldCount => _inbox.HeldCount;
+    internal int BatchedCount => _inbox.BatchedCount;
 
     // Batching needs the system clock: a custom TimeProvider may never reach the batch deadline.
-    private bool MayGather => _options.Engine is null && _clock.IsSystem;
+    private bool MayBatch => _options.Engine is null && _clock.IsSystem;
 
     // Reads without locks. A stale result only makes a batch smaller, or delays it until the inbox's batch deadline.
-    private bool IsBatchDue => _calls.IsBatchDue(_inbox.HeldCount);
+    private bool IsBatchDue => _calls.IsBatchDue(_inbox.BatchedCount);
 
     // The flush goes to the back of the thread pool's global queue. Clients that just received replies, and requests that the web
     // server just read, run first and can still join the batch.
@@ -37,8 +37,8 @@ public sealed partial class ServerHost
         Interlocked.Exchange(ref _isBatchScheduled, false);
         if (IsBatchDue)
         {
-            _inbox.Release();
-            HandleHere();
+            _inbox.ReleaseBatch();
+            HandleInline();
         }
     }
 
@@ -54,6 +54,6 @@ public sealed partial class ServerHost
     {
         Interlocked.Exchange(ref _areQueriesScheduled, false);
         _inbox.EndDeferral();
-        HandleHere();
+        HandleInline();
     }
 }

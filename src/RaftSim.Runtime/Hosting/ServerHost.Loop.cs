@@ -35,11 +35,11 @@ public sealed partial class ServerHost
     internal async Task WhenStatusAsync(Func<ServerStatus, bool> condition, CancellationToken cancellationToken)
     {
         TaskCompletionSource met = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        using IDisposable subscription = _statusObservers.Add(Look);
-        Look();
+        using IDisposable subscription = _statusObservers.Add(Check);
+        Check();
         await met.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
 
-        void Look()
+        void Check()
         {
             if (condition(Status))
             {
@@ -52,17 +52,17 @@ public sealed partial class ServerHost
     {
         try
         {
-            using FineTimers timers = new();
+            using HighResolutionTimers timers = new();
             while (_inbox.TryTake(_node!.NextDeadline, out ReadOnlySpan<ServerInput> inputs))
             {
-                _pause.Pass();
+                _pause.WaitIfPaused();
                 Handle(inputs);
                 WakeWorkers();
             }
         }
         catch (Exception e)
         {
-            Break(e);
+            FailUnexpectedly(e);
         }
         finally
         {
@@ -73,7 +73,7 @@ public sealed partial class ServerHost
 
     // Called by a thread that has posted inputs without waking the loop. If the loop sleeps, this thread handles them
     // itself.
-    private void HandleHere()
+    private void HandleInline()
     {
         // This thread has other work, so it runs at most two rounds and leaves the rest to the loop.
         if (HandleBorrowed() && HandleBorrowed())
@@ -98,7 +98,7 @@ public sealed partial class ServerHost
         }
         catch (Exception e)
         {
-            Break(e);
+            FailUnexpectedly(e);
         }
 
         bool hasMore = _inbox.Return(deadline);
@@ -117,12 +117,12 @@ public sealed partial class ServerHost
     private void Handle(ReadOnlySpan<ServerInput> inputs)
     {
         long? startedAt = _metrics.BeginRound();
-        DateTimeOffset tracedAt = ServerTraces.IsOn ? _time.GetUtcNow() : default;
+        DateTimeOffset tracedAt = ServerTraces.IsEnabled ? _time.GetUtcNow() : default;
 
         // Read the clock after taking the inputs, so that no lease promise or lease-based reply uses a time earlier than its
         // request.
         MonoTime now = _clock.Now;
-        if (_clock.FollowWallClock(now))
+        if (_clock.SyncWallClock(now))
         {
             _node!.SetWallClock(_clock.WallClockOrigin);
         }
@@ -130,7 +130,7 @@ public sealed partial class ServerHost
         _node!.Handle(inputs, now);
         (_transport as TcpTransport)?.Flush();
         PublishStatus();
-        _metrics.Handled(_node, now);
+        _metrics.RecordRound(_node, now);
         if (tracedAt != default && _node.Consensus is { } raft)
         {
             _traces.EndRound(raft.Status, tracedAt);
@@ -146,15 +146,15 @@ public sealed partial class ServerHost
     }
 
     // Handles an invariant violation or unexpected exception. The state cannot be trusted, so the server stops sending.
-    private void Break(Exception reason) =>
-        Fail(new ServerFailedException($"{Name} has failed: {ServerLog.LineOf(reason)}", reason));
+    private void FailUnexpectedly(Exception reason) =>
+        Fail(new ServerFailedException($"{Name} has failed: {ServerLog.ToSingleLine(reason)}", reason));
 
     // Thread-safe. The first failure wins.
     private void Fail(Exception reason)
     {
         lock (_lifecycle)
         {
-            _failure ??= reason as ServerFailedException ?? new ServerFailedException(ServerLog.LineOf(reason), reason);
+            _failure ??= reason as ServerFailedException ?? new ServerFailedException(ServerLog.ToSingleLine(reason), reason);
             _isStopping = true;
             _inbox.Close();
             _pause.Close();
@@ -174,7 +174,7 @@ public sealed partial class ServerHost
             || last.LastIndex != now.LastIndex || last.Applied != now.Applied || last.Cluster != _node.Cluster
             || last.LogStart != now.LogStart || last.Snapshot != now.Snapshot || last.Divergence != _node.Divergence
             || last.ConfigurationIndex != now.ConfigurationIndex || last.IsStarted != _node.IsStarted
-            || last.IsBehind != raft.IsHoldingCommitted)
+            || last.IsBehind != raft.HasApplyBacklog)
         {
             Volatile.Write(ref _status, new ServerStatus
             {
@@ -191,7 +191,7 @@ public sealed partial class ServerHost
                 Commit = now.Commit,
                 Applied = now.Applied,
                 RecordsIndex = _node.State.RecordsIndex,
-                IsBehind = raft.IsHoldingCommitted,
+                IsBehind = raft.HasApplyBacklog,
                 Divergence = _node.Divergence,
                 ConfigurationIndex = now.ConfigurationIndex,
                 Configuration = now.Configuration,
@@ -212,7 +212,7 @@ public sealed partial class ServerHost
     {
         foreach ((ulong requestId, ServerReply reply) in _replies)
         {
-            Answer(requestId, reply);
+            Complete(requestId, reply);
         }
 
         _replies.Clear();
@@ -244,11 +244,12 @@ public sealed partial class ServerHost
     // Flushes queued log entries and events before the application continues, because it may exit next.
     private async Task FlushOutputAsync()
     {
-        await Task.WhenAll(_subscribers.All.Select(one => one.Courier.FlushAsync(_options.SystemTime))).ConfigureAwait(false);
-        await _loggers.Courier.FlushAsync(_options.SystemTime).ConfigureAwait(false);
+        await Task.WhenAll(_subscribers.All.Select(subscriber => subscriber.Dispatcher.FlushAsync(_options.SystemTime)))
+            .ConfigureAwait(false);
+        await _loggers.Dispatcher.FlushAsync(_options.SystemTime).ConfigureAwait(false);
     }
 
-    private sealed class Outcomes(ServerHost host) : IServerEvents
+    private sealed class OutputCollector(ServerHost host) : IServerEvents
     {
         public void Replied(ulong requestId, ServerReply reply) => host._replies.Add((requestId, reply));
 

@@ -7,20 +7,20 @@ public sealed partial class ServerHost
 {
     private const string ShuttingDown = "the server is shutting down";
 
-    private readonly Lock _calling = new();
-    private readonly OpenCalls<Call> _calls = new(FullBatch, static () => ThreadPool.PendingWorkItemCount > 0);
+    private readonly Lock _callsLock = new();
+    private readonly PendingCalls<Call> _calls = new(FullBatchSize, static () => ThreadPool.PendingWorkItemCount > 0);
     private ulong _lastRequestId;
     private bool _isClosedToCalls = true;
     private volatile bool _isStopping;
 
     /// <inheritdoc/>
     public Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default) =>
-        request is not null && ServerTraces.IsOn
-            ? _traces.FollowAsync(request, traced => AskAsync(traced, cancellationToken))
-            : AskAsync(request!, cancellationToken);
+        request is not null && ServerTraces.IsEnabled
+            ? _traces.TraceAsync(request, traced => SubmitAsync(traced, cancellationToken))
+            : SubmitAsync(request!, cancellationToken);
 
     // Not async, so that the reply resumes the caller without an extra continuation.
-    private Task<ServerReply> AskAsync(ServerRequest request, CancellationToken cancellationToken)
+    private Task<ServerReply> SubmitAsync(ServerRequest request, CancellationToken cancellationToken)
     {
         if (request is null)
         {
@@ -32,43 +32,43 @@ public sealed partial class ServerHost
             return Task.FromCanceled<ServerReply>(cancellationToken);
         }
 
-        long? askedAt = _metrics.BeginRequest();
+        long? startedAt = _metrics.BeginRequest();
         Call call = new(this, request);
-        if (Post(call) is { } refusal)
+        if (Post(call) is { } rejection)
         {
-            return Task.FromResult<ServerReply>(refusal);
+            return Task.FromResult<ServerReply>(rejection);
         }
 
-        call.EndWhenCancelled(cancellationToken);
-        Task<ServerReply> answer = _metrics.MeasuresRequests ? MeasureAsync(call, askedAt) : call.Task;
-        return request is GetAgentRequest ? AddSetupAsync(answer) : answer;
+        call.RegisterCancellation(cancellationToken);
+        Task<ServerReply> replyTask = _metrics.MeasuresRequests ? MeasureAsync(call, startedAt) : call.Task;
+        return request is GetAgentRequest ? AddSetupAsync(replyTask) : replyTask;
     }
 
-    private async Task<ServerReply> AddSetupAsync(Task<ServerReply> answer)
+    private async Task<ServerReply> AddSetupAsync(Task<ServerReply> replyTask)
     {
-        ServerReply reply = await answer.ConfigureAwait(false);
+        ServerReply reply = await replyTask.ConfigureAwait(false);
         string engine = _options.Engine?.Name ?? "builtin";
-        bool hasOwnRules = _stateMachine is { HasOwnAccessRules: true };
+        bool hasCustomRules = _stateMachine is { HasOwnAccessRules: true };
         return reply is AgentReply agent
             ? agent with
             {
-                Setup = new(engine, _options.ToServerOptions(Address, default), _clock.StartTime, hasOwnRules),
-                Figures = _metrics.Leader.Read(_clock.Now),
+                Setup = new(engine, _options.ToServerOptions(Address, default), _clock.StartTime, hasCustomRules),
+                Stats = _metrics.Leader.Read(_clock.Now),
             }
             : reply;
     }
 
-    private async Task<ServerReply> MeasureAsync(Call call, long? askedAt)
+    private async Task<ServerReply> MeasureAsync(Call call, long? startedAt)
     {
         ServerReply reply = await call.Task.ConfigureAwait(false);
-        _metrics.Answered(call.Request, reply, askedAt);
+        _metrics.RecordReply(call.Request, reply, startedAt);
         return reply;
     }
 
     // Posts a call to the server. Returns an error if it is rejected.
     private ErrorReply? Post(Call call)
     {
-        if (_apply is { IsCalling: true })
+        if (_apply is { IsStateMachineThread: true })
         {
             return new ErrorReply(ServerErrorKind.Refused, $"the state machine of {Name} must not call its own server")
             {
@@ -78,26 +78,26 @@ public sealed partial class ServerHost
 
         ServerRequest request = call.Request is QueryRequest query ? query with { IsAbandoned = call.HasEnded } : call.Request;
         CallRoute route;
-        bool isAlone;
-        lock (_calling)
+        bool runsInline;
+        lock (_callsLock)
         {
-            if (_calls.Objection(request) is { } objection)
+            if (_calls.RejectionReason(request) is { } rejection)
             {
-                return objection;
+                return rejection;
             }
 
-            route = _calls.RouteOf(request, _handlesAnywhere && MayGather);
+            route = _calls.RouteOf(request, _allowsInline && MayBatch);
 
             // With concurrent clients it is faster to let requests accumulate, so that the loop takes them as a batch.
-            isAlone = _handlesAnywhere && route == CallRoute.Alone;
+            runsInline = _allowsInline && route == CallRoute.Inline;
             ulong id = call.Id = ++_lastRequestId;
-            bool isTaken = !_isStopping && !_isClosedToCalls && route switch
+            bool isAccepted = !_isStopping && !_isClosedToCalls && route switch
             {
-                CallRoute.Held => _inbox.TryHold(id, request, HoldMax),
-                CallRoute.Deferred => _inbox.TryDefer(ServerInput.Requested(id, request), HoldMax),
-                _ => _inbox.TryPost(ServerInput.Requested(id, request), wakes: !isAlone),
+                CallRoute.Batched => _inbox.TryAddToBatch(id, request, BatchDelayMax),
+                CallRoute.Deferred => _inbox.TryDefer(ServerInput.Requested(id, request), BatchDelayMax),
+                _ => _inbox.TryPost(ServerInput.Requested(id, request), wakes: !runsInline),
             };
-            if (!isTaken)
+            if (!isAccepted)
             {
                 return HostReplies.Unavailable(_isStopping ? ShuttingDown : $"{Name} is not running");
             }
@@ -105,9 +105,9 @@ public sealed partial class ServerHost
             _calls.Add(id, request, call);
         }
 
-        if (isAlone)
+        if (runsInline)
         {
-            HandleHere();
+            HandleInline();
         }
         else if (route == CallRoute.Deferred)
         {
@@ -120,35 +120,35 @@ public sealed partial class ServerHost
 
     private int CountCalls()
     {
-        lock (_calling)
+        lock (_callsLock)
         {
             return _calls.Count;
         }
     }
 
-    private void Answer(ulong requestId, ServerReply reply) => Remove(requestId)?.Answer(reply);
+    private void Complete(ulong requestId, ServerReply reply) => Remove(requestId)?.Complete(reply);
 
     private Call? Remove(ulong requestId)
     {
-        lock (_calling)
+        lock (_callsLock)
         {
             return _calls.Remove(requestId);
         }
     }
 
     // Fails all pending calls, because the server will not reply to them.
-    private void AnswerEverybody()
+    private void FailPendingCalls()
     {
-        (Call Caller, ErrorReply Reply)[] left;
-        lock (_calling)
+        (Call Caller, ErrorReply Reply)[] pending;
+        lock (_callsLock)
         {
             _isClosedToCalls = true;
-            left = _calls.RemoveAll(_failure is null ? ShuttingDown : "the server has failed");
+            pending = _calls.RemoveAll(_failure is null ? ShuttingDown : "the server has failed");
         }
 
-        foreach ((Call call, ErrorReply reply) in left)
+        foreach ((Call call, ErrorReply reply) in pending)
         {
-            call.Answer(reply);
+            call.Complete(reply);
         }
     }
 
@@ -164,7 +164,7 @@ public sealed partial class ServerHost
         public bool HasEnded() => Task.IsCompleted;
 
         // Races with the reply. The lock ensures that a long-lived token never retains a completed call.
-        public void EndWhenCancelled(CancellationToken token)
+        public void RegisterCancellation(CancellationToken token)
         {
             if (!token.CanBeCanceled)
             {
@@ -173,7 +173,7 @@ public sealed partial class ServerHost
 
             CancellationTokenRegistration registration =
                 token.UnsafeRegister(static (call, cancelled) => ((Call)call!).Cancel(cancelled), this);
-            lock (host._calling)
+            lock (host._callsLock)
             {
                 if (host._calls.Contains(Id))
                 {
@@ -186,7 +186,7 @@ public sealed partial class ServerHost
         }
 
         // The call must have been removed from the host.
-        public void Answer(ServerReply reply)
+        public void Complete(ServerReply reply)
         {
             _cancellation.Unregister();
             SetResult(reply);

@@ -28,11 +28,11 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
 
     private readonly RaftServerOptions _options;
     private readonly IStateMachine? _stateMachine;
-    private readonly QueuedLoggers _loggers;
+    private readonly QueuedLoggerFactory _loggers;
     private readonly ILogger _logger;
     private readonly ILogger _eventLogger;
     private readonly TimeProvider _time;
-    private readonly ServerParts _parts;
+    private readonly ServerResources _parts;
     private readonly MonotonicClock _clock;
     private readonly Inbox _inbox;
     private readonly ServerMetrics _metrics;
@@ -52,7 +52,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     private volatile bool _isKilled;
 
     // Whether threads that post inputs may handle them inline. Other engines expect to be called by one thread only.
-    private volatile bool _handlesAnywhere;
+    private volatile bool _allowsInline;
 
     /// <summary>Prepares a server. Nothing is opened before <see cref="StartAsync"/>.</summary>
     /// <param name="options">The settings, which must not change from now on.</param>
@@ -66,7 +66,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         TimeProvider? time = null,
         ILoggerFactory? loggers = null,
         IMeterFactory? meters = null)
-        : this(options, stateMachine, time, loggers, meters, ServerParts.Of(options, loggers))
+        : this(options, stateMachine, time, loggers, meters, ServerResources.Of(options, loggers))
     {
     }
 
@@ -76,20 +76,20 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         TimeProvider? time,
         ILoggerFactory? loggers,
         IMeterFactory? meters,
-        ServerParts parts)
+        ServerResources parts)
     {
         ArgumentNullException.ThrowIfNull(options);
         _options = options;
         _stateMachine = stateMachine;
         _time = time ?? options.SystemTime;
-        _loggers = QueuedLoggers.Of(loggers);
+        _loggers = QueuedLoggerFactory.Of(loggers);
         _logger = _loggers.CreateLogger<ServerHost>();
         _eventLogger = _loggers.CreateLogger(EventLogCategory);
         _parts = parts;
         _clock = new MonotonicClock(_time, isSystem: _time == options.SystemTime);
         _inbox = new Inbox(_clock, ReceivedMax);
         _traces = new ServerTraces(options.Name, _time);
-        _metrics = new ServerMetrics(meters, options, _time, new MeasuredParts(
+        _metrics = new ServerMetrics(meters, options, _time, new GaugeSources(
             () => Status, () => _clock.Now, () => _inbox.Depth, CountCalls,
             () => _disk as FileDisk, () => _apply, () => _transport as TcpTransport));
     }
@@ -115,7 +115,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     public Task Completion => _completion.Task;
 
     /// <summary>The data directory; <see langword="null"/> if the server keeps everything in memory.</summary>
-    internal string? DataFolder => _options.DataFolder;
+    internal string? DataDirectory => _options.DataFolder;
 
     /// <summary>
     /// Opens the transport and the data directory and starts the server. Returns when the server has loaded its data and
@@ -140,12 +140,12 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         }
         catch (Exception e)
         {
-            Fail(e as ServerFailedException ?? new ServerFailedException(ServerLog.LineOf(e), e));
+            Fail(e as ServerFailedException ?? new ServerFailedException(ServerLog.ToSingleLine(e), e));
             await CloseAsync().ConfigureAwait(false);
             throw _failure!;
         }
 
-        lock (_calling)
+        lock (_callsLock)
         {
             _isClosedToCalls = false;
         }
@@ -171,15 +171,15 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     /// released. A second call only waits for the shutdown. Does not throw for a server that has failed. Cancellation ends the
     /// wait, not the shutdown.
     /// </summary>
-    public Task StopAsync(CancellationToken cancellationToken = default) => StopAsync(Ending.Graceful, cancellationToken);
+    public Task StopAsync(CancellationToken cancellationToken = default) => StopAsync(StopMode.Graceful, cancellationToken);
 
     /// <summary>Stops the server without a transfer of leadership, as when the whole cluster stops.</summary>
-    internal Task StopAtOnceAsync() => StopAsync(Ending.AtOnce, CancellationToken.None);
+    internal Task StopImmediatelyAsync() => StopAsync(StopMode.Immediate, CancellationToken.None);
 
     /// <summary>
     /// Stops the server as a crash would: from this moment on it sends nothing and passes no further write to its disk.
     /// </summary>
-    internal Task KillAsync(CancellationToken cancellationToken = default) => StopAsync(Ending.Killed, cancellationToken);
+    internal Task KillAsync(CancellationToken cancellationToken = default) => StopAsync(StopMode.Killed, cancellationToken);
 
     /// <summary>
     /// Pauses the server, like SIGSTOP: its inputs queue up, and its clock keeps running. Returns when the server is paused.
@@ -187,34 +187,34 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     /// </summary>
     internal Task PauseAsync()
     {
-        Task standsStill = _pause.Hold();
-        _parts.Link?.Interrupt(losesMessages: false);
+        Task paused = _pause.Pause();
+        _parts.Link?.Interrupt(dropsMessages: false);
 
         // Wakes the loop, which otherwise sleeps until its next deadline.
         _inbox.TryPost(default);
-        return standsStill;
+        return paused;
     }
 
     /// <summary>Ends a pause.</summary>
     internal void Resume()
     {
         _parts.Link?.Restore();
-        _pause.Release();
+        _pause.Resume();
     }
 
     /// <summary>Stops the server.</summary>
     public async ValueTask DisposeAsync() => await StopAsync().ConfigureAwait(false);
 
-    private async Task StopAsync(Ending ending, CancellationToken cancellationToken)
+    private async Task StopAsync(StopMode mode, CancellationToken cancellationToken)
     {
         bool isRunning;
         lock (_lifecycle)
         {
             isRunning = _hasStarted;
-            _isKilled |= ending == Ending.Killed;
+            _isKilled |= mode == StopMode.Killed;
             bool isFirst = !_isStopping;
             _isStopping = true;
-            if (ending != Ending.Graceful || !isRunning)
+            if (mode != StopMode.Graceful || !isRunning)
             {
                 _inbox.Close();
             }
@@ -245,18 +245,18 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
 
         (_transport, Address) = _parts.OpenTransport(HandleReceived);
         _disk = _parts.OpenDisk(completion =>
-            _inbox.TryPost(ServerInput.DiskCompleted(completion), wakes: !(_handlesAnywhere && _disk is FileDisk)));
+            _inbox.TryPost(ServerInput.DiskCompleted(completion), wakes: !(_allowsInline && _disk is FileDisk)));
         _engine = _options.Engine?.Open(ServicesFor(_options.Engine));
-        (_disk as FileDisk)?.Measure(_metrics);
+        (_disk as FileDisk)?.SetMetrics(_metrics);
         _apply = new ApplyStage(Name, _stateMachine, _inbox, Fail)
         {
             Metrics = _metrics,
             Observer = _options.ApplyObserver,
-            LeadsIn = term => Status is { Role: Raft.RaftRole.Leader } status && status.Term == term,
+            IsLeaderInTerm = term => Status is { Role: Raft.RaftRole.Leader } status && status.Term == term,
             SkipSetting = _options.SkipSetting,
-            Folder = _stateMachine is IDiskStateMachine ? _parts.CreateStateFolder() : "",
-            Posted = _options.Engine is null ? HandleHere : null,
-            DeferMax = MayGather ? HoldMax : null,
+            StateDirectory = _stateMachine is IDiskStateMachine ? _parts.CreateStateDirectory() : "",
+            OnPosted = _options.Engine is null ? HandleInline : null,
+            DeferMax = MayBatch ? BatchDelayMax : null,
         };
         ServerLog.Starting(_logger, Name, Address, _options.DataFolder ?? "memory");
         if (_options is { DataFolder: null, Ephemeral: false })
@@ -264,26 +264,26 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             ServerLog.OnlyInMemory(_logger, Name);
         }
 
-        if (_transport is TcpTransport { Certificates: null, UsesWebSockets: false } open)
+        if (_transport is TcpTransport { Certificates: null, UsesWebSockets: false } tcp)
         {
-            ServerLog.WarnIfOpen(_eventLogger, Name, open.BoundEndPoint, "TLS (RaftServerOptions.Tls)");
+            ServerLog.WarnIfUnprotected(_eventLogger, Name, tcp.BoundEndPoint, "TLS (RaftServerOptions.Tls)");
         }
 
         _node = new ServerNode(
             _options.ToServerOptions(Address, _clock.WallClockOrigin),
             new Outbox(this, _transport),
-            new Severable(this, _disk),
+            new KillableDisk(this, _disk),
             _apply,
-            new Outcomes(this),
+            new OutputCollector(this),
             new Prng(BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)))),
             _clock.Now,
             _engine);
         if (_options.Engine is null)
         {
-            (_disk as FileDisk)?.Reported = HandleHere;
-            (_transport as TcpTransport)?.Delivered = HandleHere;
+            (_disk as FileDisk)?.OnCompletionsReported = HandleInline;
+            (_transport as TcpTransport)?.Delivered = HandleInline;
             (_transport as TcpTransport)?.Refused = address => _inbox.TryPost(ServerInput.Refused(address));
-            _handlesAnywhere = true;
+            _allowsInline = true;
         }
     }
 
@@ -291,7 +291,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     {
         Name = Name,
         Address = Address,
-        Folder = Path.Combine(_parts.EngineFolder(), engine.Name),
+        Folder = Path.Combine(_parts.EngineDirectory(), engine.Name),
         Transport = StreamsOf(_transport)
             ?? throw new ServerFailedException($"Transport: the engine {engine.Name} needs an {nameof(IStreamTransport)}"),
         Clock = () => _clock.Now,
@@ -301,19 +301,19 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     };
 
     private IStreamTransport? StreamsOf(ITransport? transport) =>
-        transport is IStreamTransport streams && _parts.Link is { } link ? link.Over(streams) : transport as IStreamTransport;
+        transport is IStreamTransport streams && _parts.Link is { } link ? link.Wrap(streams) : transport as IStreamTransport;
 
     private void HandleReceived(Envelope envelope)
     {
-        if (_parts.Link is not { IsCut: true })
+        if (_parts.Link is not { IsPartitioned: true })
         {
-            if (envelope.Message.Kind == ServerMessageKind.Forward && ServerTraces.IsOn)
+            if (envelope.Message.Kind == ServerMessageKind.Forward && ServerTraces.IsEnabled)
             {
                 _traces.Received((ForwardedRequest)envelope.Message.Body!);
             }
 
             _metrics.Received(envelope.Message, _inbox.TryPostReceived(
-                envelope, wakes: !(_handlesAnywhere && _transport is TcpTransport)));
+                envelope, wakes: !(_allowsInline && _transport is TcpTransport)));
         }
     }
 
@@ -327,14 +327,14 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     // reopened from then on.
     private async Task CloseAsync()
     {
-        AnswerEverybody();
+        FailPendingCalls();
         _parts.Link?.Close();
         await DisposeAsync(_transport, "the transport").ConfigureAwait(false);
         await DisposeAsync(_engine, "the engine").ConfigureAwait(false);
         if (_apply is not null)
         {
             _apply.Stop();
-            await EndAsync(_apply).ConfigureAwait(false);
+            await WaitForApplyThreadAsync(_apply).ConfigureAwait(false);
         }
 
         await DisposeAsync(_disk, "the data folder").ConfigureAwait(false);
@@ -361,7 +361,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     }
 
     // A state machine that never returns must not keep the process from ending.
-    private async Task EndAsync(ApplyStage apply)
+    private async Task WaitForApplyThreadAsync(ApplyStage apply)
     {
         try
         {
@@ -373,17 +373,17 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         }
     }
 
-    private async Task DisposeAsync(object? part, string name)
+    private async Task DisposeAsync(object? resource, string name)
     {
         try
         {
-            if (part is IAsyncDisposable asynchronous)
+            if (resource is IAsyncDisposable asynchronous)
             {
                 await asynchronous.DisposeAsync().ConfigureAwait(false);
             }
             else
             {
-                (part as IDisposable)?.Dispose();
+                (resource as IDisposable)?.Dispose();
             }
         }
         catch (Exception e)
@@ -392,10 +392,10 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         }
     }
 
-    private enum Ending
+    private enum StopMode
     {
         Graceful,
-        AtOnce,
+        Immediate,
         Killed,
     }
 
@@ -404,12 +404,12 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     {
         public bool TrySend(in Envelope envelope)
         {
-            if (envelope.Message.Kind == ServerMessageKind.ForwardReply && ServerTraces.IsOn)
+            if (envelope.Message.Kind == ServerMessageKind.ForwardReply && ServerTraces.IsEnabled)
             {
-                host._traces.Answered((ForwardedReply)envelope.Message.Body!);
+                host._traces.Replied((ForwardedReply)envelope.Message.Body!);
             }
 
-            bool isQueued = !host._isKilled && (host._parts.Link is { IsCut: true } || transport.TrySend(envelope));
+            bool isQueued = !host._isKilled && (host._parts.Link is { IsPartitioned: true } || transport.TrySend(envelope));
             host._metrics.Sent(envelope.Message, isQueued);
             return isQueued;
         }
@@ -417,7 +417,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         public bool Reroute(ServerAddress address) => transport.Reroute(address);
     }
 
-    private sealed class Severable(ServerHost host, IDisk disk) : IDisk
+    private sealed class KillableDisk(ServerHost host, IDisk disk) : IDisk
     {
         long? IDisk.FreeBytes => disk.FreeBytes;
 

@@ -44,7 +44,7 @@ internal static partial class ServerLog
     /// <param name="server">The name of the server.</param>
     /// <param name="address">The address at which the port listens.</param>
     /// <param name="missing">The settings that would protect it; empty if it is protected.</param>
-    public static void WarnIfOpen(ILogger logger, string server, IPEndPoint address, params IReadOnlyList<string> missing)
+    public static void WarnIfUnprotected(ILogger logger, string server, IPEndPoint address, params IReadOnlyList<string> missing)
     {
         if (missing.Count > 0 && !IPAddress.IsLoopback(address.Address))
         {
@@ -69,7 +69,7 @@ internal static partial class ServerLog
     /// <summary>
     /// Returns the message of an exception as one line, without the parameter name that .NET appends to it.
     /// </summary>
-    public static string LineOf(Exception exception)
+    public static string ToSingleLine(Exception exception)
     {
         string text = exception.Message;
         int parameter = exception is ArgumentException ? text.LastIndexOf(" (Parameter '", StringComparison.Ordinal) : -1;

@@ -15,8 +15,8 @@ internal sealed class WorkQueue<T>
     private bool _isComplete;
 
     // The timeouts of the consumer's next and current waits, in milliseconds.
-    private int _nextWait = Timeout.Infinite;
-    private int _wait = Timeout.Infinite;
+    private int _nextTimeout = Timeout.Infinite;
+    private int _currentTimeout = Timeout.Infinite;
 
     /// <summary>The number of queued items.</summary>
     public int Count
@@ -75,8 +75,8 @@ internal sealed class WorkQueue<T>
                 return;
             }
 
-            _nextWait = milliseconds;
-            if (_wait != Timeout.Infinite)
+            _nextTimeout = milliseconds;
+            if (_currentTimeout != Timeout.Infinite)
             {
                 return;
             }
@@ -108,10 +108,10 @@ internal sealed class WorkQueue<T>
                     return _items.TryDequeue(out item);
                 }
 
-                (_wait, _nextWait) = (_nextWait, Timeout.Infinite);
+                (_currentTimeout, _nextTimeout) = (_nextTimeout, Timeout.Infinite);
             }
 
-            _added.Wait(_wait);
+            _added.Wait(_currentTimeout);
         }
     }
 

@@ -18,18 +18,18 @@ public static class LeaderJobExtensions
         ArgumentNullException.ThrowIfNull(services);
 
         // A duplicate registration would run the job twice concurrently.
-        Added added = new(typeof(TJob));
-        if (services.Any(service => !service.IsKeyedService && added.Equals(service.ImplementationInstance)))
+        JobRegistration registration = new(typeof(TJob));
+        if (services.Any(service => !service.IsKeyedService && registration.Equals(service.ImplementationInstance)))
         {
             return services;
         }
 
-        services.AddSingleton(added).TryAddScoped<TJob>();
-        return Add(services, static provider => async (tenure, token) =>
+        services.AddSingleton(registration).TryAddScoped<TJob>();
+        return Add(services, static provider => async (session, token) =>
         {
             AsyncServiceScope scope = provider.CreateAsyncScope();
             await using var disposal = scope.ConfigureAwait(false);
-            await scope.ServiceProvider.GetRequiredService<TJob>().RunAsync(tenure, token).ConfigureAwait(false);
+            await scope.ServiceProvider.GetRequiredService<TJob>().RunAsync(session, token).ConfigureAwait(false);
         });
     }
 
@@ -49,7 +49,7 @@ public static class LeaderJobExtensions
             provider.GetService<ServerHost>() ?? throw new InvalidOperationException("AddLeaderJob needs AddRaftServer"),
             job(provider)));
 
-    private sealed record Added(Type Job);
+    private sealed record JobRegistration(Type Job);
 
     private sealed class Service(ServerHost server, Func<Tenure, CancellationToken, Task> job)
         : BackgroundService, IHostedLifecycleService

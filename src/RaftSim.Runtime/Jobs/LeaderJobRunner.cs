@@ -14,27 +14,27 @@ namespace RaftSim.Runtime;
 internal sealed partial class LeaderJobRunner(
     IOperator server, Inbox inbox, MonotonicClock clock, TimeProvider time, ILogger logger)
 {
-    private static readonly TimeSpan _pauseMin = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan _pauseMax = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan _backoffMin = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _backoffMax = TimeSpan.FromSeconds(30);
 
     // How long a run may outlast its session before a warning is logged.
-    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _gracePeriod = TimeSpan.FromSeconds(10);
 
     /// <summary>Runs the job until the token is cancelled and the last run has returned.</summary>
     public async Task RunAsync(Func<Tenure, CancellationToken, Task> job, CancellationToken stopping)
     {
-        TimeSpan pause = _pauseMin;
+        TimeSpan backoff = _backoffMin;
         while (!stopping.IsCancellationRequested)
         {
             if (await RunOnceAsync(job, stopping).ConfigureAwait(false) is { } failedAfter)
             {
-                pause = failedAfter > _pauseMax ? _pauseMin : pause;
-                await Task.Delay(pause, time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                pause = pause * 2 < _pauseMax ? pause * 2 : _pauseMax;
+                backoff = failedAfter > _backoffMax ? _backoffMin : backoff;
+                await Task.Delay(backoff, time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                backoff = backoff * 2 < _backoffMax ? backoff * 2 : _backoffMax;
             }
             else
             {
-                pause = _pauseMin;
+                backoff = _backoffMin;
             }
         }
     }
@@ -42,8 +42,8 @@ internal sealed partial class LeaderJobRunner(
     // Returns how long the run took if it has failed.
     private async Task<TimeSpan?> RunOnceAsync(Func<Tenure, CancellationToken, Task> job, CancellationToken stopping)
     {
-        TenureHolder holder = new(clock, time, e => Failed(logger, server.Name, e));
-        await using var ending = holder.ConfigureAwait(false);
+        LeadershipSessionHolder holder = new(clock, time, e => Failed(logger, server.Name, e));
+        await using var disposal = holder.ConfigureAwait(false);
         await using var stop = stopping.Register(holder.End).ConfigureAwait(false);
         Task ended = Task.Delay(Timeout.InfiniteTimeSpan, time, holder.Token);
 
@@ -55,17 +55,17 @@ internal sealed partial class LeaderJobRunner(
             return null;
         }
 
-        Tenure tenure = new(holder, await holder.Begun.ConfigureAwait(false), server);
-        Began(logger, server.Name, tenure.FencingNumber);
+        Tenure session = new(holder, await holder.Begun.ConfigureAwait(false), server);
+        Began(logger, server.Name, session.FencingNumber);
         long beganAt = time.GetTimestamp();
-        Task<bool> run = Task.Run(() => TryRunAsync(job, tenure, holder.Token), CancellationToken.None);
+        Task<bool> run = Task.Run(() => TryRunAsync(job, session, holder.Token), CancellationToken.None);
         if (await Task.WhenAny(run, ended).ConfigureAwait(false) == ended)
         {
-            await ((Task)run).WaitAsync(_patience, time, CancellationToken.None)
+            await ((Task)run).WaitAsync(_gracePeriod, time, CancellationToken.None)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (!run.IsCompleted)
             {
-                Lingers(logger, server.Name, tenure.FencingNumber, _patience.TotalSeconds);
+                Lingers(logger, server.Name, session.FencingNumber, _gracePeriod.TotalSeconds);
             }
         }
 
@@ -75,15 +75,15 @@ internal sealed partial class LeaderJobRunner(
         }
 
         await ended.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        Ended(logger, server.Name, tenure.FencingNumber);
+        Ended(logger, server.Name, session.FencingNumber);
         return null;
     }
 
-    private async Task<bool> TryRunAsync(Func<Tenure, CancellationToken, Task> job, Tenure tenure, CancellationToken token)
+    private async Task<bool> TryRunAsync(Func<Tenure, CancellationToken, Task> job, Tenure session, CancellationToken token)
     {
         try
         {
-            await job(tenure, token).ConfigureAwait(false);
+            await job(session, token).ConfigureAwait(false);
             return true;
         }
         catch (Exception e) when (e is OperationCanceledException or RaftRequestException && token.IsCancellationRequested)

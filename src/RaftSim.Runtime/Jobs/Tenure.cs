@@ -3,12 +3,12 @@ namespace RaftSim.Runtime;
 /// <summary>A leadership session: the period in which one run of a leader job may act. Thread-safe.</summary>
 public sealed class Tenure
 {
-    private readonly TenureHolder _holder;
+    private readonly LeadershipSessionHolder _holder;
 
-    internal Tenure(TenureHolder holder, ulong fencingNumber, IOperator server)
+    internal Tenure(LeadershipSessionHolder holder, ulong fencingToken, IOperator server)
     {
         _holder = holder;
-        FencingNumber = fencingNumber;
+        FencingNumber = fencingToken;
         Server = server.Name;
         Raft = new RaftClient(server);
     }

@@ -23,12 +23,12 @@ public sealed partial class LocalCluster
         }
         catch
         {
-            lock (_membership)
+            lock (_membershipLock)
             {
                 _servers = [.. _servers.Where(server => server != added)];
             }
 
-            await added.StopAtOnceAsync().ConfigureAwait(false);
+            await added.StopImmediatelyAsync().ConfigureAwait(false);
             await added.CloseListenerAsync().ConfigureAwait(false);
             throw;
         }
@@ -40,7 +40,7 @@ public sealed partial class LocalCluster
 
     private LocalServer Append()
     {
-        lock (_membership)
+        lock (_membershipLock)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             if (!_hasStarted)

@@ -14,12 +14,12 @@ public sealed partial class LocalCluster : IAsyncDisposable
     public const int ServersMax = 9;
 
     private readonly LocalClusterOptions _options;
-    private readonly Lock _membership = new();
+    private readonly Lock _membershipLock = new();
     private volatile LocalServer[] _servers;
     private bool _hasStarted;
     private volatile bool _isDisposed;
     private readonly Observers<Action<LocalServer, ServerEvent>> _observers = new();
-    private readonly Lock _failures = new();
+    private readonly Lock _completionLock = new();
     private volatile TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>
@@ -106,13 +106,13 @@ public sealed partial class LocalCluster : IAsyncDisposable
     public async Task<LocalServer> WaitForLeaderAsync(CancellationToken cancellationToken = default)
     {
         TaskCompletionSource<LocalServer> found = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        using IDisposable subscription = Subscribe((_, _) => Look());
-        Look();
+        using IDisposable subscription = Subscribe((_, _) => Check());
+        Check();
         Task first = await Task.WhenAny(found.Task, Completion).WaitAsync(cancellationToken).ConfigureAwait(false);
         await first.ConfigureAwait(false);
         return await found.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
 
-        void Look()
+        void Check()
         {
             if (Leader is { } leader)
             {
@@ -125,7 +125,7 @@ public sealed partial class LocalCluster : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _isDisposed = true;
-        await Task.WhenAll(_servers.Select(server => server.StopAtOnceAsync())).ConfigureAwait(false);
+        await Task.WhenAll(_servers.Select(server => server.StopImmediatelyAsync())).ConfigureAwait(false);
         foreach (LocalServer server in _servers)
         {
             await server.CloseListenerAsync().ConfigureAwait(false);
@@ -134,23 +134,23 @@ public sealed partial class LocalCluster : IAsyncDisposable
         _completion.TrySetResult();
     }
 
-    private LocalServer Create(int position)
+    private LocalServer Create(int index)
     {
-        string name = string.Create(CultureInfo.InvariantCulture, $"s{position + 1}");
+        string name = string.Create(CultureInfo.InvariantCulture, $"s{index + 1}");
         RaftServerOptions server = new()
         {
             Name = name,
             DataFolder = _options.DataFolder is null ? null : Path.Combine(_options.DataFolder, name),
-            Bind = _options.Bind(position),
+            Bind = _options.Bind(index),
         };
         _options.Configure?.Invoke(server);
 
         // A local cluster is for tests and demonstrations.
         server.Ephemeral = server.DataFolder is null;
-        return new LocalServer(_options, server, Raised, FollowFailures);
+        return new LocalServer(_options, server, OnEvent, UpdateCompletion);
     }
 
-    private void Raised(LocalServer server, ServerEvent serverEvent)
+    private void OnEvent(LocalServer server, ServerEvent serverEvent)
     {
         foreach (Action<LocalServer, ServerEvent> observer in _observers.All)
         {
@@ -158,9 +158,9 @@ public sealed partial class LocalCluster : IAsyncDisposable
         }
     }
 
-    private void FollowFailures()
+    private void UpdateCompletion()
     {
-        lock (_failures)
+        lock (_completionLock)
         {
             if (_servers.Select(server => server.Failure).FirstOrDefault(failure => failure is not null) is { } reason)
             {

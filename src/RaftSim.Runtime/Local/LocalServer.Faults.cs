@@ -3,7 +3,7 @@ namespace RaftSim.Runtime;
 // Faults other than a crash: pauses and network partitions.
 public sealed partial class LocalServer
 {
-    private readonly Lock _condition = new();
+    private readonly Lock _stateLock = new();
     private ServerLink? _link;
     private bool _isPaused;
 
@@ -12,14 +12,14 @@ public sealed partial class LocalServer
     {
         get
         {
-            lock (_condition)
+            lock (_stateLock)
             {
                 if (!IsRunning)
                 {
                     return LocalServerState.Stopped;
                 }
 
-                LocalServerState connected = _link!.IsCut ? LocalServerState.CutOff : LocalServerState.Running;
+                LocalServerState connected = _link!.IsPartitioned ? LocalServerState.CutOff : LocalServerState.Running;
                 return _isPaused ? LocalServerState.Paused : connected;
             }
         }
@@ -31,7 +31,7 @@ public sealed partial class LocalServer
     /// </summary>
     public Task PauseAsync()
     {
-        lock (_condition)
+        lock (_stateLock)
         {
             Require(LocalServerState.Running);
             _isPaused = true;
@@ -42,7 +42,7 @@ public sealed partial class LocalServer
     /// <summary>Ends a pause. Throws <see cref="InvalidOperationException"/> when the server is not paused.</summary>
     public void Resume()
     {
-        lock (_condition)
+        lock (_stateLock)
         {
             Require(LocalServerState.Paused);
             EndPause();
@@ -55,17 +55,17 @@ public sealed partial class LocalServer
     /// </summary>
     public void CutOff()
     {
-        lock (_condition)
+        lock (_stateLock)
         {
             Require(LocalServerState.Running);
-            _link!.Interrupt(losesMessages: true);
+            _link!.Interrupt(dropsMessages: true);
         }
     }
 
     /// <summary>Heals the partition. Throws <see cref="InvalidOperationException"/> if the server is not partitioned.</summary>
     public void Reconnect()
     {
-        lock (_condition)
+        lock (_stateLock)
         {
             Require(LocalServerState.CutOff);
             _link!.Restore();
@@ -81,12 +81,12 @@ public sealed partial class LocalServer
         }
     }
 
-    private void Require(LocalServerState wanted)
+    private void Require(LocalServerState expected)
     {
         LocalServerState state = State;
-        if (state != wanted)
+        if (state != expected)
         {
-            throw new InvalidOperationException($"{Name} is {Describe(state)}: it must be {Describe(wanted)}");
+            throw new InvalidOperationException($"{Name} is {Describe(state)}: it must be {Describe(expected)}");
         }
     }
 

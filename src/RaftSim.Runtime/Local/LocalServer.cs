@@ -10,25 +10,25 @@ namespace RaftSim.Runtime;
 public sealed partial class LocalServer : IOperator
 {
     private readonly LocalClusterOptions _cluster;
-    private readonly Action<LocalServer, ServerEvent> _raised;
-    private readonly Action _changed;
+    private readonly Action<LocalServer, ServerEvent> _onEvent;
+    private readonly Action _onFailureChanged;
     private volatile ServerHost? _started;
     private readonly MemoryDisk _memory = new();
-    private readonly ScratchFolder _scratch = new();
-    private OpenTransport? _opened;
+    private readonly ScratchDirectory _scratch = new();
+    private ListeningTransport? _listener;
     private ServerHost? _host;
     private Task _job = Task.CompletedTask;
 
     internal LocalServer(
         LocalClusterOptions cluster,
         RaftServerOptions options,
-        Action<LocalServer, ServerEvent> raised,
-        Action changed)
+        Action<LocalServer, ServerEvent> onEvent,
+        Action onFailureChanged)
     {
         _cluster = cluster;
         Options = options;
-        _raised = raised;
-        _changed = changed;
+        _onEvent = onEvent;
+        _onFailureChanged = onFailureChanged;
     }
 
     /// <inheritdoc/>
@@ -80,8 +80,8 @@ public sealed partial class LocalServer : IOperator
 
         Listen();
         IStateMachine? machine = _cluster.StateMachine?.Invoke(Name);
-        OpenTransport opened = _opened!;
-        _opened = null;
+        ListeningTransport listener = _listener!;
+        _listener = null;
         ServerLink link = new();
         ServerHost host = new(
             Options,
@@ -89,22 +89,22 @@ public sealed partial class LocalServer : IOperator
             _cluster.Time,
             _cluster.Loggers,
             null,
-            new ServerParts(
-                opened.HandOver,
-                completed => ServerParts.OpenDiskOf(Options, _memory, completed),
+            new ServerResources(
+                listener.Attach,
+                completed => ServerResources.OpenDiskOf(Options, _memory, completed),
                 () => Options.DataFolder ?? _scratch.Path)
             {
                 Link = link,
             });
-        host.Subscribe(serverEvent => _raised(this, serverEvent));
-        lock (_condition)
+        host.Subscribe(serverEvent => _onEvent(this, serverEvent));
+        lock (_stateLock)
         {
             (_host, _link, _isPaused) = (host, link, false);
         }
 
         await host.StartAsync(cancellationToken).ConfigureAwait(false);
         _started = host;
-        _changed();
+        _onFailureChanged();
         _ = WatchAsync(host);
         _job = _cluster.LeaderJob is { } job ? RunAfterAsync(_job, host, job) : _job;
     }
@@ -114,7 +114,7 @@ public sealed partial class LocalServer : IOperator
     /// </summary>
     public Task StopAsync(CancellationToken cancellationToken = default)
     {
-        lock (_condition)
+        lock (_stateLock)
         {
             EndPause();
         }
@@ -127,21 +127,21 @@ public sealed partial class LocalServer : IOperator
         _host?.KillAsync(cancellationToken) ?? Task.CompletedTask;
 
     /// <summary>Stops the server without a leadership transfer, because the whole cluster is stopping.</summary>
-    internal Task StopAtOnceAsync() => _host?.StopAtOnceAsync() ?? Task.CompletedTask;
+    internal Task StopImmediatelyAsync() => _host?.StopImmediatelyAsync() ?? Task.CompletedTask;
 
     /// <summary>Opens the listener, so that the address is known before any server starts.</summary>
     internal void Listen()
     {
-        if (_opened is null)
+        if (_listener is null)
         {
             if (Options.Problems() is [string problem, ..])
             {
                 throw new ServerFailedException(problem);
             }
 
-            _opened = OpenTransport.Of(Options, _cluster.Loggers);
-            Options.Address = _opened.Address;
-            if (_opened.Transport is TcpTransport { UsesWebSockets: false } tcp)
+            _listener = ListeningTransport.Of(Options, _cluster.Loggers);
+            Options.Address = _listener.Address;
+            if (_listener.Transport is TcpTransport { UsesWebSockets: false } tcp)
             {
                 // Pin the port, so that a restart binds to the same endpoint.
                 Options.Bind = tcp.BoundEndPoint;
@@ -153,17 +153,17 @@ public sealed partial class LocalServer : IOperator
     internal async ValueTask CloseListenerAsync()
     {
         _scratch.Delete();
-        if (_opened is { } opened)
+        if (_listener is { } listener)
         {
-            _opened = null;
-            await opened.DisposeAsync().ConfigureAwait(false);
+            _listener = null;
+            await listener.DisposeAsync().ConfigureAwait(false);
         }
     }
 
     // The job of the last incarnation may not have returned yet.
-    private static async Task RunAfterAsync(Task last, ServerHost host, Func<Tenure, CancellationToken, Task> job)
+    private static async Task RunAfterAsync(Task previousRun, ServerHost host, Func<Tenure, CancellationToken, Task> job)
     {
-        await last.ConfigureAwait(false);
+        await previousRun.ConfigureAwait(false);
         await host.RunLeaderJobAsync(job).ConfigureAwait(false);
     }
 
@@ -175,7 +175,7 @@ public sealed partial class LocalServer : IOperator
         }
         catch (ServerFailedException)
         {
-            _changed();
+            _onFailureChanged();
         }
     }
 }

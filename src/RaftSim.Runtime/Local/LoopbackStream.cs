@@ -44,9 +44,9 @@ internal sealed class LoopbackStream : Stream
     /// <summary>Creates the two ends of a stream.</summary>
     public static (LoopbackStream Near, LoopbackStream Far) Connect(PipeOptions? options = null)
     {
-        Pipe there = new(options ?? PipeOptions.Default);
-        Pipe back = new(options ?? PipeOptions.Default);
-        return (new(back.Reader, there.Writer), new(there.Reader, back.Writer));
+        Pipe outbound = new(options ?? PipeOptions.Default);
+        Pipe inbound = new(options ?? PipeOptions.Default);
+        return (new(inbound.Reader, outbound.Writer), new(outbound.Reader, inbound.Writer));
     }
 
     /// <inheritdoc/>

@@ -77,8 +77,8 @@ public sealed class LoopbackTransport : IStreamTransport, IAsyncDisposable
     public bool TrySend(in Envelope envelope) =>
         _hub.Find(envelope.ToAddress) is { } receiver
         && (int)envelope.Lane < receiver._lanes.Length
-        && TryPass(envelope, out Envelope passed)
-        && receiver._lanes[(int)envelope.Lane].Writer.TryWrite(passed);
+        && TryPrepare(envelope, out Envelope prepared)
+        && receiver._lanes[(int)envelope.Lane].Writer.TryWrite(prepared);
 
     /// <inheritdoc/>
     public void TakeStreams(Action<Stream>? opened) => Volatile.Write(ref _opened, opened);
@@ -92,8 +92,8 @@ public sealed class LoopbackTransport : IStreamTransport, IAsyncDisposable
         }
 
         (LoopbackStream near, LoopbackStream far) = LoopbackStream.Connect();
-        Keep(near);
-        receiver.Keep(far);
+        Track(near);
+        receiver.Track(far);
         opened(far);
         return Task.FromResult<Stream>(near);
     }
@@ -125,7 +125,7 @@ public sealed class LoopbackTransport : IStreamTransport, IAsyncDisposable
     internal void Start() => _delivering = Task.WhenAll(_lanes.Select(lane => Task.Run(() => DeliverAsync(lane.Reader))));
 
     // Tracks a stream until it is disposed, at the latest together with the transport.
-    private void Keep(LoopbackStream stream)
+    private void Track(LoopbackStream stream)
     {
         _streams[stream] = true;
         stream.Disposed = () => _streams.TryRemove(stream, out _);
@@ -139,9 +139,9 @@ public sealed class LoopbackTransport : IStreamTransport, IAsyncDisposable
         }
     }
 
-    private bool TryPass(in Envelope envelope, out Envelope passed)
+    private bool TryPrepare(in Envelope envelope, out Envelope prepared)
     {
-        passed = envelope;
+        prepared = envelope;
         if (!_hub.EncodesMessages)
         {
             return envelope.Message.Kind != ServerMessageKind.None;
@@ -151,7 +151,7 @@ public sealed class LoopbackTransport : IStreamTransport, IAsyncDisposable
         {
             ArrayBufferWriter<byte> bytes = new();
             WireCodec.Encode(envelope, bytes);
-            return WireCodec.TryDecode(bytes.WrittenMemory, out passed, out _);
+            return WireCodec.TryDecode(bytes.WrittenMemory, out prepared, out _);
         }
         catch (ArgumentException)
         {

@@ -5,14 +5,14 @@ internal sealed class PauseGate
 {
     // An object for Monitor instead of a Lock, because Wait needs it.
     private readonly object _gate = new();
-    private TaskCompletionSource? _standsStill;
+    private TaskCompletionSource? _paused;
     private bool _isClosed;
 
     /// <summary>
-    /// Pauses the thread at its next <see cref="Pass"/>. The task completes when the thread is blocked there, or when it will
-    /// never get there again.
+    /// Pauses the thread at its next <see cref="WaitIfPaused"/>. The task completes when the thread is blocked there, or when it
+    /// will never get there again.
     /// </summary>
-    public Task Hold()
+    public Task Pause()
     {
         lock (_gate)
         {
@@ -21,18 +21,18 @@ internal sealed class PauseGate
                 return Task.CompletedTask;
             }
 
-            _standsStill ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            return _standsStill.Task;
+            _paused ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            return _paused.Task;
         }
     }
 
     /// <summary>Lets the thread continue.</summary>
-    public void Release()
+    public void Resume()
     {
         lock (_gate)
         {
-            _standsStill?.TrySetResult();
-            _standsStill = null;
+            _paused?.TrySetResult();
+            _paused = null;
             Monitor.PulseAll(_gate);
         }
     }
@@ -43,18 +43,18 @@ internal sealed class PauseGate
         lock (_gate)
         {
             _isClosed = true;
-            Release();
+            Resume();
         }
     }
 
     /// <summary>Blocks while the gate is paused.</summary>
-    public void Pass()
+    public void WaitIfPaused()
     {
         lock (_gate)
         {
-            while (_standsStill is not null)
+            while (_paused is not null)
             {
-                _standsStill.TrySetResult();
+                _paused.TrySetResult();
                 Monitor.Wait(_gate);
             }
         }

@@ -8,20 +8,20 @@ internal sealed class ServerLink
 {
     private readonly Lock _gate = new();
     private TaskCompletionSource? _healed;
-    private volatile bool _isCut;
+    private volatile bool _isPartitioned;
     private bool _isClosed;
 
     /// <summary>Whether messages are dropped.</summary>
-    public bool IsCut => _isCut;
+    public bool IsPartitioned => _isPartitioned;
 
     /// <summary>Pauses all streams, and optionally drops messages.</summary>
-    public void Interrupt(bool losesMessages)
+    public void Interrupt(bool dropsMessages)
     {
         lock (_gate)
         {
             if (!_isClosed)
             {
-                _isCut = losesMessages;
+                _isPartitioned = dropsMessages;
                 _healed ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             }
         }
@@ -32,7 +32,7 @@ internal sealed class ServerLink
     {
         lock (_gate)
         {
-            _isCut = false;
+            _isPartitioned = false;
             _healed?.SetResult();
             _healed = null;
         }
@@ -51,7 +51,7 @@ internal sealed class ServerLink
     }
 
     /// <summary>Completes when streams may continue.</summary>
-    public async ValueTask PassAsync(CancellationToken cancellationToken)
+    public async ValueTask WaitUntilConnectedAsync(CancellationToken cancellationToken)
     {
         while (Volatile.Read(ref _healed) is { } healed)
         {
@@ -60,19 +60,19 @@ internal sealed class ServerLink
     }
 
     /// <summary>Wraps a transport so that its streams pause while the link is interrupted.</summary>
-    public IStreamTransport Over(IStreamTransport transport) => new Streams(this, transport);
+    public IStreamTransport Wrap(IStreamTransport transport) => new PausableTransport(this, transport);
 
-    private sealed class Streams(ServerLink link, IStreamTransport transport) : IStreamTransport
+    private sealed class PausableTransport(ServerLink link, IStreamTransport transport) : IStreamTransport
     {
-        public bool TrySend(in Server.Envelope envelope) => link.IsCut || transport.TrySend(envelope);
+        public bool TrySend(in Server.Envelope envelope) => link.IsPartitioned || transport.TrySend(envelope);
 
         public void TakeStreams(Action<Stream>? opened) =>
-            transport.TakeStreams(opened is null ? null : stream => opened(new LinkedStream(stream, link)));
+            transport.TakeStreams(opened is null ? null : stream => opened(new PausableStream(stream, link)));
 
         public async Task<Stream> OpenStreamAsync(ServerAddress address, CancellationToken cancellationToken = default)
         {
-            await link.PassAsync(cancellationToken).ConfigureAwait(false);
-            return new LinkedStream(await transport.OpenStreamAsync(address, cancellationToken).ConfigureAwait(false), link);
+            await link.WaitUntilConnectedAsync(cancellationToken).ConfigureAwait(false);
+            return new PausableStream(await transport.OpenStreamAsync(address, cancellationToken).ConfigureAwait(false), link);
         }
     }
 }

@@ -14,14 +14,14 @@ internal sealed class LeaderTelemetry
 
     private readonly Lock _gate = new();
     private readonly Queue<(MonoTime At, long Entries, long[] Contacts)> _recent = new();
-    private MonoTime _leadsSince;
+    private MonoTime _leaderSince;
     private MonoTime _sampleAt;
     private long _entries;
     private long _sampledEntries;
     private (long Count, long Sum) _contacts;
 
     /// <summary>Records that this server has become the leader.</summary>
-    public void BeginTerm(MonoTime now) => _leadsSince = _sampleAt = now;
+    public void BeginTerm(MonoTime now) => _leaderSince = _sampleAt = now;
 
     /// <summary>Counts entries that this server has committed as the leader.</summary>
     public void AddCommitted(long entries) => Interlocked.Add(ref _entries, entries);
@@ -31,8 +31,8 @@ internal sealed class LeaderTelemetry
     /// </summary>
     public void Sample(IConsensus raft, in RaftStatus status, MonoTime now)
     {
-        bool leads = status.Role == RaftRole.Leader;
-        if (now < _sampleAt || (!leads && _entries == _sampledEntries))
+        bool isLeader = status.Role == RaftRole.Leader;
+        if (now < _sampleAt || (!isLeader && _entries == _sampledEntries))
         {
             return;
         }
@@ -42,9 +42,9 @@ internal sealed class LeaderTelemetry
         long[] contacts =
         [
             .. status.Configuration.Servers.ToArray()
-                .Where(server => leads && server.Suffrage == Suffrage.Voter && server.Id != self)
-                .Select(server => followers.FirstOrDefault(one => one.Server == server.Id).LastContact ?? _leadsSince)
-                .Select(heard => Math.Max(0, (now - heard).Nanos / 1_000_000)),
+                .Where(server => isLeader && server.Suffrage == Suffrage.Voter && server.Id != self)
+                .Select(server => followers.FirstOrDefault(one => one.Server == server.Id).LastContact ?? _leaderSince)
+                .Select(lastContact => Math.Max(0, (now - lastContact).Nanos / 1_000_000)),
         ];
         lock (_gate)
         {
@@ -56,7 +56,7 @@ internal sealed class LeaderTelemetry
     }
 
     /// <summary>Returns the totals, and the statistics of the last interval.</summary>
-    public LeaderFigures Read(MonoTime now)
+    public LeaderStats Read(MonoTime now)
     {
         lock (_gate)
         {
@@ -70,7 +70,7 @@ internal sealed class LeaderTelemetry
 
     private void Expire(MonoTime now)
     {
-        while (_recent.TryPeek(out var oldest) && now - oldest.At >= Duration.Seconds(LeaderFigures.IntervalSeconds))
+        while (_recent.TryPeek(out var oldest) && now - oldest.At >= Duration.Seconds(LeaderStats.IntervalSeconds))
         {
             _recent.Dequeue();
         }

@@ -13,7 +13,7 @@ namespace RaftSim.Runtime;
 /// <param name="Disk">The disk, if it has a queue.</param>
 /// <param name="Apply">The apply stage, once it exists.</param>
 /// <param name="Transport">The transport, if its queues are visible.</param>
-internal sealed record MeasuredParts(
+internal sealed record GaugeSources(
     Func<ServerStatus> Status,
     Func<MonoTime> Now,
     Func<int> InboxDepth,
@@ -27,104 +27,104 @@ internal sealed record MeasuredParts(
 public sealed partial class ServerMetrics
 {
     // The leader's view of follower progress changes with every message, but is published at most this often.
-    private static readonly TimeSpan _leadingInterval = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan _publishInterval = TimeSpan.FromMilliseconds(10);
 
     private readonly RaftServerOptions _options;
-    private readonly MeasuredParts _parts;
+    private readonly GaugeSources _sources;
     private readonly Instrument[] _followerGauges;
     private readonly Instrument[] _autopilotGauges;
-    private LeaderView? _leading;
-    private long _leadingAt;
+    private LeaderView? _leaderView;
+    private long _publishedAt;
 
     private void ObserveLog()
     {
-        OfStatus("raftsim.term", "{term}", "Raft term.", status => (long)status.Term.Value);
-        OfStatus("raftsim.role", "{role}", "0 follower, 1 pre-candidate, 2 candidate, 3 leader.",
+        StatusGauge("raftsim.term", "{term}", "Raft term.", status => (long)status.Term.Value);
+        StatusGauge("raftsim.role", "{role}", "0 follower, 1 pre-candidate, 2 candidate, 3 leader.",
             status => (long)status.Role);
-        OfStatus("raftsim.log.last_index", "{entry}", "Last index of the log.", status => (long)status.LastIndex.Value);
-        OfStatus("raftsim.log.commit_index", "{entry}", "Last committed index.", status => (long)status.Commit.Value);
-        OfStatus("raftsim.log.applied_index", "{entry}", "Last applied index.", status => (long)status.Applied.Value);
-        OfStatus("raftsim.log.start_index", "{entry}", "The index before the first entry of the log.",
+        StatusGauge("raftsim.log.last_index", "{entry}", "Last index of the log.", status => (long)status.LastIndex.Value);
+        StatusGauge("raftsim.log.commit_index", "{entry}", "Last committed index.", status => (long)status.Commit.Value);
+        StatusGauge("raftsim.log.applied_index", "{entry}", "Last applied index.", status => (long)status.Applied.Value);
+        StatusGauge("raftsim.log.start_index", "{entry}", "The index before the first entry of the log.",
             status => (long)status.LogStart.Index.Value);
-        OfStatus("raftsim.log.snapshot_index", "{entry}", "Last index in the latest snapshot; 0 for none.",
+        StatusGauge("raftsim.log.snapshot_index", "{entry}", "Last index in the latest snapshot; 0 for none.",
             status => (long)status.Snapshot.Index.Value);
-        OfStatus("raftsim.servers", "{server}", "Servers in the configuration.",
+        StatusGauge("raftsim.servers", "{server}", "Servers in the configuration.",
             status => status.Configuration.Servers.Length);
-        OfStatus("raftsim.voters", "{server}", "Voters in the configuration.",
+        StatusGauge("raftsim.voters", "{server}", "Voters in the configuration.",
             status => status.Configuration.VoterCount);
-        OfStatus("raftsim.diverged", "{state}", "1 if the state is not that of a majority of the voters, otherwise 0.",
-            status => Convert.ToInt64(status.Divergence.IsFound));
+        StatusGauge("raftsim.diverged", "{state}", "1 if the state is not that of a majority of the voters, otherwise 0.",
+            status => Convert.ToInt64(status.Divergence.IsDetected));
     }
 
     private void ObserveQueues()
     {
-        Observe("raftsim.inbox.depth", "{input}", "Inputs waiting for the server's loop.", () => _parts.InboxDepth());
-        Observe("raftsim.requests.waiting", "{request}", "Requests waiting for a reply.", () => _parts.Waiting());
+        Observe("raftsim.inbox.depth", "{input}", "Inputs waiting for the server's loop.", () => _sources.InboxDepth());
+        Observe("raftsim.requests.waiting", "{request}", "Requests waiting for a reply.", () => _sources.Waiting());
         Observe("raftsim.disk.queue.depth", "{operation}", "Operations waiting for the disk thread.",
-            () => _parts.Disk()?.Depth);
+            () => _sources.Disk()?.Depth);
         Observe("raftsim.apply.queue.depth", "{batch}", "Batches and queries waiting for the state machine thread.",
-            () => _parts.Apply()?.Depth);
-        Observe("raftsim.sessions", "{session}", "Open client sessions.", () => _parts.Apply()?.SessionCount);
+            () => _sources.Apply()?.Depth);
+        Observe("raftsim.sessions", "{session}", "Open client sessions.", () => _sources.Apply()?.SessionCount);
         Observe("raftsim.certificate.remaining", "s", "Time until the first certificate in the chain expires.",
-            () => (long?)_parts.Transport()?.Options.Certificates?.TimeLeft.TotalSeconds);
+            () => (long?)_sources.Transport()?.Options.Certificates?.TimeLeft.TotalSeconds);
         _meter.CreateObservableGauge("raftsim.transport.queue.depth", MeasureTransport, "{message}",
             "Messages waiting for a connection, by peer and lane.");
     }
 
     private Instrument[] ObserveFollowers() =>
     [
-        OfFollowers<long>("raftsim.follower.match_index", "{entry}", "Last index known to be durable on the peer.",
+        PeerGauge<long>("raftsim.follower.match_index", "{entry}", "Last index known to be durable on the peer.",
             (_, follower) => (long)follower.Match.Value),
-        OfFollowers<long>("raftsim.follower.next_index", "{entry}", "Next index to send to the peer.",
+        PeerGauge<long>("raftsim.follower.next_index", "{entry}", "Next index to send to the peer.",
             (_, follower) => (long)follower.Next.Value),
-        OfFollowers<long>("raftsim.follower.lag", "{entry}", "Log entries not known to be durable on the peer.",
-            (leading, follower) => (long)leading.LastIndex.Value - (long)follower.Match.Value),
-        OfFollowers<long>("raftsim.follower.state", "{state}", "Replication state of the peer: 0 probe, 1 replicate, 2 snapshot.",
+        PeerGauge<long>("raftsim.follower.lag", "{entry}", "Log entries not known to be durable on the peer.",
+            (view, follower) => (long)view.LastIndex.Value - (long)follower.Match.Value),
+        PeerGauge<long>("raftsim.follower.state", "{state}", "Replication state of the peer: 0 probe, 1 replicate, 2 snapshot.",
             (_, follower) => (long)follower.State),
-        OfFollowers<double>("raftsim.follower.last_contact", "s", "Time since the peer last responded in this term.",
-            (_, follower) => follower.LastContact is { } heard ? (_parts.Now() - heard).Nanos / 1e9 : null),
+        PeerGauge<double>("raftsim.follower.last_contact", "s", "Time since the peer last responded in this term.",
+            (_, follower) => follower.LastContact is { } at ? (_sources.Now() - at).Nanos / 1e9 : null),
     ];
 
     private Instrument[] ObserveAutopilot() =>
     [
         Observe("raftsim.autopilot.healthy", "{state}", "1 if autopilot considers every server healthy, otherwise 0.",
-            () => Volatile.Read(ref _leading)?.Autopilot is { } state ? Convert.ToInt64(state.Healthy) : null),
+            () => Volatile.Read(ref _leaderView)?.Autopilot is { } state ? Convert.ToInt64(state.Healthy) : null),
         Observe("raftsim.autopilot.diverged", "{server}", "Servers whose state has diverged from that of most voters.",
-            () => Volatile.Read(ref _leading)?.Autopilot?.Servers.Count(static server => server.Stats.Divergence.IsFound)),
+            () => Volatile.Read(ref _leaderView)?.Autopilot?.Servers.Count(static server => server.Stats.Divergence.IsDetected)),
         Observe("raftsim.autopilot.failure_tolerance", "{server}", "Healthy voters that can fail without loss of quorum.",
-            () => Volatile.Read(ref _leading)?.Autopilot?.FailureTolerance),
+            () => Volatile.Read(ref _leaderView)?.Autopilot?.FailureTolerance),
     ];
 
     // Called from a round. A leader runs at least one round per heartbeat, so the published values are at most about one
     // heartbeat interval old.
-    private void PublishLeading(ServerNode node)
+    private void PublishLeaderView(ServerNode node)
     {
-        bool isWanted = Array.Exists(_followerGauges, gauge => gauge.Enabled)
+        bool hasListener = Array.Exists(_followerGauges, gauge => gauge.Enabled)
             || Array.Exists(_autopilotGauges, gauge => gauge.Enabled);
-        if (!isWanted || node.Consensus is not { Status: { Role: RaftRole.Leader } status } raft)
+        if (!hasListener || node.Consensus is not { Status: { Role: RaftRole.Leader } status } raft)
         {
-            if (_leading is not null)
+            if (_leaderView is not null)
             {
-                Volatile.Write(ref _leading, null);
+                Volatile.Write(ref _leaderView, null);
             }
 
             return;
         }
 
         long now = _time.GetTimestamp();
-        if (_leading is not null && _leading.Term == status.Term
-            && _time.GetElapsedTime(_leadingAt, now) < _leadingInterval)
+        if (_leaderView is not null && _leaderView.Term == status.Term
+            && _time.GetElapsedTime(_publishedAt, now) < _publishInterval)
         {
             return;
         }
 
-        _leadingAt = now;
-        Volatile.Write(ref _leading, new LeaderView(
+        _publishedAt = now;
+        Volatile.Write(ref _leaderView, new LeaderView(
             status.Term, status.LastIndex, status.Configuration, raft.GetProgress(), node.AutopilotState));
     }
 
-    private void OfStatus(string name, string unit, string description, Func<ServerStatus, long> read) =>
-        Observe(name, unit, description, () => _parts.Status() is { IsStarted: true } status ? read(status) : null);
+    private void StatusGauge(string name, string unit, string description, Func<ServerStatus, long> read) =>
+        Observe(name, unit, description, () => _sources.Status() is { IsStarted: true } status ? read(status) : null);
 
     private ObservableGauge<long> Observe(string name, string unit, string description, Func<long?> read) =>
         _meter.CreateObservableGauge(name, () => Measure(read), unit, description);
@@ -132,7 +132,7 @@ public sealed partial class ServerMetrics
     private IEnumerable<Measurement<long>> Measure(Func<long?> read) =>
         !_isDisposed && read() is { } value ? [new Measurement<long>(value, _server)] : [];
 
-    private ObservableGauge<T> OfFollowers<T>(
+    private ObservableGauge<T> PeerGauge<T>(
         string name, string unit, string description, Func<LeaderView, ProgressStatus, T?> read)
         where T : struct =>
         _meter.CreateObservableGauge(name, () => MeasureFollowers(read), unit, description);
@@ -140,20 +140,20 @@ public sealed partial class ServerMetrics
     private IEnumerable<Measurement<T>> MeasureFollowers<T>(Func<LeaderView, ProgressStatus, T?> read)
         where T : struct
     {
-        if (_isDisposed || Volatile.Read(ref _leading) is not { } leading)
+        if (_isDisposed || Volatile.Read(ref _leaderView) is not { } view)
         {
             yield break;
         }
 
-        foreach (ProgressStatus follower in leading.Followers)
+        foreach (ProgressStatus follower in view.Followers)
         {
-            if (read(leading, follower) is not { } value)
+            if (read(view, follower) is not { } value)
             {
                 continue;
             }
 
             KeyValuePair<string, object?> id = new("follower.id", follower.Server.Value);
-            yield return NameOf(leading.Configuration, follower.Server) is { } name
+            yield return NameOf(view.Configuration, follower.Server) is { } name
                 ? new Measurement<T>(value, _server, id, new("follower.name", name))
                 : new Measurement<T>(value, _server, id);
         }
@@ -169,7 +169,7 @@ public sealed partial class ServerMetrics
 
     private IEnumerable<Measurement<int>> MeasureTransport()
     {
-        if (_isDisposed || _parts.Transport() is not { } transport)
+        if (_isDisposed || _sources.Transport() is not { } transport)
         {
             return [];
         }

@@ -16,7 +16,7 @@ public sealed partial class ServerMetrics : IDisposable
     public const string MeterName = "RaftSim";
 
     // The buckets range from a memory access to a failing disk. The default buckets start at 5 and are meant for milliseconds.
-    private static readonly InstrumentAdvice<double> _seconds = new()
+    private static readonly InstrumentAdvice<double> _durationBuckets = new()
     {
         HistogramBucketBoundaries =
         [
@@ -29,7 +29,7 @@ public sealed partial class ServerMetrics : IDisposable
     private readonly bool _ownsMeter;
     private readonly TimeProvider _time;
     private readonly KeyValuePair<string, object?> _server;
-    private readonly CommitTimes _commits = new();
+    private readonly CommitLatencyTracker _commits = new();
     private readonly Counter<long> _events;
     private readonly Counter<long> _sent;
     private readonly Counter<long> _received;
@@ -42,7 +42,7 @@ public sealed partial class ServerMetrics : IDisposable
     private readonly Histogram<double> _syncSeconds;
     private volatile bool _isDisposed;
 
-    internal ServerMetrics(IMeterFactory? factory, RaftServerOptions options, TimeProvider time, MeasuredParts parts)
+    internal ServerMetrics(IMeterFactory? factory, RaftServerOptions options, TimeProvider time, GaugeSources sources)
     {
         _ownsMeter = factory is null;
         _server = new KeyValuePair<string, object?>("server", options.Name);
@@ -53,7 +53,7 @@ public sealed partial class ServerMetrics : IDisposable
         _meter = factory?.Create(meter) ?? new Meter(meter);
         _time = time;
         _options = options;
-        _parts = parts;
+        _sources = sources;
         _events = _meter.CreateCounter<long>("raftsim.events", "{event}", "Server events, by kind.");
         _sent = _meter.CreateCounter<long>("raftsim.messages.sent", "{message}", "Messages handed to the transport, by kind.");
         _received = _meter.CreateCounter<long>(
@@ -62,12 +62,12 @@ public sealed partial class ServerMetrics : IDisposable
             "raftsim.messages.dropped", "{message}", "Messages dropped by the transport or a full inbox, by direction and kind.");
         _requests = _meter.CreateCounter<long>(
             "raftsim.requests", "{request}", "Requests completed, by kind and outcome.");
-        _requestSeconds = Time("raftsim.request.duration", "Request latency, by kind.");
-        _roundSeconds = Time("raftsim.round.duration", "Duration of one round of the server's loop.");
-        _commitSeconds = Time("raftsim.commit.duration",
+        _requestSeconds = NewHistogram("raftsim.request.duration", "Request latency, by kind.");
+        _roundSeconds = NewHistogram("raftsim.round.duration", "Duration of one round of the server's loop.");
+        _commitSeconds = NewHistogram("raftsim.commit.duration",
             "Time on the leader from accepting an entry to committing it.");
-        _applySeconds = Time("raftsim.apply.duration", "Time to apply one batch of commands to the state machine.");
-        _syncSeconds = Time("raftsim.disk.sync.duration", "Duration of one sync of a file or of the data folder.");
+        _applySeconds = NewHistogram("raftsim.apply.duration", "Time to apply one batch of commands to the state machine.");
+        _syncSeconds = NewHistogram("raftsim.disk.sync.duration", "Duration of one sync of a file or of the data folder.");
         ObserveLog();
         ObserveQueues();
         _followerGauges = ObserveFollowers();
@@ -134,15 +134,15 @@ public sealed partial class ServerMetrics : IDisposable
 
     internal long? BeginRequest() => Start(_requestSeconds.Enabled);
 
-    /// <summary>Whether a listener needs <see cref="Answered"/>.</summary>
+    /// <summary>Whether a listener needs <see cref="RecordReply"/>.</summary>
     internal bool MeasuresRequests => _requests.Enabled || _requestSeconds.Enabled;
 
-    internal void Answered(ServerRequest request, ServerReply reply, long? askedAt)
+    internal void RecordReply(ServerRequest request, ServerReply reply, long? requestedAt)
     {
         var kind = new KeyValuePair<string, object?>("kind", request.GetType().Name);
         string? outcome = reply is ErrorReply error ? Enum.GetName(error.Kind) : "Done";
         _requests.Add(1, _server, kind, new("outcome", outcome));
-        if (askedAt is { } at)
+        if (requestedAt is { } at)
         {
             _requestSeconds.Record(_time.GetElapsedTime(at).TotalSeconds, _server, kind);
         }
@@ -155,16 +155,16 @@ public sealed partial class ServerMetrics : IDisposable
     /// Records the state of the server after it has handled a round. Called in the round, before replies are delivered to
     /// clients. Commits are measured even without a listener, because the web UI shows them.
     /// </summary>
-    internal void Handled(ServerNode node, MonoTime startedAt)
+    internal void RecordRound(ServerNode node, MonoTime startedAt)
     {
-        PublishLeading(node);
+        PublishLeaderView(node);
         if (node.Consensus is not { } raft)
         {
             return;
         }
 
         RaftStatus status = raft.Status;
-        if (_commits.Note(raft, status, startedAt))
+        if (_commits.Record(raft, status, startedAt))
         {
             node.Commits.Begin(startedAt);
             Leader.BeginTerm(startedAt);
@@ -173,13 +173,13 @@ public sealed partial class ServerMetrics : IDisposable
         MonoTime? endedAt = null;
         while (_commits.HasCommitted(status.Commit))
         {
-            MonoTime now = endedAt ??= _parts.Now();
-            (long count, MonoTime takenAt) = _commits.TakeCommitted(status.Commit);
-            node.Commits.Add(count, now - takenAt, now);
+            MonoTime now = endedAt ??= _sources.Now();
+            (long count, MonoTime acceptedAt) = _commits.TakeCommitted(status.Commit);
+            node.Commits.Add(count, now - acceptedAt, now);
             Leader.AddCommitted(count);
             for (long i = 0; i < count && _commitSeconds.Enabled; i++)
             {
-                _commitSeconds.Record((now - takenAt).Nanos / 1e9, _server);
+                _commitSeconds.Record((now - acceptedAt).Nanos / 1e9, _server);
             }
         }
 
@@ -210,8 +210,8 @@ public sealed partial class ServerMetrics : IDisposable
     {
         if (startedAt is { } at)
         {
-            string of = kind == DiskOpKind.SyncDirectory ? "folder" : "file";
-            _syncSeconds.Record(_time.GetElapsedTime(at).TotalSeconds, _server, new("kind", of));
+            string target = kind == DiskOpKind.SyncDirectory ? "folder" : "file";
+            _syncSeconds.Record(_time.GetElapsedTime(at).TotalSeconds, _server, new("kind", target));
         }
     }
 
@@ -221,6 +221,6 @@ public sealed partial class ServerMetrics : IDisposable
 
     private long? Start(bool isEnabled) => isEnabled ? _time.GetTimestamp() : null;
 
-    private Histogram<double> Time(string name, string description) =>
-        _meter.CreateHistogram(name, "s", description, tags: null, _seconds);
+    private Histogram<double> NewHistogram(string name, string description) =>
+        _meter.CreateHistogram(name, "s", description, tags: null, _durationBuckets);
 }

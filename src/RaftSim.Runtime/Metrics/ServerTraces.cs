@@ -20,22 +20,22 @@ internal sealed class ServerTraces(string server, TimeProvider time)
     private readonly EntryTimes _committed = new();
 
     /// <summary>Whether the source has a listener. Without one, no other member needs to be called.</summary>
-    public static bool IsOn => _source.HasListeners();
+    public static bool IsEnabled => _source.HasListeners();
 
     /// <summary>Traces a client request until its reply.</summary>
-    public async Task<ServerReply> FollowAsync(ServerRequest request, Func<ServerRequest, Task<ServerReply>> ask)
+    public async Task<ServerReply> TraceAsync(ServerRequest request, Func<ServerRequest, Task<ServerReply>> send)
     {
         // The web UI polls the cluster status continuously, and tracing those reads would only add noise.
-        bool isWanted = request is QueryRequest or { IsWrite: true } or { TraceParent: not null } || Activity.Current is not null;
+        bool isTraced = request is QueryRequest or { IsWrite: true } or { TraceParent: not null } || Activity.Current is not null;
         DateTimeOffset startedAt = time.GetUtcNow();
         using Activity? activity =
-            isWanted ? Start(NameOf(request), ActivityKind.Client, request.TraceParent, startedAt) : null;
+            isTraced ? Start(NameOf(request), ActivityKind.Client, request.TraceParent, startedAt) : null;
         if (activity is null)
         {
-            return await ask(request).ConfigureAwait(false);
+            return await send(request).ConfigureAwait(false);
         }
 
-        ServerReply reply = await ask(request with { TraceParent = activity.Id }).ConfigureAwait(false);
+        ServerReply reply = await send(request with { TraceParent = activity.Id }).ConfigureAwait(false);
         End(activity, reply, startedAt);
         return reply;
     }
@@ -61,12 +61,12 @@ internal sealed class ServerTraces(string server, TimeProvider time)
     }
 
     /// <summary>Emits the activity for a forwarded request when this server replies to it.</summary>
-    public void Answered(ForwardedReply answer)
+    public void Replied(ForwardedReply forwarded)
     {
         (ServerRequest Request, DateTimeOffset At) from;
         lock (_gate)
         {
-            if (!_forwarded.Remove(answer.Command, out from))
+            if (!_forwarded.Remove(forwarded.Command, out from))
             {
                 return;
             }
@@ -76,7 +76,7 @@ internal sealed class ServerTraces(string server, TimeProvider time)
             Start(NameOf(from.Request) + " forwarded", ActivityKind.Server, from.Request.TraceParent, from.At);
         if (activity is not null)
         {
-            End(activity, answer.Reply, from.At);
+            End(activity, forwarded.Reply, from.At);
         }
     }
 
@@ -85,9 +85,9 @@ internal sealed class ServerTraces(string server, TimeProvider time)
     {
         lock (_gate)
         {
-            bool leads = status.Role == RaftRole.Leader;
-            _appended.Note(leads, status.LastIndex, startedAt);
-            _committed.Note(leads, status.Commit, time.GetUtcNow());
+            bool isLeader = status.Role == RaftRole.Leader;
+            _appended.Record(isLeader, status.LastIndex, startedAt);
+            _committed.Record(isLeader, status.Commit, time.GetUtcNow());
         }
     }
 
@@ -101,8 +101,8 @@ internal sealed class ServerTraces(string server, TimeProvider time)
     private Activity? Start(string name, ActivityKind kind, string? parent, DateTimeOffset at)
     {
         // Without an explicit trace parent, the activity is a child of the current activity.
-        bool isGiven = ActivityContext.TryParse(parent, null, isRemote: true, out ActivityContext given);
-        return _source.StartActivity(name, kind, isGiven ? given : default, [new("server", server)], startTime: at);
+        bool hasParent = ActivityContext.TryParse(parent, null, isRemote: true, out ActivityContext context);
+        return _source.StartActivity(name, kind, hasParent ? context : default, [new("server", server)], startTime: at);
     }
 
     private void End(Activity activity, ServerReply reply, DateTimeOffset startedAt)
@@ -143,16 +143,16 @@ internal sealed class ServerTraces(string server, TimeProvider time)
 
         private readonly Queue<(LogIndex Through, DateTimeOffset At)> _rounds = new();
         private LogIndex? _last;
-        private LogIndex _forgotten;
+        private LogIndex _evictedThrough;
 
-        public void Note(bool leads, LogIndex index, DateTimeOffset at)
+        public void Record(bool isLeader, LogIndex index, DateTimeOffset at)
         {
-            if (!leads || _last is not { } last)
+            if (!isLeader || _last is not { } last)
             {
                 // Earlier indexes have no timestamp.
                 _rounds.Clear();
-                _forgotten = index;
-                _last = leads ? index : null;
+                _evictedThrough = index;
+                _last = isLeader ? index : null;
             }
             else if (index > last)
             {
@@ -160,12 +160,12 @@ internal sealed class ServerTraces(string server, TimeProvider time)
                 _rounds.Enqueue((index, at));
                 if (_rounds.Count > RoundsMax)
                 {
-                    _forgotten = _rounds.Dequeue().Through;
+                    _evictedThrough = _rounds.Dequeue().Through;
                 }
             }
         }
 
-        public DateTimeOffset? Find(LogIndex index) => index > _forgotten
+        public DateTimeOffset? Find(LogIndex index) => index > _evictedThrough
             ? _rounds.Where(round => round.Through >= index).Select(static round => (DateTimeOffset?)round.At).FirstOrDefault()
             : null;
     }

@@ -14,16 +14,16 @@ internal readonly record struct ArchiveContents(long ClusterBytes, int Sessions,
 /// <summary>
 /// Validates a <c>state.bin</c> by restoring it as a server would, into a state machine that accepts any bytes.
 /// </summary>
-internal sealed class StateCheck : IDisposable
+internal sealed class StateValidator : IDisposable
 {
     // The header, and the length of the cluster's own state.
-    private readonly byte[] _start = new byte[SnapshotArchive.HeadBytes + sizeof(int)];
-    private readonly Counter _counter = new();
+    private readonly byte[] _prefix = new byte[SnapshotArchive.HeaderBytes + sizeof(int)];
+    private readonly ByteCounter _counter = new();
     private readonly SessionMachine _machine;
     private readonly ReplicatedRestore _restore;
-    private InvariantException? _problem;
+    private InvariantException? _error;
 
-    public StateCheck()
+    public StateValidator()
     {
         _machine = new SessionMachine(_counter);
         _restore = new ReplicatedState().BeginRestore(_machine);
@@ -32,8 +32,8 @@ internal sealed class StateCheck : IDisposable
     /// <summary>The number of bytes so far.</summary>
     public long Length { get; private set; }
 
-    /// <summary>The first <see cref="SnapshotArchive.HeadBytes"/>; empty if there are fewer.</summary>
-    public ReadOnlySpan<byte> Head => _start.AsSpan(0, Length < SnapshotArchive.HeadBytes ? 0 : SnapshotArchive.HeadBytes);
+    /// <summary>The first <see cref="SnapshotArchive.HeaderBytes"/>; empty if there are fewer.</summary>
+    public ReadOnlySpan<byte> Head => _prefix.AsSpan(0, Length < SnapshotArchive.HeaderBytes ? 0 : SnapshotArchive.HeaderBytes);
 
     /// <summary>
     /// Consumes the next bytes. Errors are deferred to <see cref="End"/>, because a checksum mismatch may explain them
@@ -41,41 +41,41 @@ internal sealed class StateCheck : IDisposable
     /// </summary>
     public void Write(ReadOnlySpan<byte> bytes)
     {
-        if (Length < _start.Length)
+        if (Length < _prefix.Length)
         {
-            bytes[..(int)Math.Min(bytes.Length, _start.Length - Length)].CopyTo(_start.AsSpan((int)Length));
+            bytes[..(int)Math.Min(bytes.Length, _prefix.Length - Length)].CopyTo(_prefix.AsSpan((int)Length));
         }
 
-        int head = (int)Math.Clamp(SnapshotArchive.HeadBytes - Length, 0, bytes.Length);
+        int head = (int)Math.Clamp(SnapshotArchive.HeaderBytes - Length, 0, bytes.Length);
         Length += bytes.Length;
         try
         {
-            if (_problem is null)
+            if (_error is null)
             {
                 _restore.Write(bytes[head..]);
             }
         }
         catch (InvariantException e)
         {
-            _problem = e;
+            _error = e;
         }
     }
 
     /// <summary>Returns the sizes of the parts. Throws <see cref="InvalidDataException"/> if the state cannot be read.</summary>
     public ArchiveContents End()
     {
-        if (Length < _start.Length)
+        if (Length < _prefix.Length)
         {
             throw new InvalidDataException("the saved state is empty");
         }
 
-        if ((_problem ?? TryCommit()) is { } problem)
+        if ((_error ?? TryCommit()) is { } error)
         {
-            throw new InvalidDataException(problem.Message, problem);
+            throw new InvalidDataException(error.Message, error);
         }
 
-        long clusterBytes = sizeof(int) + BinaryPrimitives.ReadInt32LittleEndian(_start.AsSpan(SnapshotArchive.HeadBytes));
-        long sessionBytes = Length - SnapshotArchive.HeadBytes - clusterBytes - _counter.Bytes;
+        long clusterBytes = sizeof(int) + BinaryPrimitives.ReadInt32LittleEndian(_prefix.AsSpan(SnapshotArchive.HeaderBytes));
+        long sessionBytes = Length - SnapshotArchive.HeaderBytes - clusterBytes - _counter.Bytes;
         return new ArchiveContents(clusterBytes, _machine.SessionCount, sessionBytes, _counter.Bytes);
     }
 
@@ -98,7 +98,7 @@ internal sealed class StateCheck : IDisposable
         }
     }
 
-    private sealed class Counter : IStateMachine, ISnapshotSink
+    private sealed class ByteCounter : IStateMachine, ISnapshotSink
     {
         public long Bytes { get; private set; }
 

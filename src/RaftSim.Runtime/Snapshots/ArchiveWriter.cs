@@ -19,11 +19,11 @@ internal sealed class ArchiveWriter(Stream archive, DateTimeOffset now) : IAsync
     private const int Samples = 4;
     private const int SampleBytes = 4_096;
 
-    private static readonly int _packingMax = Math.Clamp(Environment.ProcessorCount, 3, 6);
+    private static readonly int _inFlightMax = Math.Clamp(Environment.ProcessorCount, 3, 6);
 
     private readonly long _start = archive.Position;
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-    private readonly Queue<(Task Written, MemoryStream Buffer)> _packing = new();
+    private readonly Queue<(Task Written, MemoryStream Buffer)> _inFlight = new();
     private Task _written = Task.CompletedTask;
     private bool _isComplete;
 
@@ -42,7 +42,7 @@ internal sealed class ArchiveWriter(Stream archive, DateTimeOffset now) : IAsync
             await _written.ConfigureAwait(false);
             archive.SetLength(_start);
             _hash.GetHashAndReset();
-            content = (byte[])[.. SnapshotArchive.Head(), .. content.Span];
+            content = (byte[])[.. SnapshotArchive.Header(), .. content.Span];
             StateBytes = 0;
         }
 
@@ -50,8 +50,8 @@ internal sealed class ArchiveWriter(Stream archive, DateTimeOffset now) : IAsync
         if (part is { Part: 0, IsLast: true })
         {
             _hash.AppendData(content.Span);
-            content = (byte[])[.. Before(part), .. content.Span, .. After(part)];
-            await PackAsync(content, CompressionLevel.Fastest, cancellation).ConfigureAwait(false);
+            content = (byte[])[.. Preamble(part), .. content.Span, .. Trailer(part)];
+            await CompressAsync(content, CompressionLevel.Fastest, cancellation).ConfigureAwait(false);
             await _written.ConfigureAwait(false);
             _isComplete = true;
             return;
@@ -59,17 +59,17 @@ internal sealed class ArchiveWriter(Stream archive, DateTimeOffset now) : IAsync
 
         if (part.Part == 0)
         {
-            await PackAsync(Before(part), CompressionLevel.NoCompression, cancellation).ConfigureAwait(false);
+            await CompressAsync(Preamble(part), CompressionLevel.NoCompression, cancellation).ConfigureAwait(false);
         }
 
-        await PackAsync(content, level: null, cancellation).ConfigureAwait(false);
+        await CompressAsync(content, level: null, cancellation).ConfigureAwait(false);
         _hash.AppendData(content.Span);
         if (part.IsLast)
         {
-            await PackAsync(After(part), CompressionLevel.Fastest, cancellation).ConfigureAwait(false);
+            await CompressAsync(Trailer(part), CompressionLevel.Fastest, cancellation).ConfigureAwait(false);
             await _written.ConfigureAwait(false);
             archive.Position = _start;
-            await PackAsync(Before(part), CompressionLevel.NoCompression, cancellation).ConfigureAwait(false);
+            await CompressAsync(Preamble(part), CompressionLevel.NoCompression, cancellation).ConfigureAwait(false);
             await _written.ConfigureAwait(false);
             archive.Position = archive.Length;
             _isComplete = true;
@@ -87,7 +87,7 @@ internal sealed class ArchiveWriter(Stream archive, DateTimeOffset now) : IAsync
         }
     }
 
-    private static void Pack(ReadOnlySpan<byte> content, CompressionLevel level, MemoryStream buffer)
+    private static void Compress(ReadOnlySpan<byte> content, CompressionLevel level, MemoryStream buffer)
     {
         buffer.SetLength(0);
         using GZipStream gzip = new(buffer, level, leaveOpen: true);
@@ -107,25 +107,25 @@ internal sealed class ArchiveWriter(Stream archive, DateTimeOffset now) : IAsync
             content.Slice(content.Length / Samples * i, SampleBytes).CopyTo(sample[(i * SampleBytes)..]);
         }
 
-        Pack(sample, CompressionLevel.Fastest, buffer);
+        Compress(sample, CompressionLevel.Fastest, buffer);
         return buffer.Length <= sample.Length * 4 / 5 ? CompressionLevel.Fastest : CompressionLevel.NoCompression;
     }
 
     // Compresses a gzip member in the background and writes it after all earlier ones. Waits only if too many are in flight.
-    private async Task PackAsync(ReadOnlyMemory<byte> content, CompressionLevel? level, CancellationToken cancellation)
+    private async Task CompressAsync(ReadOnlyMemory<byte> content, CompressionLevel? level, CancellationToken cancellation)
     {
-        (Task free, MemoryStream buffer) = _packing.Count < _packingMax ? (Task.CompletedTask, new()) : _packing.Dequeue();
+        (Task free, MemoryStream buffer) = _inFlight.Count < _inFlightMax ? (Task.CompletedTask, new()) : _inFlight.Dequeue();
         await free.ConfigureAwait(false);
-        Task earlier = _written;
+        Task previous = _written;
         _written = Task.Run(WriteAsync, CancellationToken.None);
-        _packing.Enqueue((_written, buffer));
+        _inFlight.Enqueue((_written, buffer));
 
         async Task WriteAsync()
         {
             buffer.Capacity = Math.Max(buffer.Capacity, content.Length + SampleBytes);
-            Pack(content.Span, level ?? LevelFor(content.Span, buffer), buffer);
-            await earlier.ConfigureAwait(false);
-            DiskSpace.RequireRoom(archive, buffer.Length);
+            Compress(content.Span, level ?? LevelFor(content.Span, buffer), buffer);
+            await previous.ConfigureAwait(false);
+            DiskSpace.RequireFreeSpace(archive, buffer.Length);
             await archive.WriteAsync(buffer.GetBuffer().AsMemory(0, (int)buffer.Length), cancellation).ConfigureAwait(false);
         }
     }
@@ -139,13 +139,13 @@ internal sealed class ArchiveWriter(Stream archive, DateTimeOffset now) : IAsync
         return Encoding.UTF8.GetBytes(json + new string(' ', DigitsMax - digits));
     }
 
-    private byte[] Before(SavedPartReply part) =>
+    private byte[] Preamble(SavedPartReply part) =>
         [.. FileOf(SnapshotArchive.MetaName, MetaOf(part)), .. TarFiles.HeaderOf(SnapshotArchive.StateName, StateBytes, now)];
 
-    private byte[] After(SavedPartReply part)
+    private byte[] Trailer(SavedPartReply part)
     {
-        string sums = SnapshotArchive.Line(SHA256.HashData(MetaOf(part)), SnapshotArchive.MetaName)
-            + SnapshotArchive.Line(_hash.GetHashAndReset(), SnapshotArchive.StateName);
+        string sums = SnapshotArchive.ChecksumLine(SHA256.HashData(MetaOf(part)), SnapshotArchive.MetaName)
+            + SnapshotArchive.ChecksumLine(_hash.GetHashAndReset(), SnapshotArchive.StateName);
         byte[] file = FileOf(SnapshotArchive.SumsName, Encoding.ASCII.GetBytes(sums));
         return [.. new byte[TarFiles.PaddingOf(StateBytes)], .. file, .. new byte[2 * TarFiles.BlockBytes]];
     }

@@ -19,13 +19,13 @@ internal static class OperatorSnapshot
     /// <param name="archive">Receives the archive. Must be seekable.</param>
     /// <param name="now">The time that the archive records.</param>
     /// <param name="cancellation">Cancels the operation.</param>
-    /// <param name="isKept">
+    /// <param name="willSync">
     /// Whether the archive will be synced, so that background syncing during the save is worthwhile.
     /// </param>
     public static async Task<ErrorReply?> SaveAsync(
-        IOperator server, bool isStale, Stream archive, DateTimeOffset now, CancellationToken cancellation, bool isKept = false)
+        IOperator server, bool isStale, Stream archive, DateTimeOffset now, CancellationToken cancellation, bool willSync = false)
     {
-        GrowingFile? growing = isKept && archive is FileStream file ? new(file) : null;
+        BackgroundFileSync? syncer = willSync && archive is FileStream file ? new(file) : null;
         ArchiveWriter writer = new(archive, now);
         await using (writer.ConfigureAwait(false))
         {
@@ -35,25 +35,25 @@ internal static class OperatorSnapshot
             }
             finally
             {
-                await (growing?.Syncing ?? Task.CompletedTask).ConfigureAwait(false);
+                await (syncer?.LastSync ?? Task.CompletedTask).ConfigureAwait(false);
             }
         }
 
         async Task AddAsync(SavedPartReply part)
         {
             await writer.AddAsync(part, cancellation).ConfigureAwait(false);
-            growing?.NoteLength(writer.StateBytes);
+            syncer?.RecordLength(writer.StateBytes);
         }
     }
 
     /// <summary>
-    /// Passes the parts of the state to <paramref name="take"/>, while the next one is fetched. If the copy is lost, the
+    /// Passes the parts of the state to <paramref name="onPart"/>, while the next one is fetched. If the copy is lost, the
     /// transfer restarts at part 0. Returns the error, or <see langword="null"/> after the last part.
     /// </summary>
     public static async Task<ErrorReply?> CopyAsync(
-        IOperator server, bool isStale, Func<SavedPartReply, Task> take, CancellationToken cancellation)
+        IOperator server, bool isStale, Func<SavedPartReply, Task> onPart, CancellationToken cancellation)
     {
-        SavePace pace = SavePace.Of(server);
+        SaveThrottle throttle = SaveThrottle.Of(server);
         for (int attempt = 1; ; attempt++)
         {
             ServerReply reply = await server.RequestAsync(new SaveSnapshotRequest(isStale), cancellation).ConfigureAwait(false);
@@ -61,14 +61,14 @@ internal static class OperatorSnapshot
             {
                 Task<ServerReply> next =
                     server.RequestAsync(new SaveSnapshotRequest(isStale, part.Save, part.Part + 1), cancellation);
-                await take(part).ConfigureAwait(false);
+                await onPart(part).ConfigureAwait(false);
                 reply = await next.ConfigureAwait(false);
-                await pace.AfterPartAsync(cancellation).ConfigureAwait(false);
+                await throttle.AfterPartAsync(cancellation).ConfigureAwait(false);
             }
 
             if (reply is SavedPartReply last)
             {
-                await take(last).ConfigureAwait(false);
+                await onPart(last).ConfigureAwait(false);
                 return null;
             }
 
@@ -97,11 +97,11 @@ internal static class OperatorSnapshot
         for (int attempt = 1; ; attempt++)
         {
             Term? term = await TermAsync().ConfigureAwait(false);
-            ErrorReply? problem = await RestoreOnceAsync(server, meta, archive, report, cancellation).ConfigureAwait(false);
-            if (problem is not { Kind: ServerErrorKind.Refused } || attempt == Attempts
+            ErrorReply? error = await RestoreOnceAsync(server, meta, archive, report, cancellation).ConfigureAwait(false);
+            if (error is not { Kind: ServerErrorKind.Refused } || attempt == Attempts
                 || term == await TermAsync().ConfigureAwait(false))
             {
-                return problem;
+                return error;
             }
         }
 
@@ -117,18 +117,18 @@ internal static class OperatorSnapshot
         ServerReply begun = await server.RequestAsync(begin, cancellation).ConfigureAwait(false);
         if (begun is not CommandReply { Index: var restore })
         {
-            return NothingDone(begun);
+            return AsRefusal(begun);
         }
 
         bool isComplete = false;
         try
         {
             RestoreWindow parts = new((number, part) => StepAsync(RestoreVerb.Write, number, part));
-            ErrorReply? problem = NothingDone(await WriteAsync(archive, parts, report, cancellation).ConfigureAwait(false));
-            problem ??= NothingDone(await StepAsync(RestoreVerb.Verify, parts.Count, default).ConfigureAwait(false));
-            problem ??= await StepAsync(RestoreVerb.Commit, parts.Count, default).ConfigureAwait(false) as ErrorReply;
-            isComplete = problem is null;
-            return problem;
+            ErrorReply? error = AsRefusal(await WriteAsync(archive, parts, report, cancellation).ConfigureAwait(false));
+            error ??= AsRefusal(await StepAsync(RestoreVerb.Verify, parts.Count, default).ConfigureAwait(false));
+            error ??= await StepAsync(RestoreVerb.Commit, parts.Count, default).ConfigureAwait(false) as ErrorReply;
+            isComplete = error is null;
+            return error;
         }
         finally
         {
@@ -145,7 +145,7 @@ internal static class OperatorSnapshot
     }
 
     // The state cannot change before the final step, so an unknown outcome of an earlier step is reported as a refusal.
-    private static ErrorReply? NothingDone(ServerReply? reply) =>
+    private static ErrorReply? AsRefusal(ServerReply? reply) =>
         reply is ErrorReply { Kind: ServerErrorKind.OutcomeUnknown } error
         ? error with { Kind = ServerErrorKind.Refused, Text = "the leader was lost; nothing was changed" }
         : reply as ErrorReply;
@@ -154,7 +154,7 @@ internal static class OperatorSnapshot
         Stream archive, RestoreWindow parts, Func<long, Task>? report, CancellationToken cancellation)
     {
         archive.Position = 0;
-        GZipStream gzip = SnapshotArchive.Unpack(archive);
+        GZipStream gzip = SnapshotArchive.Decompress(archive);
         await using (gzip.ConfigureAwait(false))
         {
             TarFiles tar = new(gzip);
@@ -163,12 +163,12 @@ internal static class OperatorSnapshot
                 // The other files may come first.
             }
 
-            long sent = (await tar.ReadAsync(new byte[SnapshotArchive.HeadBytes], cancellation).ConfigureAwait(false)).Length;
+            long sent = (await tar.ReadAsync(new byte[SnapshotArchive.HeaderBytes], cancellation).ConfigureAwait(false)).Length;
             while (await tar.ReadAsync(parts.Buffer, cancellation).ConfigureAwait(false) is { IsEmpty: false } part)
             {
-                if (await parts.SendAsync(part.Length).ConfigureAwait(false) is { } problem)
+                if (await parts.SendAsync(part.Length).ConfigureAwait(false) is { } error)
                 {
-                    return problem;
+                    return error;
                 }
 
                 sent += part.Length;

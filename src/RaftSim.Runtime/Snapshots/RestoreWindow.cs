@@ -11,9 +11,9 @@ internal sealed class RestoreWindow(Func<ulong, ReadOnlyMemory<byte>, Task<Serve
 {
     private const int PartsMax = 4;
 
-    private readonly Queue<Part> _sent = new();
+    private readonly Queue<Part> _inFlight = new();
     private readonly Stack<byte[]> _free = new();
-    private int _width = PartsMax;
+    private int _windowSize = PartsMax;
     private byte[]? _buffer;
 
     /// <summary>The number of parts so far.</summary>
@@ -27,7 +27,7 @@ internal sealed class RestoreWindow(Func<ulong, ReadOnlyMemory<byte>, Task<Serve
     /// </summary>
     public Task<ErrorReply?> SendAsync(int length)
     {
-        _sent.Enqueue(new Part(Count, _buffer!, length, IsAlone: _sent.Count == 0, write(Count, Buffer[..length])));
+        _inFlight.Enqueue(new Part(Count, _buffer!, length, IsFirst: _inFlight.Count == 0, write(Count, Buffer[..length])));
         _buffer = null;
         Count++;
         return WaitAsync(isEnd: false);
@@ -38,13 +38,13 @@ internal sealed class RestoreWindow(Func<ulong, ReadOnlyMemory<byte>, Task<Serve
 
     private async Task<ErrorReply?> WaitAsync(bool isEnd)
     {
-        while (_sent.Count >= (isEnd ? 1 : _width))
+        while (_inFlight.Count >= (isEnd ? 1 : _windowSize))
         {
-            Part part = _sent.Dequeue();
+            Part part = _inFlight.Dequeue();
             if (await part.Reply.ConfigureAwait(false) is ErrorReply error)
             {
-                _width = 1;
-                if (part.IsAlone || error.Kind is not (ServerErrorKind.Refused or ServerErrorKind.Busy)
+                _windowSize = 1;
+                if (part.IsFirst || error.Kind is not (ServerErrorKind.Refused or ServerErrorKind.Busy)
                     || await write(part.Number, part.Bytes.AsMemory(0, part.Length)).ConfigureAwait(false) is ErrorReply)
                 {
                     return error;
@@ -57,5 +57,5 @@ internal sealed class RestoreWindow(Func<ulong, ReadOnlyMemory<byte>, Task<Serve
         return null;
     }
 
-    private readonly record struct Part(ulong Number, byte[] Bytes, int Length, bool IsAlone, Task<ServerReply> Reply);
+    private readonly record struct Part(ulong Number, byte[] Bytes, int Length, bool IsFirst, Task<ServerReply> Reply);
 }

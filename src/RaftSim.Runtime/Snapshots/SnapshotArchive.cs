@@ -18,33 +18,33 @@ internal static class SnapshotArchive
     /// <summary>The version of Nomad's structure. Earlier releases refuse any other.</summary>
     public const int Version = 1;
 
-    /// <summary>The format that is written. Format 2 adds <see cref="StopsNomad"/>, which earlier releases ignore.</summary>
+    /// <summary>The format that is written. Format 2 adds <see cref="NomadGuardField"/>, which earlier releases ignore.</summary>
     public const int Format = 2;
 
     /// <summary>The number of bytes in <c>state.bin</c> before the state itself: magic and version.</summary>
-    public const int HeadBytes = 12;
+    public const int HeaderBytes = 12;
 
     public const string MetaName = "meta.json";
     public const string StateName = "state.bin";
     public const string SumsName = "SHA256SUMS";
 
-    private const int SmallBytesMax = 1 << 16;
+    private const int SmallFileBytesMax = 1 << 16;
     private const int StateVersion = 1;
-    private const int PieceBytes = 256 << 10;
+    private const int ChunkBytes = 256 << 10;
 
     // Beyond this size, another thread computes the checksum while the next chunk is read.
-    private const int AloneBytesMax = 16 << 20;
+    private const int InlineHashBytesMax = 16 << 20;
 
     // Nomad does not check where a state came from, and one that it cannot read takes its server down permanently. It expects
     // an object in this field of meta.json, so a string makes it reject the archive before it changes anything.
-    private const string StopsNomad = "Configuration";
+    private const string NomadGuardField = "Configuration";
 
     private static ReadOnlySpan<byte> Magic => "RTSIMSTA"u8;
 
     /// <summary>The first bytes of <c>state.bin</c>.</summary>
-    public static byte[] Head()
+    public static byte[] Header()
     {
-        byte[] head = new byte[HeadBytes];
+        byte[] head = new byte[HeaderBytes];
         Magic.CopyTo(head);
         BinaryPrimitives.WriteInt32LittleEndian(head.AsSpan(Magic.Length), StateVersion);
         return head;
@@ -54,12 +54,12 @@ internal static class SnapshotArchive
     public static string JsonOf(ArchiveMeta meta)
     {
         JsonNode members = JsonSerializer.SerializeToNode(meta, ArchiveJson.Default.ArchiveMeta)!;
-        members[StopsNomad] = "an archive of RaftSim, which Nomad cannot restore";
+        members[NomadGuardField] = "an archive of RaftSim, which Nomad cannot restore";
         return members.ToJsonString();
     }
 
     /// <summary>Returns a line of <c>SHA256SUMS</c>.</summary>
-    public static string Line(byte[] sum, string name) => $"{Convert.ToHexStringLower(sum)}  {name}\n";
+    public static string ChecksumLine(byte[] sum, string name) => $"{Convert.ToHexStringLower(sum)}  {name}\n";
 
     /// <summary>
     /// Reads and validates a whole archive. Throws <see cref="InvalidDataException"/> with the reason if it is invalid, and
@@ -74,14 +74,14 @@ internal static class SnapshotArchive
     public static async Task<ArchiveMeta> ReadAsync(
         Stream archive, Stream copy, CancellationToken cancellation, IOperator? server = null)
     {
-        using StateCheck state = new();
+        using StateValidator state = new();
         ArchiveMeta meta;
         try
         {
-            GZipStream gzip = Unpack(new ObservedStream(archive, piece =>
+            GZipStream gzip = Decompress(new ObservedStream(archive, chunk =>
             {
-                DiskSpace.RequireRoom(copy, piece.Length);
-                return copy.WriteAsync(piece, cancellation);
+                DiskSpace.RequireFreeSpace(copy, chunk.Length);
+                return copy.WriteAsync(chunk, cancellation);
             }));
             await using (gzip.ConfigureAwait(false))
             {
@@ -101,11 +101,11 @@ internal static class SnapshotArchive
     }
 
     /// <summary>Returns the decompressed tar stream of an archive. Disposing it leaves the archive open.</summary>
-    public static GZipStream Unpack(Stream archive) =>
-        new(new BufferedStream(archive, PieceBytes), CompressionMode.Decompress, leaveOpen: true);
+    public static GZipStream Decompress(Stream archive) =>
+        new(new BufferedStream(archive, ChunkBytes), CompressionMode.Decompress, leaveOpen: true);
 
     private static async Task<ArchiveMeta> ReadTarAsync(
-        GZipStream gzip, StateCheck state, IOperator? server, CancellationToken cancellation)
+        GZipStream gzip, StateValidator state, IOperator? server, CancellationToken cancellation)
     {
         SortedDictionary<string, byte[]> small = new(StringComparer.Ordinal);
         SortedDictionary<string, byte[]> sums = new(StringComparer.Ordinal);
@@ -116,19 +116,19 @@ internal static class SnapshotArchive
             Require(!sums.ContainsKey(name), $"it contains {name} twice");
             if (name is StateName)
             {
-                RequireRoom(server, bytes);
+                RequireSpace(server, bytes);
                 sums.Add(name, await ReadStateAsync(tar, bytes, state, cancellation).ConfigureAwait(false));
             }
             else
             {
-                Require(bytes <= SmallBytesMax, $"{name} has {bytes} bytes: at most {SmallBytesMax} are allowed");
+                Require(bytes <= SmallFileBytesMax, $"{name} has {bytes} bytes: at most {SmallFileBytesMax} are allowed");
                 small.Add(name, new byte[bytes]);
                 sums.Add(name, SHA256.HashData((await tar.ReadAsync(small[name], cancellation).ConfigureAwait(false)).Span));
             }
         }
 
         // Reads to the end, where the checksum of the whole file is.
-        Require(await CountRestAsync(gzip, cancellation).ConfigureAwait(false) <= SmallBytesMax,
+        Require(await CountTrailingAsync(gzip, cancellation).ConfigureAwait(false) <= SmallFileBytesMax,
             "there is extra data after its end");
         foreach (string needed in (string[])[MetaName, StateName, SumsName])
         {
@@ -136,41 +136,43 @@ internal static class SnapshotArchive
         }
 
         // Nomad writes the lines in either order.
-        (string ofMeta, string ofState) = (Line(sums[MetaName], MetaName), Line(sums[StateName], StateName));
-        string[] orders = [ofMeta + ofState, ofState + ofMeta];
+        (string metaLine, string stateLine) = (ChecksumLine(sums[MetaName], MetaName), ChecksumLine(sums[StateName], StateName));
+        string[] orders = [metaLine + stateLine, stateLine + metaLine];
         Require(orders.Contains(Encoding.ASCII.GetString(small[SumsName]), StringComparer.Ordinal), "the checksums do not match");
         return Check(small[MetaName], state);
     }
 
-    private static void RequireRoom(IOperator? server, long stateBytes)
+    private static void RequireSpace(IOperator? server, long stateBytes)
     {
         if (server is not null
-            && RestoreSpace.Problem(server.Name, stateBytes, DiskSpace.FreeIn(TemporaryFile.DataFolderOf(server))) is { } problem)
+            && RestoreSpace.Check(
+                server.Name, stateBytes, DiskSpace.FreeBytes(TemporaryFile.DataDirectoryOf(server))) is { } problem)
         {
             throw new IOException(problem);
         }
     }
 
     // Returns the checksum.
-    private static async Task<byte[]> ReadStateAsync(TarFiles tar, long bytes, StateCheck state, CancellationToken cancellation)
+    private static async Task<byte[]> ReadStateAsync(
+        TarFiles tar, long bytes, StateValidator state, CancellationToken cancellation)
     {
         using IncrementalHash hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        int size = (int)Math.Min(bytes, PieceBytes);
+        int size = (int)Math.Min(bytes, ChunkBytes);
         (byte[] buffer, byte[] other) = (new byte[size], new byte[size]);
         Task hashed = Task.CompletedTask;
         try
         {
-            while (await tar.ReadAsync(buffer, cancellation).ConfigureAwait(false) is { IsEmpty: false } piece)
+            while (await tar.ReadAsync(buffer, cancellation).ConfigureAwait(false) is { IsEmpty: false } chunk)
             {
-                state.Write(piece.Span);
+                state.Write(chunk.Span);
                 await hashed.ConfigureAwait(false);
-                if (state.Length <= AloneBytesMax)
+                if (state.Length <= InlineHashBytesMax)
                 {
-                    hash.AppendData(piece.Span);
+                    hash.AppendData(chunk.Span);
                 }
                 else
                 {
-                    hashed = Task.Run(() => hash.AppendData(piece.Span), CancellationToken.None);
+                    hashed = Task.Run(() => hash.AppendData(chunk.Span), CancellationToken.None);
                 }
 
                 (buffer, other) = (other, buffer);
@@ -185,7 +187,7 @@ internal static class SnapshotArchive
     }
 
     // An intact archive may still belong to another program.
-    private static ArchiveMeta Check(byte[] metaJson, StateCheck state)
+    private static ArchiveMeta Check(byte[] metaJson, StateValidator state)
     {
         ArchiveMeta meta = JsonSerializer.Deserialize(metaJson, ArchiveJson.Default.ArchiveMeta)
             ?? throw new FormatException("meta.json is empty");
@@ -204,20 +206,20 @@ internal static class SnapshotArchive
         return meta;
     }
 
-    private static void Require(bool holds, string rule)
+    private static void Require(bool condition, string message)
     {
-        if (!holds)
+        if (!condition)
         {
-            throw new FormatException(rule);
+            throw new FormatException(message);
         }
     }
 
-    private static async Task<long> CountRestAsync(Stream source, CancellationToken cancellation)
+    private static async Task<long> CountTrailingAsync(Stream source, CancellationToken cancellation)
     {
-        byte[] buffer = new byte[SmallBytesMax];
+        byte[] buffer = new byte[SmallFileBytesMax];
         long count = 0;
         int read = -1;
-        while (read != 0 && count <= SmallBytesMax)
+        while (read != 0 && count <= SmallFileBytesMax)
         {
             read = await source.ReadAsync(buffer, cancellation).ConfigureAwait(false);
             count += read;

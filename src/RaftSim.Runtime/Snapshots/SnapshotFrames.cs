@@ -64,19 +64,19 @@ internal sealed class SnapshotFrames(Stream stream)
     }
 
     /// <summary>Writes the progress of a restore.</summary>
-    public Task WriteProgressAsync(long sent, long all, CancellationToken cancellation) =>
-        WriteAsync(FrameKind.Progress, Pair((ulong)sent, (ulong)all), cancellation);
+    public Task WriteProgressAsync(long sent, long total, CancellationToken cancellation) =>
+        WriteAsync(FrameKind.Progress, Pair((ulong)sent, (ulong)total), cancellation);
 
     /// <summary>
     /// Reads to the end. Returns the server's reason for a failure, or <see langword="null"/> for success. Throws
     /// <see cref="InvalidDataException"/> for corruption, and <see cref="EndOfStreamException"/> if the response is
     /// truncated.
     /// </summary>
-    /// <param name="take">Receives the parts of a saved state; <see langword="null"/> for a restore.</param>
+    /// <param name="onPart">Receives the parts of a saved state; <see langword="null"/> for a restore.</param>
     /// <param name="report">Receives the progress of a restore.</param>
     /// <param name="cancellation">Cancels the read.</param>
     public async Task<string?> ReadAsync(
-        Func<SavedPartReply, Task>? take, Action<long, long>? report, CancellationToken cancellation)
+        Func<SavedPartReply, Task>? onPart, Action<long, long>? report, CancellationToken cancellation)
     {
         SavedPartReply? next = null;
         while (true)
@@ -90,17 +90,17 @@ internal sealed class SnapshotFrames(Stream stream)
                     LogPosition last = new(new(NumberIn(content, 0)), new(NumberIn(content, 1)));
                     next = new(0, 0, last, default, IsLast: false, Encoding.UTF8.GetString(content.AsSpan(PairBytes)));
                     break;
-                case FrameKind.Part or FrameKind.End when take is not null && next is not null:
-                    await take(next with { Content = content, IsLast = kind == FrameKind.End }).ConfigureAwait(false);
+                case FrameKind.Part or FrameKind.End when onPart is not null && next is not null:
+                    await onPart(next with { Content = content, IsLast = kind == FrameKind.End }).ConfigureAwait(false);
                     next = next with { Part = next.Part + 1 };
                     break;
                 case FrameKind.Progress when content.Length == PairBytes:
                     report?.Invoke((long)NumberIn(content, 0), (long)NumberIn(content, 1));
                     break;
-                case FrameKind.End when take is null:
+                case FrameKind.End when onPart is null:
                     break;
                 default:
-                    throw Damaged();
+                    throw Corrupt();
             }
 
             if (kind == FrameKind.End)
@@ -110,10 +110,10 @@ internal sealed class SnapshotFrames(Stream stream)
         }
     }
 
-    private static InvalidDataException Damaged() => new("the response was corrupted in transit");
+    private static InvalidDataException Corrupt() => new("the response was corrupted in transit");
 
-    private static ulong NumberIn(byte[] pair, int place) =>
-        BinaryPrimitives.ReadUInt64LittleEndian(pair.AsSpan(place * sizeof(long)));
+    private static ulong NumberIn(byte[] pair, int index) =>
+        BinaryPrimitives.ReadUInt64LittleEndian(pair.AsSpan(index * sizeof(long)));
 
     private static byte[] Pair(ulong first, ulong second)
     {
@@ -130,10 +130,10 @@ internal sealed class SnapshotFrames(Stream stream)
     {
         await stream.ReadExactlyAsync(_header, cancellation).ConfigureAwait(false);
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(_header.AsSpan(1));
-        byte[] content = length <= Limits.MessageBytesMax ? GC.AllocateUninitializedArray<byte>((int)length) : throw Damaged();
+        byte[] content = length <= Limits.MessageBytesMax ? GC.AllocateUninitializedArray<byte>((int)length) : throw Corrupt();
         await stream.ReadExactlyAsync(content, cancellation).ConfigureAwait(false);
         return ChecksumOf(content) == BinaryPrimitives.ReadUInt32LittleEndian(_header.AsSpan(ChecksumOffset))
             ? ((FrameKind)_header[0], content)
-            : throw Damaged();
+            : throw Corrupt();
     }
 }

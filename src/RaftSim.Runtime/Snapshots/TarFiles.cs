@@ -21,7 +21,7 @@ internal sealed class TarFiles(Stream tar)
 
     // A larger size does not fit into 11 octal digits. As in GNU tar, it is a binary number after this marker.
     private const long OctalMax = (8L << 30) - 1;
-    private const uint BinaryMark = 0x8000_0000;
+    private const uint BinaryMarker = 0x8000_0000;
 
     private static readonly Range _name = 0..100;
     private static readonly Range _size = 124..136;
@@ -29,7 +29,7 @@ internal sealed class TarFiles(Stream tar)
 
     private readonly byte[] _block = new byte[BlockBytes];
     private long _extended;
-    private long _left;
+    private long _remaining;
     private int _padding;
 
     /// <summary>Returns the number of zeros that follow a file.</summary>
@@ -47,7 +47,7 @@ internal sealed class TarFiles(Stream tar)
         }
         else
         {
-            BinaryPrimitives.WriteUInt32BigEndian(header.AsSpan(_size), BinaryMark);
+            BinaryPrimitives.WriteUInt32BigEndian(header.AsSpan(_size), BinaryMarker);
             BinaryPrimitives.WriteInt64BigEndian(header.AsSpan(_size)[sizeof(uint)..], bytes);
         }
 
@@ -64,7 +64,7 @@ internal sealed class TarFiles(Stream tar)
     {
         while (true)
         {
-            while (_left > 0)
+            while (_remaining > 0)
             {
                 await ReadAsync(_block, cancellation).ConfigureAwait(false);
             }
@@ -76,14 +76,14 @@ internal sealed class TarFiles(Stream tar)
                 return null;
             }
 
-            _left = SizeInHeader();
-            _padding = PaddingOf(_left);
+            _remaining = SizeInHeader();
+            _padding = PaddingOf(_remaining);
             if ((char)_block[TypeOffset] is not ('x' or 'g'))
             {
-                return (TextOf(_name), _left);
+                return (TextOf(_name), _remaining);
             }
 
-            _extended += BlockBytes + Math.Min(_left, ExtendedBytesMax);
+            _extended += BlockBytes + Math.Min(_remaining, ExtendedBytesMax);
             if (_extended > ExtendedBytesMax)
             {
                 throw new InvalidDataException("the extended headers are too large");
@@ -94,9 +94,9 @@ internal sealed class TarFiles(Stream tar)
     /// <summary>Returns the next bytes of the current file. They fill the buffer unless the file ends.</summary>
     public async ValueTask<Memory<byte>> ReadAsync(Memory<byte> buffer, CancellationToken cancellation)
     {
-        buffer = buffer[..(int)Math.Min(_left, buffer.Length)];
+        buffer = buffer[..(int)Math.Min(_remaining, buffer.Length)];
         await tar.ReadExactlyAsync(buffer, cancellation).ConfigureAwait(false);
-        _left -= buffer.Length;
+        _remaining -= buffer.Length;
         return buffer;
     }
 
@@ -106,7 +106,7 @@ internal sealed class TarFiles(Stream tar)
     private long SizeInHeader()
     {
         ReadOnlySpan<byte> field = _block.AsSpan(_size);
-        if (BinaryPrimitives.ReadUInt32BigEndian(field) == BinaryMark
+        if (BinaryPrimitives.ReadUInt32BigEndian(field) == BinaryMarker
             && BinaryPrimitives.ReadInt64BigEndian(field[sizeof(uint)..]) is >= 0 and var bytes)
         {
             return bytes;

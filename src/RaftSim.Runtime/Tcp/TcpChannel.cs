@@ -12,7 +12,7 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
     /// <summary>The first byte of every TLS connection: the handshake record type. Source: RFC 8446, section 5.1.</summary>
     public const byte TlsHandshake = 22;
 
-    private TlsWire? _wire;
+    private TlsInnerStream? _inner;
     private SslStream? _tls;
 
     /// <summary>The connected socket.</summary>
@@ -24,20 +24,20 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
     /// While set, reads wait for readability through the acceptor instead of .NET's async socket engine. Continuations may then
     /// run on the acceptor's thread.
     /// </summary>
-    public TcpGreeter? Greeter
+    public TcpAcceptor? Acceptor
     {
         get;
         set
         {
             field = value;
-            _wire?.Greeter = value;
+            _inner?.Acceptor = value;
         }
     }
 
     /// <summary>Whether the peer starts a TLS handshake. Waits for the first byte and peeks at it.</summary>
     public async Task<bool> BeginsWithTlsAsync(CancellationToken cancellation)
     {
-        await Greeter!.WhenReadableAsync(socket, cancellation).ConfigureAwait(false);
+        await Acceptor!.WhenReadableAsync(socket, cancellation).ConfigureAwait(false);
         byte[] first = new byte[1];
         return socket.Receive(first, SocketFlags.Peek) == 1 && first[0] == TlsHandshake;
     }
@@ -46,15 +46,15 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
     /// Performs the server side of the TLS handshake on an inbound connection. Throws <see cref="TcpHandshakeException"/>
     /// if that fails.
     /// </summary>
-    public Task AcceptTlsAsync(TlsCertificates certificates, CancellationToken cancellation) => SecureAsync(
-        (tls, refused) => tls.AuthenticateAsServerAsync(certificates.OfListener(refused), cancellation));
+    public Task AcceptTlsAsync(TlsCertificates certificates, CancellationToken cancellation) => AuthenticateAsync(
+        (tls, onRejected) => tls.AuthenticateAsServerAsync(certificates.ListenerOptions(onRejected), cancellation));
 
     /// <summary>
     /// Performs the client side of the TLS handshake on an outbound connection. Throws <see cref="TcpHandshakeException"/>
     /// if that fails.
     /// </summary>
-    public Task OfferTlsAsync(TlsCertificates certificates, CancellationToken cancellation) => SecureAsync(
-        (tls, refused) => tls.AuthenticateAsClientAsync(certificates.OfDialer(refused), cancellation));
+    public Task ConnectTlsAsync(TlsCertificates certificates, CancellationToken cancellation) => AuthenticateAsync(
+        (tls, onRejected) => tls.AuthenticateAsClientAsync(certificates.DialerOptions(onRejected), cancellation));
 
     public override async ValueTask<int> ReceiveAsync(Memory<byte> buffer, CancellationToken cancellation = default)
     {
@@ -66,13 +66,13 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
             }
             catch (IOException fault)
             {
-                throw Broken(fault);
+                throw ToSocketException(fault);
             }
         }
 
-        if (Greeter is not null)
+        if (Acceptor is not null)
         {
-            await Greeter.WhenReadableAsync(socket, cancellation).ConfigureAwait(false);
+            await Acceptor.WhenReadableAsync(socket, cancellation).ConfigureAwait(false);
         }
 
         return await socket.ReceiveAsync(buffer, cancellation).ConfigureAwait(false);
@@ -114,7 +114,7 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
         }
         catch (IOException fault)
         {
-            throw Broken(fault);
+            throw ToSocketException(fault);
         }
     }
 
@@ -134,8 +134,8 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
 
         while (!rest.IsEmpty)
         {
-            using CancellationTokenSource late = new(timeout, time);
-            rest = rest[await socket.SendAsync(rest[..Math.Min(rest.Length, ChunkBytes)], late.Token).ConfigureAwait(false)..];
+            using CancellationTokenSource timer = new(timeout, time);
+            rest = rest[await socket.SendAsync(rest[..Math.Min(rest.Length, ChunkBytes)], timer.Token).ConfigureAwait(false)..];
         }
     }
 
@@ -146,7 +146,7 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
             return disposed is null ? new NetworkStream(socket, ownsSocket: true) : new BorrowedStream(socket, disposed);
         }
 
-        _wire!.Disposed = disposed ?? (() => TcpSockets.Close(socket));
+        _inner!.Disposed = disposed ?? (() => TcpSockets.Close(socket));
         return _tls;
     }
 
@@ -167,9 +167,9 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
 
         try
         {
-            _wire!.Collect();
+            _inner!.StartBuffering();
             _tls.Write(data.Span);
-            return _wire.Collected;
+            return _inner.Buffered;
         }
         catch (Exception fault) when (fault is IOException or InvalidOperationException)
         {
@@ -179,15 +179,15 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
         }
     }
 
-    private async Task SecureAsync(Func<SslStream, Action<string>, Task> authenticate)
+    private async Task AuthenticateAsync(Func<SslStream, Action<string>, Task> authenticate)
     {
-        TlsWire wire = new(socket) { Greeter = Greeter };
-        SslStream tls = new(wire);
+        TlsInnerStream inner = new(socket) { Acceptor = Acceptor };
+        SslStream tls = new(inner);
         string? reason = null;
         try
         {
-            await authenticate(tls, refusal => reason = refusal).ConfigureAwait(false);
-            (_wire, _tls) = (wire, tls);
+            await authenticate(tls, rejection => reason = rejection).ConfigureAwait(false);
+            (_inner, _tls) = (inner, tls);
         }
         catch (Exception fault)
         {
@@ -200,8 +200,8 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
 
             throw new TcpHandshakeException(reason ?? $"TLS failed: {fault.GetBaseException().Message}", fault)
             {
-                Cause = TcpRefusal.Certificate,
-                IsWithoutTls = !wire.HasReceived,
+                Cause = TcpRejection.Certificate,
+                IsWithoutTls = !inner.HasReceived,
             };
         }
     }

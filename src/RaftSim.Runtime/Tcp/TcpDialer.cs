@@ -11,7 +11,7 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
 {
     // An address gets at least a quarter of the connect timeout. If some addresses were not tried, the next attempt begins with
     // them.
-    private const int AddressesAtOnce = 4;
+    private const int AddressesPerAttempt = 4;
 
     private bool _isWithoutTls;
 
@@ -25,10 +25,10 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
     public async Task<TransportChannel> ConnectAsync(string purpose, CancellationToken closing)
     {
         using CancellationTokenSource timeout = new(owner.Options.ConnectTimeout, owner.Time);
-        using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, closing);
+        using CancellationTokenSource linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, closing);
         try
         {
-            return await TryAllAsync(purpose, either.Token).ConfigureAwait(false);
+            return await TryAllAsync(purpose, linked.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException fault) when (!closing.IsCancellationRequested)
         {
@@ -39,32 +39,32 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
     private async Task<TransportChannel> TryAllAsync(string purpose, CancellationToken cancellation)
     {
         long start = owner.Time.GetTimestamp();
-        TimeSpan leastShare = owner.Options.ConnectTimeout / AddressesAtOnce;
-        using CancellationTokenSource slowLookup = new(leastShare, owner.Time);
+        TimeSpan minBudget = owner.Options.ConnectTimeout / AddressesPerAttempt;
+        using CancellationTokenSource slowLookup = new(minBudget, owner.Time);
         (IPEndPoint[] candidates, bool isCached) = await routes.FindAsync(slowLookup.Token, cancellation).ConfigureAwait(false);
         List<string> reasons = [];
         SocketException? refusal = null;
         int refusals = 0;
         foreach (IPEndPoint candidate in candidates)
         {
-            TimeSpan left = owner.Options.ConnectTimeout - owner.Time.GetElapsedTime(start);
-            if (cancellation.IsCancellationRequested || left <= TimeSpan.Zero)
+            TimeSpan remaining = owner.Options.ConnectTimeout - owner.Time.GetElapsedTime(start);
+            if (cancellation.IsCancellationRequested || remaining <= TimeSpan.Zero)
             {
                 routes.Prefer(candidate);
                 break;
             }
 
-            TimeSpan fairShare = left / (candidates.Length - reasons.Count);
-            TimeSpan share = fairShare > leastShare ? fairShare : leastShare;
+            TimeSpan evenBudget = remaining / (candidates.Length - reasons.Count);
+            TimeSpan budget = evenBudget > minBudget ? evenBudget : minBudget;
             try
             {
-                TransportChannel channel = await ConnectAsync(candidate, purpose, share, cancellation).ConfigureAwait(false);
+                TransportChannel channel = await ConnectAsync(candidate, purpose, budget, cancellation).ConfigureAwait(false);
                 routes.Prefer(candidate);
                 return channel;
             }
             catch (Exception fault)
             {
-                string reason = fault is OperationCanceledException ? $"no response within {Rounded(share)}" : fault.Message;
+                string reason = fault is OperationCanceledException ? $"no response within {Rounded(budget)}" : fault.Message;
                 if (fault is SocketException { SocketErrorCode: SocketError.ConnectionRefused } refused)
                 {
                     refusal = refused;
@@ -84,22 +84,22 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
     }
 
     private async Task<TransportChannel> ConnectAsync(
-        IPEndPoint candidate, string purpose, TimeSpan share, CancellationToken cancellation)
+        IPEndPoint candidate, string purpose, TimeSpan budget, CancellationToken cancellation)
     {
-        using CancellationTokenSource timeout = new(share, owner.Time);
-        using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        using CancellationTokenSource timeout = new(budget, owner.Time);
+        using CancellationTokenSource linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
         try
         {
             TransportChannel channel =
-                await OpenAsync(candidate, purpose, owner.Certificates, either.Token).ConfigureAwait(false);
-            NoteTls(candidate, isMissing: false);
+                await OpenAsync(candidate, purpose, owner.Certificates, linked.Token).ConfigureAwait(false);
+            RecordTlsUse(candidate, isMissing: false);
             return channel;
         }
         catch (TcpHandshakeException fault) when (fault.IsWithoutTls && owner.Certificates is { Options.RpcUpgradeMode: true })
         {
             TransportChannel channel =
-                await OpenAsync(candidate, purpose, certificates: null, either.Token).ConfigureAwait(false);
-            NoteTls(candidate, isMissing: true);
+                await OpenAsync(candidate, purpose, certificates: null, linked.Token).ConfigureAwait(false);
+            RecordTlsUse(candidate, isMissing: true);
             return channel;
         }
     }
@@ -112,8 +112,8 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
         TransportChannel channel = tcp;
         try
         {
-            TcpSockets.Prepare(socket, owner.Options.WriteTimeout);
-            TcpSockets.ReportRefusalAtOnce(socket);
+            TcpSockets.Configure(socket, owner.Options.WriteTimeout);
+            TcpSockets.DisableSynRetries(socket);
             await socket.ConnectAsync(candidate, cancellation).ConfigureAwait(false);
             if (owner.Options.UpgradeToWebSocket is { } upgrade)
             {
@@ -125,10 +125,10 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
             }
             else if (certificates is not null)
             {
-                await tcp.OfferTlsAsync(certificates, cancellation).ConfigureAwait(false);
+                await tcp.ConnectTlsAsync(certificates, cancellation).ConfigureAwait(false);
             }
 
-            await TcpHandshake.IntroduceAsync(channel, purpose, cancellation).ConfigureAwait(false);
+            await TcpHandshake.InitiateAsync(channel, purpose, cancellation).ConfigureAwait(false);
             return channel;
         }
         catch
@@ -139,7 +139,7 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
     }
 
     // Upgrade mode must stay on while any server lacks TLS, so the operator needs to know which ones do. Logged only on change.
-    private void NoteTls(IPEndPoint candidate, bool isMissing)
+    private void RecordTlsUse(IPEndPoint candidate, bool isMissing)
     {
         if (Interlocked.Exchange(ref _isWithoutTls, isMissing) != isMissing)
         {

@@ -15,7 +15,7 @@ internal sealed class TcpFrameBuffer : IBufferWriter<byte>
     public const int HeaderBytes = 8;
 
     // A buffer that has grown beyond this in a burst is released afterwards.
-    private const int KeptBytesMax = 1 << 20;
+    private const int RetainedBytesMax = 1 << 20;
 
     private byte[] _bytes = [];
     private int _length;
@@ -54,7 +54,7 @@ internal sealed class TcpFrameBuffer : IBufferWriter<byte>
     /// <summary>
     /// Writes the checksums. <see cref="Append"/> does not do this, because it runs on the server's loop thread.
     /// </summary>
-    public void Seal()
+    public void WriteChecksums()
     {
         for (int at = 0; at < _length;)
         {
@@ -71,7 +71,7 @@ internal sealed class TcpFrameBuffer : IBufferWriter<byte>
     {
         _length = 0;
         Frames = 0;
-        if (_bytes.Length > KeptBytesMax)
+        if (_bytes.Length > RetainedBytesMax)
         {
             _bytes = [];
         }

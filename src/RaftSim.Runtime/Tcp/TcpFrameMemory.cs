@@ -14,27 +14,27 @@ internal sealed class TcpFrameMemory(long bytesMax)
     private readonly Lock _gate = new();
 
     // The accounts that hold memory, oldest frame first.
-    private readonly LinkedList<Share> _holders = [];
+    private readonly LinkedList<Account> _holders = [];
 
     // Blocks are pooled, because garbage of this size would stay for a long time before the runtime collects it.
     private readonly Stack<byte[]> _free = [];
-    private long _held;
+    private long _reserved;
 
     /// <summary>The number of bytes reserved.</summary>
-    public long Held
+    public long Reserved
     {
         get
         {
             lock (_gate)
             {
-                return _held;
+                return _reserved;
             }
         }
     }
 
     /// <summary>Creates the account for one connection.</summary>
-    /// <param name="lost">Called when the account is evicted; closes the connection.</param>
-    public Share NewShare(Action lost) => new(this, lost);
+    /// <param name="onEvicted">Called when the account is evicted; closes the connection.</param>
+    public Account NewAccount(Action onEvicted) => new(this, onEvicted);
 
     /// <summary>Releases half of the unused blocks to the garbage collector. Called periodically.</summary>
     public void Trim()
@@ -48,94 +48,94 @@ internal sealed class TcpFrameMemory(long bytesMax)
         }
     }
 
-    private bool TryHold(Share share, int bytes, bool needsBlock)
+    private bool TryReserve(Account account, int bytes, bool needsBlock)
     {
-        List<Share>? losers = null;
+        List<Account>? victims = null;
         lock (_gate)
         {
-            if (share.IsLost)
+            if (account.IsEvicted)
             {
                 return false;
             }
 
-            while (!share.IsLost && _held + bytes > bytesMax && Weakest() is { } weakest)
+            while (!account.IsEvicted && _reserved + bytes > bytesMax && NextVictim() is { } next)
             {
-                weakest.IsLost = true;
-                Free(weakest);
-                (losers ??= []).Add(weakest);
+                next.IsEvicted = true;
+                Free(next);
+                (victims ??= []).Add(next);
             }
 
-            if (!share.IsLost)
+            if (!account.IsEvicted)
             {
-                Hold(share, bytes, needsBlock);
+                Reserve(account, bytes, needsBlock);
             }
         }
 
-        losers?.ForEach(loser => loser.Lost());
-        return losers?.Contains(share) != true;
+        victims?.ForEach(victim => victim.OnEvicted());
+        return victims?.Contains(account) != true;
     }
 
-    private void Hold(Share share, int bytes, bool needsBlock)
+    private void Reserve(Account account, int bytes, bool needsBlock)
     {
-        if (share.Bytes == 0)
+        if (account.Bytes == 0)
         {
-            _holders.AddLast(share.Node);
+            _holders.AddLast(account.Node);
         }
 
-        share.Bytes += bytes;
-        _held += bytes;
+        account.Bytes += bytes;
+        _reserved += bytes;
         if (needsBlock)
         {
-            share.Blocks.Add(_free.TryPop(out byte[]? block) ? block : GC.AllocateUninitializedArray<byte>(BlockBytes));
+            account.Blocks.Add(_free.TryPop(out byte[]? block) ? block : GC.AllocateUninitializedArray<byte>(BlockBytes));
         }
     }
 
-    private void Release(Share share)
+    private void Release(Account account)
     {
         lock (_gate)
         {
-            Free(share);
-            foreach (byte[] block in share.Blocks)
+            Free(account);
+            foreach (byte[] block in account.Blocks)
             {
-                if (_held + ((_free.Count + 1L) * BlockBytes) <= bytesMax)
+                if (_reserved + ((_free.Count + 1L) * BlockBytes) <= bytesMax)
                 {
                     _free.Push(block);
                 }
             }
 
-            share.Blocks.Clear();
+            account.Blocks.Clear();
         }
     }
 
-    private void Free(Share share)
+    private void Free(Account account)
     {
-        if (share.Bytes > 0)
+        if (account.Bytes > 0)
         {
-            _held -= share.Bytes;
-            share.Bytes = 0;
-            _holders.Remove(share.Node);
+            _reserved -= account.Bytes;
+            account.Bytes = 0;
+            _holders.Remove(account.Node);
         }
     }
 
     // Returns the next account to evict, which may be the one that is requesting memory.
-    private Share? Weakest() => _holders.FirstOrDefault(share => !share.IsProven) ?? _holders.First?.Value;
+    private Account? NextVictim() => _holders.FirstOrDefault(account => !account.IsEstablished) ?? _holders.First?.Value;
 
     /// <summary>The memory reserved by one connection. The connection's reader calls its methods.</summary>
-    internal sealed class Share
+    internal sealed class Account
     {
         private readonly TcpFrameMemory _memory;
 
-        public Share(TcpFrameMemory memory, Action lost)
+        public Account(TcpFrameMemory memory, Action onEvicted)
         {
             _memory = memory;
-            Lost = lost;
+            OnEvicted = onEvicted;
             Node = new(this);
         }
 
         /// <summary>
         /// Whether the connection has delivered a frame. If so, it is evicted only after all connections that have not.
         /// </summary>
-        public bool IsProven { get; set; }
+        public bool IsEstablished { get; set; }
 
         /// <summary>
         /// The blocks of this account. The reader keeps them until it releases them, even after eviction, because a pending
@@ -144,19 +144,19 @@ internal sealed class TcpFrameMemory(long bytesMax)
         public List<byte[]> Blocks { get; } = [];
 
         // Used by TcpFrameMemory under its lock.
-        internal Action Lost { get; }
+        internal Action OnEvicted { get; }
 
-        internal LinkedListNode<Share> Node { get; }
+        internal LinkedListNode<Account> Node { get; }
 
-        internal bool IsLost { get; set; }
+        internal bool IsEvicted { get; set; }
 
         internal long Bytes { get; set; }
 
         /// <summary>Reserves budget for an array that the reader allocates; false when the account was evicted.</summary>
-        public bool TryHold(int bytes) => _memory.TryHold(this, bytes, needsBlock: false);
+        public bool TryReserve(int bytes) => _memory.TryReserve(this, bytes, needsBlock: false);
 
         /// <summary>Adds a block; false when the account was evicted.</summary>
-        public bool TryAddBlock() => _memory.TryHold(this, BlockBytes, needsBlock: true);
+        public bool TryAddBlock() => _memory.TryReserve(this, BlockBytes, needsBlock: true);
 
         /// <summary>Releases everything.</summary>
         public void Release() => _memory.Release(this);

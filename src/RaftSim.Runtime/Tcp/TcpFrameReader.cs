@@ -13,7 +13,7 @@ namespace RaftSim.Runtime;
 /// array.
 /// </remarks>
 /// <param name="memory">Limits the memory of an incomplete frame.</param>
-internal sealed class TcpFrameReader(TcpFrameMemory.Share memory)
+internal sealed class TcpFrameReader(TcpFrameMemory.Account memory)
 {
     private const int BufferBytesMin = 4 << 10;
     private const int BufferBytesMax = 64 << 10;
@@ -29,12 +29,12 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Share memory)
     private int _filled;
     private uint _checksum;
     private byte[]? _body;
-    private bool _isHolding;
+    private bool _hasReservation;
 
     private int _longest = BufferBytesMin;
 
     /// <summary>The error in the stream. After an error nothing can be read from it.</summary>
-    public string? Fault { get; private set; }
+    public string? Error { get; private set; }
 
     /// <summary>Whether a frame is partially received.</summary>
     public bool IsInFrame => _length > 0 || _end > _start;
@@ -43,7 +43,7 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Share memory)
     public Memory<byte> Space => _length == 0 ? _buffer.AsMemory(_end) : _body?.AsMemory(_filled) ?? BlockSpace();
 
     /// <summary>Reports the number of bytes that were written to <see cref="Space"/>.</summary>
-    public void Filled(int count)
+    public void Advance(int count)
     {
         if (_length == 0)
         {
@@ -56,21 +56,21 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Share memory)
     }
 
     /// <summary>
-    /// Returns the next complete body; false when more bytes are needed, or there is a <see cref="Fault"/>.
+    /// Returns the next complete body; false when more bytes are needed, or there is a <see cref="Error"/>.
     /// </summary>
     public bool TryTake([NotNullWhen(true)] out byte[]? body)
     {
         body = null;
-        if (Fault is not null || (_length == 0 && !TryStartBody()) || !IsWhole())
+        if (Error is not null || (_length == 0 && !TryStartBody()) || !IsComplete())
         {
             return false;
         }
 
         body = _body ?? Gather();
         (_body, _length) = (null, 0);
-        if (_isHolding)
+        if (_hasReservation)
         {
-            _isHolding = false;
+            _hasReservation = false;
             memory.Release();
         }
 
@@ -80,7 +80,7 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Share memory)
             return true;
         }
 
-        Fault = "a frame has a wrong checksum";
+        Error = "a frame has a wrong checksum";
         body = null;
         return false;
     }
@@ -97,7 +97,7 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Share memory)
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(_buffer.AsSpan(_start));
         if (length is 0 or > Limits.MessageBytesMax)
         {
-            Fault = $"a frame of {length} bytes";
+            Error = $"a frame of {length} bytes";
             return false;
         }
 
@@ -105,21 +105,21 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Share memory)
         _start += TcpFrameBuffer.HeaderBytes;
         _length = (int)length;
         _filled = 0;
-        ReadOnlySpan<byte> there = _buffer.AsSpan(_start, Math.Min(_end - _start, _length));
-        _start += there.Length;
-        if (there.Length < _length && _length > _longest)
+        ReadOnlySpan<byte> buffered = _buffer.AsSpan(_start, Math.Min(_end - _start, _length));
+        _start += buffered.Length;
+        if (buffered.Length < _length && _length > _longest)
         {
-            return TryStartBlocks(there);
+            return TryStartBlocks(buffered);
         }
 
-        if (there.Length < _length && !TryHold(memory.TryHold(_length)))
+        if (buffered.Length < _length && !CheckReserved(memory.TryReserve(_length)))
         {
             return false;
         }
 
         _body = GC.AllocateUninitializedArray<byte>(_length);
-        there.CopyTo(_body);
-        _filled = there.Length;
+        buffered.CopyTo(_body);
+        _filled = buffered.Length;
         return true;
     }
 
@@ -133,15 +133,15 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Share memory)
         (_buffer, _start, _end) = (buffer, 0, available);
     }
 
-    private bool TryStartBlocks(ReadOnlySpan<byte> there)
+    private bool TryStartBlocks(ReadOnlySpan<byte> buffered)
     {
-        while (TryHold(memory.TryAddBlock()))
+        while (CheckReserved(memory.TryAddBlock()))
         {
-            int count = Math.Min(there.Length, TcpFrameMemory.BlockBytes);
-            there[..count].CopyTo(memory.Blocks[^1]);
-            there = there[count..];
+            int count = Math.Min(buffered.Length, TcpFrameMemory.BlockBytes);
+            buffered[..count].CopyTo(memory.Blocks[^1]);
+            buffered = buffered[count..];
             _filled += count;
-            if (there.IsEmpty)
+            if (buffered.IsEmpty)
             {
                 return true;
             }
@@ -150,7 +150,7 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Share memory)
         return false;
     }
 
-    private bool IsWhole()
+    private bool IsComplete()
     {
         if (_filled == _length)
         {
@@ -159,7 +159,7 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Share memory)
 
         if (_body is null && _filled == memory.Blocks.Count * TcpFrameMemory.BlockBytes)
         {
-            _ = TryHold(memory.TryAddBlock());
+            _ = CheckReserved(memory.TryAddBlock());
         }
 
         return false;
@@ -186,10 +186,10 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Share memory)
         return body;
     }
 
-    private bool TryHold(bool isHeld)
+    private bool CheckReserved(bool isReserved)
     {
-        _isHolding |= isHeld;
-        Fault ??= isHeld ? null : "its buffer was needed for other connections";
-        return isHeld;
+        _hasReservation |= isReserved;
+        Error ??= isReserved ? null : "its buffer was needed for other connections";
+        return isReserved;
     }
 }

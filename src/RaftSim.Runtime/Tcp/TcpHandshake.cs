@@ -29,22 +29,22 @@ internal static class TcpHandshake
     /// <summary>
     /// Performs the handshake on an outbound connection. Throws <see cref="TcpHandshakeException"/> if the peer rejects it.
     /// </summary>
-    public static async Task IntroduceAsync(TransportChannel channel, string purpose, CancellationToken cancellation)
+    public static async Task InitiateAsync(TransportChannel channel, string purpose, CancellationToken cancellation)
     {
-        string[]? words;
+        string[]? tokens;
         try
         {
             await SendLineAsync(channel, purpose, cancellation).ConfigureAwait(false);
-            words = await ReadLineAsync(channel, cancellation).ConfigureAwait(false);
+            tokens = await ReadLineAsync(channel, cancellation).ConfigureAwait(false);
         }
         catch (SocketException) when (channel.IsSecure)
         {
-            words = null;
+            tokens = null;
         }
 
-        if (words is not [Magic, string version, string answer])
+        if (tokens is not [Magic, string version, string status])
         {
-            if (words is null)
+            if (tokens is null)
             {
                 // With TLS 1.3, the peer validates our certificate only after our side of the TLS handshake has completed.
                 throw new TcpHandshakeException(channel.IsSecure
@@ -60,9 +60,9 @@ internal static class TcpHandshake
             throw new TcpHandshakeException("it accepts only connections with TLS");
         }
 
-        if (!string.Equals(answer, "ok", StringComparison.Ordinal))
+        if (!string.Equals(status, "ok", StringComparison.Ordinal))
         {
-            throw new TcpHandshakeException(IsOurs(version)
+            throw new TcpHandshakeException(IsSupported(version)
                 ? $"it does not accept connections for {purpose}"
                 : $"it uses transport version {version}, but this server uses {Version}");
         }
@@ -73,15 +73,15 @@ internal static class TcpHandshake
     /// connection.
     /// </summary>
     /// <param name="channel">The connection.</param>
-    /// <param name="takesStreams">Whether this server accepts streams.</param>
+    /// <param name="acceptsStreams">Whether this server accepts streams.</param>
     /// <param name="needsTls">Whether this server accepts only connections with TLS.</param>
     /// <param name="cancellation">Cancels the handshake.</param>
     /// <returns>The lane of the connection; <see langword="null"/> for a stream.</returns>
-    public static async Task<Lane?> ReceiveAsync(
-        TransportChannel channel, bool takesStreams, bool needsTls, CancellationToken cancellation)
+    public static async Task<Lane?> AcceptAsync(
+        TransportChannel channel, bool acceptsStreams, bool needsTls, CancellationToken cancellation)
     {
-        string[]? words = await ReadLineAsync(channel, cancellation).ConfigureAwait(false);
-        if (words is not [Magic, string version, string laneName])
+        string[]? tokens = await ReadLineAsync(channel, cancellation).ConfigureAwait(false);
+        if (tokens is not [Magic, string version, string laneName])
         {
             throw new TcpHandshakeException("the other side is not a RaftSim server");
         }
@@ -92,21 +92,21 @@ internal static class TcpHandshake
             await SendLineAsync(channel, "refused", cancellation, NeedsTls).ConfigureAwait(false);
             throw new TcpHandshakeException("the other side does not use TLS, which this server requires")
             {
-                Cause = TcpRefusal.Certificate,
+                Cause = TcpRejection.Certificate,
             };
         }
 
         int lane = Array.IndexOf(LaneNames, laneName);
-        bool isStream = takesStreams && string.Equals(laneName, Stream, StringComparison.Ordinal);
-        if (!IsOurs(version) || (lane < 0 && !isStream))
+        bool isStream = acceptsStreams && string.Equals(laneName, Stream, StringComparison.Ordinal);
+        if (!IsSupported(version) || (lane < 0 && !isStream))
         {
             await SendLineAsync(channel, "refused", cancellation).ConfigureAwait(false);
-            throw new TcpHandshakeException(IsOurs(version)
+            throw new TcpHandshakeException(IsSupported(version)
                 ? $"the other side asks for {laneName}, which this server does not accept"
                 : $"the other side uses transport version {version}, but this server uses {Version}")
             {
-                Cause = TcpRefusal.Version,
-                IsEarly = IsOurs(version) && string.Equals(laneName, Stream, StringComparison.Ordinal),
+                Cause = TcpRejection.Version,
+                IsPrematureStream = IsSupported(version) && string.Equals(laneName, Stream, StringComparison.Ordinal),
             };
         }
 
@@ -114,11 +114,11 @@ internal static class TcpHandshake
         return isStream ? null : (Lane)lane;
     }
 
-    private static bool IsOurs(string version) => string.Equals(version, Version, StringComparison.Ordinal);
+    private static bool IsSupported(string version) => string.Equals(version, Version, StringComparison.Ordinal);
 
     private static ValueTask SendLineAsync(
-        TransportChannel channel, string word, CancellationToken cancellation, string version = Version) =>
-        channel.SendAsync(Encoding.ASCII.GetBytes($"{Magic} {version} {word}\n"), cancellation);
+        TransportChannel channel, string token, CancellationToken cancellation, string version = Version) =>
+        channel.SendAsync(Encoding.ASCII.GetBytes($"{Magic} {version} {token}\n"), cancellation);
 
     // Neither side sends more than one line before its peer has responded. Returns null if the peer closed the connection
     // without sending anything.
@@ -160,11 +160,11 @@ internal sealed class TcpHandshakeException : Exception
     /// <summary>
     /// Whether another server opened a stream before this one accepts any, as happens while it starts.
     /// </summary>
-    public bool IsEarly { get; init; }
+    public bool IsPrematureStream { get; init; }
 
     /// <summary>Whether TLS was offered, and the peer closed the connection without sending anything.</summary>
     public bool IsWithoutTls { get; init; }
 
     /// <summary>The cause under which the log counts it.</summary>
-    public TcpRefusal Cause { get; init; } = TcpRefusal.Stranger;
+    public TcpRejection Cause { get; init; } = TcpRejection.UnknownProtocol;
 }

@@ -13,20 +13,20 @@ internal sealed class TcpIncomingConnection
 {
     private readonly TcpTransport _owner;
     private readonly TransportChannel _channel;
-    private readonly TcpFrameMemory.Share _memory;
+    private readonly TcpFrameMemory.Account _memory;
     private readonly TcpFrameReader _reader;
-    private readonly TcpProgress _progress;
+    private readonly TcpReadProgress _progress;
     private readonly WireDecoder _decoder = new();
-    private bool _hasComplained;
-    private int _isDismissed;
+    private bool _hasLoggedUnknown;
+    private int _isRejected;
     private volatile bool _isStream;
 
     public TcpIncomingConnection(TcpTransport owner, TransportChannel channel, string remote, long number)
     {
         _owner = owner;
         _channel = channel;
-        _memory = owner.FrameMemory.NewShare(
-            () => Dismiss(TcpRefusal.Memory, "the buffer of its incomplete frame was needed for other connections"));
+        _memory = owner.FrameMemory.NewAccount(
+            () => Reject(TcpRejection.Memory, "the buffer of its incomplete frame was needed for other connections"));
         _reader = new(_memory);
         _progress = new(owner.Time.GetTimestamp());
         Number = number;
@@ -42,7 +42,7 @@ internal sealed class TcpIncomingConnection
     /// <summary>
     /// Whether the connection has delivered a complete frame, which proves that it belongs to a server.
     /// </summary>
-    public bool IsProven => _isStream || _progress.Frames > 0;
+    public bool IsEstablished => _isStream || _progress.Frames > 0;
 
     /// <summary>
     /// The time when a frame was last observed, as a timestamp of the transport's clock. The traffic of streams is not visible
@@ -51,19 +51,19 @@ internal sealed class TcpIncomingConnection
     public long LastActive => _isStream ? long.MaxValue : _progress.LastActive;
 
     /// <summary>Whether the transport has rejected and closed the connection.</summary>
-    public bool IsDismissed => Volatile.Read(ref _isDismissed) == 1;
+    public bool IsRejected => Volatile.Read(ref _isRejected) == 1;
 
     /// <summary>Serves the connection until it ends; never throws.</summary>
     public async Task ServeAsync()
     {
         try
         {
-            if (await GreetAsync().ConfigureAwait(false) is not { } lane)
+            if (await EstablishAsync().ConfigureAwait(false) is not { } lane)
             {
                 return;
             }
 
-            if (lane != Lane.Datagram && _channel is TcpChannel tcp && _owner.TryTakeReaderThread())
+            if (lane != Lane.Datagram && _channel is TcpChannel tcp && _owner.TryRentReaderThread())
             {
                 await ReadOnThreadAsync(tcp, lane).ConfigureAwait(false);
             }
@@ -74,15 +74,15 @@ internal sealed class TcpIncomingConnection
         }
         catch (OperationCanceledException)
         {
-            Dismiss(TcpRefusal.Late, "it sent no data");
+            Reject(TcpRejection.Timeout, "it sent no data");
         }
-        catch (TcpHandshakeException fault) when (fault.IsEarly)
+        catch (TcpHandshakeException fault) when (fault.IsPrematureStream)
         {
             TcpTransport.Log.Gone(_owner.Logger, Remote, fault.Message);
         }
         catch (TcpHandshakeException fault)
         {
-            Dismiss(fault.Cause, fault.Message);
+            Reject(fault.Cause, fault.Message);
         }
         catch (Exception fault) when (fault is SocketException or ObjectDisposedException)
         {
@@ -104,13 +104,13 @@ internal sealed class TcpIncomingConnection
     public void Close() => _channel.Close();
 
     /// <summary>Closes the connection and logs the reason, unless it was already rejected.</summary>
-    public void Dismiss(TcpRefusal cause, string reason)
+    public void Reject(TcpRejection cause, string reason)
     {
-        if (Interlocked.Exchange(ref _isDismissed, 1) == 0)
+        if (Interlocked.Exchange(ref _isRejected, 1) == 0)
         {
             if (!_owner.Closing.IsCancellationRequested)
             {
-                _owner.Refusals.Add(cause, Remote, reason);
+                _owner.Rejections.Add(cause, Remote, reason);
             }
 
             Close();
@@ -120,23 +120,23 @@ internal sealed class TcpIncomingConnection
     /// <summary>
     /// Closes the connection if its first frame, or the remainder of a frame, has timed out. Must not be called concurrently.
     /// </summary>
-    public void Check()
+    public void CheckTimeout()
     {
         TimeSpan limit = _owner.Options.FrameTimeout;
-        if (!_isStream && _progress.IsLate(_owner.Time, limit))
+        if (!_isStream && _progress.HasTimedOut(_owner.Time, limit))
         {
-            Dismiss(TcpRefusal.Late, IsProven
+            Reject(TcpRejection.Timeout, IsEstablished
                 ? $"the rest of a frame did not arrive within {limit.TotalSeconds:0.###} s"
                 : $"no message arrived within {limit.TotalSeconds:0.###} s");
         }
     }
 
     // The connection counts toward the connection limit until the new owner disposes the stream.
-    private async Task HandOverAsync()
+    private async Task ServeStreamAsync()
     {
         _isStream = true;
         TaskCompletionSource disposed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        if (_owner.TryHandOver(_channel.ToStream(() => disposed.TrySetResult())))
+        if (_owner.TryDeliverStream(_channel.ToStream(() => disposed.TrySetResult())))
         {
             await disposed.Task.WaitAsync(_owner.Closing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -144,53 +144,53 @@ internal sealed class TcpIncomingConnection
 
     // Reads the handshake and the first message. Reader threads are scarce, so unknown clients must not get one. Returns null
     // when the connection has ended.
-    private async Task<Lane?> GreetAsync()
+    private async Task<Lane?> EstablishAsync()
     {
         if (_channel is TcpChannel tcp)
         {
-            tcp.Greeter = _owner.Greeter;
-            TcpSockets.Prepare(tcp.Socket, _owner.Options.WriteTimeout);
+            tcp.Acceptor = _owner.Acceptor;
+            TcpSockets.Configure(tcp.Socket, _owner.Options.WriteTimeout);
         }
 
-        Lane? lane = await HearAsync().ConfigureAwait(false);
-        while (lane is not null && !IsProven)
+        Lane? lane = await HandshakeAsync().ConfigureAwait(false);
+        while (lane is not null && !IsEstablished)
         {
             _progress.Waiting(_reader.IsInFrame);
             int count = await _channel.ReceiveAsync(_reader.Space, _owner.Closing).ConfigureAwait(false);
 
             // Leaves the acceptor's thread, because the message callback may be slow.
             await Task.Yield();
-            if (count == 0 || !TryTake(count))
+            if (count == 0 || !TryConsume(count))
             {
                 return null;
             }
         }
 
-        (_channel as TcpChannel)?.Greeter = null;
+        (_channel as TcpChannel)?.Acceptor = null;
         if (lane is null)
         {
-            await HandOverAsync().ConfigureAwait(false);
+            await ServeStreamAsync().ConfigureAwait(false);
         }
 
         return lane;
     }
 
-    private async Task<Lane?> HearAsync()
+    private async Task<Lane?> HandshakeAsync()
     {
         using CancellationTokenSource timeout = new(_owner.Options.ConnectTimeout, _owner.Time);
-        using CancellationTokenSource either =
+        using CancellationTokenSource linked =
             CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, _owner.Closing);
         TlsCertificates? certificates = _owner.Certificates;
-        if (_channel is TcpChannel tcp && await tcp.BeginsWithTlsAsync(either.Token).ConfigureAwait(false))
+        if (_channel is TcpChannel tcp && await tcp.BeginsWithTlsAsync(linked.Token).ConfigureAwait(false))
         {
             await tcp.AcceptTlsAsync(
                 certificates ?? throw new TcpHandshakeException(
                     "the other side is not a RaftSim server, or uses TLS, for which this server has no certificate"),
-                either.Token).ConfigureAwait(false);
+                linked.Token).ConfigureAwait(false);
         }
 
         bool needsTls = certificates is { Options.RpcUpgradeMode: false };
-        return await TcpHandshake.ReceiveAsync(_channel, _owner.TakesStreams, needsTls, either.Token).ConfigureAwait(false);
+        return await TcpHandshake.AcceptAsync(_channel, _owner.AcceptsStreams, needsTls, linked.Token).ConfigureAwait(false);
     }
 
     private async Task ReadOnThreadAsync(TcpChannel tcp, Lane lane)
@@ -216,7 +216,7 @@ internal sealed class TcpIncomingConnection
             {
                 _progress.Waiting(_reader.IsInFrame);
                 int count = tcp.Receive(_reader.Space);
-                if (count == 0 || !TryTake(count))
+                if (count == 0 || !TryConsume(count))
                 {
                     break;
                 }
@@ -236,7 +236,7 @@ internal sealed class TcpIncomingConnection
         {
             _progress.Waiting(_reader.IsInFrame);
             int count = await _channel.ReceiveAsync(_reader.Space).ConfigureAwait(false);
-            if (count == 0 || !TryTake(count))
+            if (count == 0 || !TryConsume(count))
             {
                 return;
             }
@@ -244,10 +244,10 @@ internal sealed class TcpIncomingConnection
     }
 
     // Returns false when the rest of the stream cannot be trusted.
-    private bool TryTake(int count)
+    private bool TryConsume(int count)
     {
         _progress.Arrived(count);
-        _reader.Filled(count);
+        _reader.Advance(count);
         bool isIntact = TryDeliver();
         _owner.Delivered?.Invoke();
         return isIntact;
@@ -263,23 +263,23 @@ internal sealed class TcpIncomingConnection
             }
 
             _progress.FrameArrived();
-            _memory.IsProven = true;
+            _memory.IsEstablished = true;
             if (_decoder.TryDecode(body, out Envelope envelope, out string error))
             {
                 _owner.Receive(envelope);
             }
-            else if (!_hasComplained)
+            else if (!_hasLoggedUnknown)
             {
                 // The message is intact but of an unknown kind. It comes from a newer server, which may send thousands
                 // of them.
-                _hasComplained = true;
-                _owner.Refusals.Add(TcpRefusal.Message, Remote, error);
+                _hasLoggedUnknown = true;
+                _owner.Rejections.Add(TcpRejection.Message, Remote, error);
             }
         }
 
-        if (_reader.Fault is { } fault)
+        if (_reader.Error is { } fault)
         {
-            Dismiss(TcpRefusal.Frame, fault);
+            Reject(TcpRejection.Frame, fault);
             return false;
         }
 

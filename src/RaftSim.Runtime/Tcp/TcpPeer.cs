@@ -55,15 +55,15 @@ internal sealed class TcpPeer
     /// Records that this peer's messages for another address arrive here. The announcement that notifies the peer must not
     /// follow the same stale DNS records.
     /// </summary>
-    public void NoteMisrouted(ServerAddress intended)
+    public void RecordMisrouted(ServerAddress intended)
     {
-        bool isNews;
+        bool isNew;
         lock (_reasons)
         {
-            (isNews, _lastMisrouted) = (_lastMisrouted != intended, intended);
+            (isNew, _lastMisrouted) = (_lastMisrouted != intended, intended);
         }
 
-        if (isNews)
+        if (isNew)
         {
             TcpTransport.Log.Misrouted(_owner.Logger, Name, intended);
         }
@@ -72,7 +72,7 @@ internal sealed class TcpPeer
     }
 
     /// <summary>Whether nothing has been sent for a while.</summary>
-    public bool IsIdle(TimeSpan limit) => Array.TrueForAll(_lanes, lane => lane.IsIdle(limit));
+    public bool IsIdle(TimeSpan timeout) => Array.TrueForAll(_lanes, lane => lane.IsIdle(timeout));
 
     /// <summary>The time when something was last sent, as a timestamp of the transport's clock.</summary>
     public long UsedAt => _lanes.Max(lane => lane.UsedAt);
@@ -85,42 +85,42 @@ internal sealed class TcpPeer
     public Task CloseAsync() => Task.WhenAll(_lanes.Select(lane => lane.CloseAsync()));
 
     /// <summary>Reports that a connection was made. Logged only after a failure.</summary>
-    public void Reached()
+    public void OnConnected()
     {
-        bool isNews;
+        bool isNew;
         lock (_reasons)
         {
-            isNews = _reasons.Count > 0;
+            isNew = _reasons.Count > 0;
             _reasons.Clear();
         }
 
-        if (isNews)
+        if (isNew)
         {
             TcpTransport.Log.Reached(_owner.Logger, Name);
         }
     }
 
     /// <summary>Reports that a connection could not be made. Each distinct reason is logged once per outage.</summary>
-    public void Unreached(string reason)
+    public void OnConnectFailed(string reason)
     {
-        bool isNews;
+        bool isNew;
         lock (_reasons)
         {
-            isNews = _reasons.Add(reason);
+            isNew = _reasons.Add(reason);
         }
 
-        if (isNews)
+        if (isNew)
         {
             TcpTransport.Log.Unreached(_owner.Logger, Name, reason);
         }
 
-        _owner.TellUnreachable(Name);
+        _owner.ReportUnreachable(Name);
     }
 
     // Called only on evidence of misrouting: a working connection must survive a wrong DNS response.
     private void DropStaleConnections()
     {
-        if (_routes.IsName && Interlocked.Exchange(ref _isResolving, 1) == 0)
+        if (_routes.IsHostName && Interlocked.Exchange(ref _isResolving, 1) == 0)
         {
             _ = Task.Run(DropStaleConnectionsAsync);
         }

@@ -12,12 +12,12 @@ internal sealed partial class TcpPeerLane
             TransportChannel channel = await _peer.Dialer
                 .ConnectAsync(TcpHandshake.NameOf(_lane), _closing.Token).ConfigureAwait(false);
             (channel as TcpChannel)?.Socket.Blocking = false;
-            Adopt(channel);
+            OnConnected(channel);
         }
         catch (Exception fault)
         {
             // Whatever the error is, the lane must not stay "connecting" forever.
-            Failed(fault.Message);
+            OnConnectFailed(fault.Message);
             if (fault.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionRefused })
             {
                 _owner.Refused?.Invoke(_peer.Name);
@@ -25,7 +25,7 @@ internal sealed partial class TcpPeerLane
         }
     }
 
-    private void Adopt(TransportChannel channel)
+    private void OnConnected(TransportChannel channel)
     {
         lock (_gate)
         {
@@ -37,7 +37,7 @@ internal sealed partial class TcpPeerLane
             }
 
             _channel = channel;
-            _isUseful = false;
+            _hasSent = false;
             _connectedAt = _owner.Time.GetTimestamp();
             _watching = WatchAsync(channel);
             if (!_isScheduled)
@@ -47,23 +47,23 @@ internal sealed partial class TcpPeerLane
             }
         }
 
-        _peer.Reached();
+        _peer.OnConnected();
     }
 
-    private void Failed(string reason)
+    private void OnConnectFailed(string reason)
     {
         lock (_gate)
         {
             _isConnecting = false;
             _pending.Clear();
-            Pause(_failures + 1);
+            StartBackoff(_failures + 1);
             if (_closing.IsCancellationRequested)
             {
                 return;
             }
         }
 
-        _peer.Unreached(reason);
+        _peer.OnConnectFailed(reason);
     }
 
     // The peer sends nothing after the handshake, so any result of this read means that the connection has ended. Detecting
@@ -83,31 +83,31 @@ internal sealed partial class TcpPeerLane
             reason = fault.Message;
         }
 
-        Break(channel, reason);
+        Drop(channel, reason);
         if (_lane == Server.Lane.Control && _owner.Refused is not null)
         {
-            await FindOutAsync().ConfigureAwait(false);
+            await ProbeAsync().ConfigureAwait(false);
         }
     }
 
     // A closed connection may mean that the peer's process has died. If it was the leader, that must be detected quickly, so
     // reconnect without waiting for a message to send.
-    private async Task FindOutAsync()
+    private async Task ProbeAsync()
     {
-        TimeSpan pause;
+        TimeSpan backoff;
         lock (_gate)
         {
-            if (!_isUseful)
+            if (!_hasSent)
             {
                 return;
             }
 
-            pause = _pause;
+            backoff = _backoff;
         }
 
-        if (pause > TimeSpan.Zero)
+        if (backoff > TimeSpan.Zero)
         {
-            await Task.Delay(pause, _owner.Time, _closing.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(backoff, _owner.Time, _closing.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         lock (_gate)

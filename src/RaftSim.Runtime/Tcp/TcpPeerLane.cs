@@ -24,11 +24,11 @@ internal sealed partial class TcpPeerLane
     private bool _isClosed;
     private int _failures;
     private long _brokenAt;
-    private TimeSpan _pause;
+    private TimeSpan _backoff;
     private long _connectedAt;
 
     // Whether the latest connection has carried a message.
-    private bool _isUseful;
+    private bool _hasSent;
     private long _usedAt;
     private Task _connecting = Task.CompletedTask;
     private Task _watching = Task.CompletedTask;
@@ -71,7 +71,7 @@ internal sealed partial class TcpPeerLane
     {
         if (Volatile.Read(ref _channel) is { } channel)
         {
-            Break(channel, reason);
+            Drop(channel, reason);
         }
     }
 
@@ -110,11 +110,11 @@ internal sealed partial class TcpPeerLane
     }
 
     /// <summary>Whether nothing has been sent for a while.</summary>
-    public bool IsIdle(TimeSpan limit)
+    public bool IsIdle(TimeSpan timeout)
     {
         lock (_gate)
         {
-            return !_isConnecting && !_isScheduled && _owner.Time.GetElapsedTime(_usedAt) >= limit;
+            return !_isConnecting && !_isScheduled && _owner.Time.GetElapsedTime(_usedAt) >= timeout;
         }
     }
 
@@ -127,11 +127,11 @@ internal sealed partial class TcpPeerLane
             return;
         }
 
-        _sending.Seal();
+        _sending.WriteChecksums();
         ValueTask write = channel.WriteFramesAsync(_sending.Written, _owner.Options.WriteTimeout, _owner.Time);
         if (write.IsCompletedSuccessfully)
         {
-            Sent();
+            OnSent();
         }
         else
         {
@@ -178,7 +178,7 @@ internal sealed partial class TcpPeerLane
 
         return _isConnecting
             ? _pending.Frames < _owner.Options.ConnectingMessagesMax && _pending.Length < _owner.Options.QueueBytesMax
-            : _pause == TimeSpan.Zero || _owner.Time.GetElapsedTime(_brokenAt) >= _pause;
+            : _backoff == TimeSpan.Zero || _owner.Time.GetElapsedTime(_brokenAt) >= _backoff;
     }
 
     private bool TryQueue(in Envelope envelope)
@@ -207,7 +207,7 @@ internal sealed partial class TcpPeerLane
                 return null;
             }
 
-            _isUseful = true;
+            _hasSent = true;
             (_pending, _sending) = (_sending, _pending);
             return _channel;
         }
@@ -221,17 +221,17 @@ internal sealed partial class TcpPeerLane
         }
         catch (OperationCanceledException)
         {
-            Break(channel, "it has stopped reading");
+            Drop(channel, "it has stopped reading");
         }
         catch (Exception fault) when (fault is SocketException or ObjectDisposedException)
         {
-            Break(channel, fault.Message);
+            Drop(channel, fault.Message);
         }
 
-        Sent();
+        OnSent();
     }
 
-    private void Sent()
+    private void OnSent()
     {
         _sending.Clear();
         lock (_gate)
@@ -248,7 +248,7 @@ internal sealed partial class TcpPeerLane
     }
 
     // Closes a connection and discards its queued messages, because Raft resends from its own state after a disconnect.
-    private void Break(TransportChannel channel, string reason)
+    private void Drop(TransportChannel channel, string reason)
     {
         lock (_gate)
         {
@@ -260,25 +260,25 @@ internal sealed partial class TcpPeerLane
             _channel = null;
             _pending.Clear();
             bool wasStable = _owner.Time.GetElapsedTime(_connectedAt) >= _owner.Options.BackoffMax;
-            Pause(wasStable ? 0 : _failures + 1);
+            StartBackoff(wasStable ? 0 : _failures + 1);
         }
 
         channel.Close();
         TcpTransport.Log.Broken(_owner.Logger, _peer.Name, _lane, reason);
     }
 
-    private void Pause(int failures)
+    private void StartBackoff(int failures)
     {
         _failures = failures;
         _brokenAt = _owner.Time.GetTimestamp();
-        _pause = TimeSpan.Zero;
+        _backoff = TimeSpan.Zero;
         if (failures > 0)
         {
-            long most = Math.Min(
+            long ceiling = Math.Min(
                 _owner.Options.BackoffMax.Ticks, _owner.Options.BackoffMin.Ticks << Math.Min(failures - 1, 20));
-            _pause = new(most - (long)_prng.Below((ulong)(most / 2) + 1));
+            _backoff = new(ceiling - (long)_prng.Below((ulong)(ceiling / 2) + 1));
         }
 
-        Debug.Assert(_pause <= _owner.Options.BackoffMax, "a backoff must be bounded");
+        Debug.Assert(_backoff <= _owner.Options.BackoffMax, "a backoff must be bounded");
     }
 }

@@ -11,11 +11,11 @@ internal sealed class TcpRoutes(TcpAddress address, Func<string, Task<IPAddress[
 {
     private readonly Lock _gate = new();
     private Task<IPAddress[]>? _lookup;
-    private IPAddress[] _found = [];
-    private IPAddress? _first;
+    private IPAddress[] _resolved = [];
+    private IPAddress? _preferred;
 
     /// <summary>Whether the address has a host name, and not an IP address.</summary>
-    public bool IsName => !IPAddress.TryParse(address.Host, out _);
+    public bool IsHostName => !IPAddress.TryParse(address.Host, out _);
 
     /// <summary>
     /// Resolves the name. If DNS fails or is slow, it returns the cached result, if there is one. A lookup that takes longer
@@ -30,19 +30,19 @@ internal sealed class TcpRoutes(TcpAddress address, Func<string, Task<IPAddress[
             return ([new(ip, address.Port)], false);
         }
 
-        IPAddress[] found = Volatile.Read(ref _found);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(found.Length > 0 ? slow : default, cancellation);
+        IPAddress[] found = Volatile.Read(ref _resolved);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(found.Length > 0 ? slow : default, cancellation);
         bool isCached = false;
         try
         {
-            found = await ResolveAsync(either.Token).ConfigureAwait(false);
+            found = await ResolveAsync(linked.Token).ConfigureAwait(false);
         }
         catch (Exception) when (found.Length > 0 && !cancellation.IsCancellationRequested)
         {
             isCached = true;
         }
 
-        int first = Math.Max(0, Array.IndexOf(found, Volatile.Read(ref _first)));
+        int first = Math.Max(0, Array.IndexOf(found, Volatile.Read(ref _preferred)));
         return ([.. found[first..].Concat(found[..first]).Select(one => new IPEndPoint(one, address.Port))], isCached);
     }
 
@@ -58,7 +58,7 @@ internal sealed class TcpRoutes(TcpAddress address, Func<string, Task<IPAddress[
         try
         {
             IPAddress[] found = [.. (await lookup.WaitAsync(cancellation).ConfigureAwait(false)).Distinct()];
-            Volatile.Write(ref _found, found.Length > 0 ? found : throw new SocketException((int)SocketError.HostNotFound));
+            Volatile.Write(ref _resolved, found.Length > 0 ? found : throw new SocketException((int)SocketError.HostNotFound));
             return found;
         }
         finally
@@ -76,17 +76,17 @@ internal sealed class TcpRoutes(TcpAddress address, Func<string, Task<IPAddress[
     /// <summary>
     /// Makes this address the first one to try. The others follow in the resolver's order, which wraps around.
     /// </summary>
-    public void Prefer(IPEndPoint endpoint) => Volatile.Write(ref _first, endpoint.Address);
+    public void Prefer(IPEndPoint endpoint) => Volatile.Write(ref _preferred, endpoint.Address);
 
     /// <summary>Whether the name had several addresses at its last lookup.</summary>
-    public bool HasSeveral => Volatile.Read(ref _found).Length > 1;
+    public bool HasSeveral => Volatile.Read(ref _resolved).Length > 1;
 
     /// <summary>Makes the address after the one that worked last the first one to try.</summary>
     public void PreferNext()
     {
-        if (Volatile.Read(ref _found) is { Length: > 0 } found)
+        if (Volatile.Read(ref _resolved) is { Length: > 0 } found)
         {
-            Volatile.Write(ref _first, found[(Array.IndexOf(found, Volatile.Read(ref _first)) + 1) % found.Length]);
+            Volatile.Write(ref _preferred, found[(Array.IndexOf(found, Volatile.Read(ref _preferred)) + 1) % found.Length]);
         }
     }
 }

@@ -25,18 +25,18 @@ internal static class TcpSockets
     /// Linux ends an idle connection when it has been silent for TCP_USER_TIMEOUT and one keepalive is unanswered,
     /// however many were requested. So the keepalives begin early enough for three of them to fit into that time.
     /// </remarks>
-    public static void Prepare(Socket socket, TimeSpan writeTimeout)
+    public static void Configure(Socket socket, TimeSpan writeTimeout)
     {
         int idleSeconds = (int)Math.Clamp(writeTimeout.TotalSeconds - KeepAlives, 1, KeepAliveIdleSecondsMax);
         socket.NoDelay = true;
         socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-        Tune(() => socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, idleSeconds));
-        Tune(() => socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 1));
-        Tune(() => socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, KeepAlives));
+        TrySet(() => socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, idleSeconds));
+        TrySet(() => socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 1));
+        TrySet(() => socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, KeepAlives));
         if (OperatingSystem.IsLinux())
         {
             int milliseconds = Math.Max((int)writeTimeout.TotalMilliseconds, (idleSeconds + KeepAlives) * 1_000);
-            Tune(() => socket.SetRawSocketOption(
+            TrySet(() => socket.SetRawSocketOption(
                 (int)SocketOptionLevel.Tcp, TcpUserTimeout, BitConverter.GetBytes(milliseconds)));
         }
     }
@@ -45,12 +45,12 @@ internal static class TcpSockets
     /// Makes a refused connect fail immediately, which reveals a dead leader; Windows would otherwise retry for 2 s. A lost SYN
     /// is then not retransmitted either, but every caller retries.
     /// </summary>
-    public static void ReportRefusalAtOnce(Socket socket)
+    public static void DisableSynRetries(Socket socket)
     {
         if (OperatingSystem.IsWindowsVersionAtLeast(10, 0, 16299))
         {
             // TCP_INITIAL_RTO_PARAMETERS: the usual round trip time, and TCP_INITIAL_RTO_NO_SYN_RETRANSMISSIONS.
-            Tune(() => socket.IOControl(TcpInitialRto, [0xff, 0xff, 0xfe, 0], null));
+            TrySet(() => socket.IOControl(TcpInitialRto, [0xff, 0xff, 0xfe, 0], null));
         }
     }
 
@@ -115,7 +115,7 @@ internal static class TcpSockets
     }
 
     // These settings only speed up failure detection. Some systems lack them, such as Windows Server 2016.
-    private static void Tune(Action set)
+    private static void TrySet(Action set)
     {
         try
         {

@@ -6,7 +6,7 @@ namespace RaftSim.Runtime;
 /// <summary>Inbound connections.</summary>
 public sealed partial class TcpTransport
 {
-    private static readonly TimeSpan AcceptPause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan AcceptBackoff = TimeSpan.FromMilliseconds(100);
 
     private readonly ConcurrentDictionary<TcpIncomingConnection, Task> _incoming = new();
     private readonly Lock _checking = new();
@@ -16,10 +16,10 @@ public sealed partial class TcpTransport
 
     internal TcpFrameMemory FrameMemory { get; }
 
-    internal TcpRefusals Refusals { get; }
+    internal TcpRejectionLog Rejections { get; }
 
     /// <summary>Reserves one of the limited reader threads. <see cref="ReturnReaderThread"/> releases it.</summary>
-    internal bool TryTakeReaderThread()
+    internal bool TryRentReaderThread()
     {
         if (Interlocked.Increment(ref _readerThreads) <= Options.ReaderThreadsMax)
         {
@@ -34,24 +34,24 @@ public sealed partial class TcpTransport
 
     internal void Receive(in Server.Envelope envelope)
     {
-        if (envelope.Message.Body is Server.Announcement { NotAt: { IsNone: false } intended }
+        if (envelope.Message.Body is Server.Announcement { MisroutedAddress: { IsNone: false } intended }
             && _peers.TryGetValue(intended, out TcpPeer? peer))
         {
-            peer.Unreached($"it leads to another server, {envelope.FromAddress}; check DNS");
+            peer.OnConnectFailed($"it leads to another server, {envelope.FromAddress}; check DNS");
         }
 
         _received(envelope);
     }
 
     // Returns the backoff before the next attempt to accept a connection.
-    private TimeSpan NoteAcceptFailure(SocketException fault)
+    private TimeSpan OnAcceptFailed(SocketException fault)
     {
-        Refusals.Add(TcpRefusal.System, Address.Value, fault.Message);
+        Rejections.Add(TcpRejection.System, Address.Value, fault.Message);
 
         // Unless a socket was freed, an immediate retry would only spin.
-        return fault.SocketErrorCode == SocketError.TooManyOpenSockets && TryMakeRoom(onlyStrangers: true)
+        return fault.SocketErrorCode == SocketError.TooManyOpenSockets && TryEvict(onlyPending: true)
             ? TimeSpan.Zero
-            : AcceptPause;
+            : AcceptBackoff;
     }
 
     private void Serve(Socket socket)
@@ -62,47 +62,47 @@ public sealed partial class TcpTransport
 
     private Task Admit(TcpIncomingConnection connection, Func<Task> serve)
     {
-        if (_incoming.Count(pair => !pair.Key.IsDismissed) >= _incomingMax)
+        if (_incoming.Count(pair => !pair.Key.IsRejected) >= _incomingMax)
         {
-            _ = TryMakeRoom(onlyStrangers: false);
+            _ = TryEvict(onlyPending: false);
         }
 
         Task serving = serve();
         _incoming[connection] = serving;
-        return ForgetAsync(connection, serving);
+        return RemoveWhenDoneAsync(connection, serving);
     }
 
     // Evicts one connection. A quarter of the slots is reserved for pending connections (no frame delivered yet), because every
     // server's connection starts as one. If more are pending, the oldest of them is evicted; otherwise the established
     // connection that has been idle longest.
-    private bool TryMakeRoom(bool onlyStrangers)
+    private bool TryEvict(bool onlyPending)
     {
-        int strangers = 0;
+        int pending = 0;
         TcpIncomingConnection? oldest = null;
-        TcpIncomingConnection? quietest = null;
+        TcpIncomingConnection? idlest = null;
         foreach ((TcpIncomingConnection connection, _) in _incoming)
         {
-            if (connection.IsDismissed)
+            if (connection.IsRejected)
             {
                 continue;
             }
 
-            if (!connection.IsProven)
+            if (!connection.IsEstablished)
             {
-                strangers++;
+                pending++;
                 oldest = oldest is null || connection.Number < oldest.Number ? connection : oldest;
             }
-            else if (quietest is null
-                || (connection.LastActive, connection.Number).CompareTo((quietest.LastActive, quietest.Number)) < 0)
+            else if (idlest is null
+                || (connection.LastActive, connection.Number).CompareTo((idlest.LastActive, idlest.Number)) < 0)
             {
-                quietest = connection;
+                idlest = connection;
             }
         }
 
-        bool takesStranger = onlyStrangers || quietest is null || strangers > _incomingMax / 4;
-        TcpIncomingConnection? least = takesStranger ? oldest : quietest;
-        least?.Dismiss(TcpRefusal.Places, "there are too many connections");
-        return least is not null;
+        bool evictsPending = onlyPending || idlest is null || pending > _incomingMax / 4;
+        TcpIncomingConnection? victim = evictsPending ? oldest : idlest;
+        victim?.Reject(TcpRejection.ConnectionLimit, "there are too many connections");
+        return victim is not null;
     }
 
     // Closes connections whose frames have timed out, and logs the rejections since the last check.
@@ -115,11 +115,11 @@ public sealed partial class TcpTransport
             {
                 foreach ((TcpIncomingConnection connection, _) in _incoming)
                 {
-                    connection.Check();
+                    connection.CheckTimeout();
                 }
 
                 FrameMemory.Trim();
-                Refusals.Flush();
+                Rejections.Flush();
             }
             finally
             {
@@ -128,7 +128,7 @@ public sealed partial class TcpTransport
         }
     }
 
-    private async Task ForgetAsync(TcpIncomingConnection connection, Task serving)
+    private async Task RemoveWhenDoneAsync(TcpIncomingConnection connection, Task serving)
     {
         await serving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _incoming.TryRemove(connection, out _);
@@ -143,6 +143,6 @@ public sealed partial class TcpTransport
         }
 
         await Task.WhenAll(serving).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        Refusals.Flush(isLast: true);
+        Rejections.Flush(isLast: true);
     }
 }

@@ -6,7 +6,7 @@ public sealed partial class TcpTransport
     private Action<Stream>? _opened;
 
     /// <summary>Whether this server accepts streams from others.</summary>
-    internal bool TakesStreams => Volatile.Read(ref _opened) is not null;
+    internal bool AcceptsStreams => Volatile.Read(ref _opened) is not null;
 
     /// <inheritdoc/>
     public void TakeStreams(Action<Stream>? opened) => Volatile.Write(ref _opened, opened);
@@ -21,7 +21,7 @@ public sealed partial class TcpTransport
     }
 
     /// <summary>Passes an incoming connection on as a stream; false when streams are no longer accepted.</summary>
-    internal bool TryHandOver(Stream stream)
+    internal bool TryDeliverStream(Stream stream)
     {
         Action<Stream>? opened = Volatile.Read(ref _opened);
         opened?.Invoke(stream);

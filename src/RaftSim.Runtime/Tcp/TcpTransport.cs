@@ -30,11 +30,11 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
     private TcpTransportSender? _bulk;
     private ITimer? _sweep;
     private ITimer? _check;
-    private TcpGreeter? _greeter;
+    private TcpAcceptor? _acceptor;
     private bool _isClosed;
 
     // Lanes with messages that wait for Flush; null if messages are sent immediately.
-    private List<TcpPeerLane>? _held;
+    private List<TcpPeerLane>? _deferred;
 
     /// <summary>
     /// Creates a transport that does not listen yet. Throws <see cref="ArgumentException"/> for options out of range.
@@ -61,9 +61,9 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
         Logger = logger ?? NullLogger.Instance;
         Time = time ?? options.SystemTime;
         Closing = _closing.Token;
-        _incomingMax = OpenFiles.ConnectionsMax(options.IncomingMax);
+        _incomingMax = OpenFileLimit.ConnectionsMax(options.IncomingMax);
         FrameMemory = new(options.IncomingFrameBytesMax);
-        Refusals = new(Logger, Time);
+        Rejections = new(Logger, Time);
         _received = received;
         _unreachable = unreachable;
         _prng = new(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
@@ -108,8 +108,8 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
             _listener = TcpSockets.Listen(Options.Listen);
             _bound = (IPEndPoint)_listener.LocalEndPoint!;
             StartSendersAndTimers($"raft:{_bound.Port}");
-            _greeter = new($"raft:{_bound.Port} new", _listener, Serve, NoteAcceptFailure);
-            _greeter.Start();
+            _acceptor = new($"raft:{_bound.Port} new", _listener, Serve, OnAcceptFailed);
+            _acceptor.Start();
         }
     }
 
@@ -121,9 +121,9 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
             return false;
         }
 
-        if (envelope.Message.Body is Announcement { NotAt: { IsNone: false } intended })
+        if (envelope.Message.Body is Announcement { MisroutedAddress: { IsNone: false } intended })
         {
-            peer.NoteMisrouted(intended);
+            peer.RecordMisrouted(intended);
         }
 
         return peer.TrySend(envelope);
@@ -149,7 +149,7 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
         }
 
         await _closing.CancelAsync().ConfigureAwait(false);
-        _greeter?.Dispose();
+        _acceptor?.Dispose();
         foreach (ITimer? timer in (ITimer?[])[_sweep, _check])
         {
             if (timer is not null)
@@ -163,7 +163,7 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
         _bulk?.Close();
         await Task.WhenAll(_peers.Values.Select(peer => peer.CloseAsync())).ConfigureAwait(false);
         await CloseIncomingAsync().ConfigureAwait(false);
-        OwnCertificates?.Dispose();
+        OwnedCertificates?.Dispose();
         _closing.Dispose();
     }
 
@@ -175,12 +175,12 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
     /// Buffers messages until <see cref="Flush"/>, which sends them on the calling thread. This saves a thread wake-up per
     /// message. From then on, only one thread may send.
     /// </summary>
-    internal void HoldUntilFlush() => _held = [];
+    internal void DeferUntilFlush() => _deferred = [];
 
     /// <summary>Sends the buffered messages. Never blocks.</summary>
     internal void Flush()
     {
-        if (_held is not { Count: > 0 } lanes)
+        if (_deferred is not { Count: > 0 } lanes)
         {
             return;
         }
@@ -206,9 +206,9 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
     /// </summary>
     internal void Schedule(TcpPeerLane lane)
     {
-        if (_held is not null)
+        if (_deferred is not null)
         {
-            _held.Add(lane);
+            _deferred.Add(lane);
         }
         else
         {
@@ -219,7 +219,7 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
     internal TcpTransportSender SenderOf(Lane lane) => lane == Lane.Bulk ? _bulk! : _urgent!;
 
     /// <summary>Certificates that are disposed with the transport.</summary>
-    internal IDisposable? OwnCertificates { get; init; }
+    internal IDisposable? OwnedCertificates { get; init; }
 
     /// <summary>Called by any thread when a connection is refused, that is, no process listens at the address.</summary>
     internal Action<ServerAddress>? Refused { get; set; }
@@ -227,7 +227,7 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
     /// <summary>Called after the messages that have arrived together were delivered, on the same thread.</summary>
     internal Action? Delivered { get; set; }
 
-    internal TcpGreeter Greeter => _greeter!;
+    internal TcpAcceptor Acceptor => _acceptor!;
 
     internal Prng NewPrng()
     {
@@ -237,7 +237,7 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
         }
     }
 
-    internal void TellUnreachable(ServerAddress address)
+    internal void ReportUnreachable(ServerAddress address)
     {
         try
         {
@@ -255,8 +255,8 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
         _urgent = new($"{threadName} urg");
         _bulk = new($"{threadName} blk");
         _sweep = Time.CreateTimer(_ => Sweep(), null, Options.IdleTimeout, Options.IdleTimeout);
-        TimeSpan often = Options.FrameTimeout / 4;
-        _check = Time.CreateTimer(_ => CheckIncoming(), null, often, often);
+        TimeSpan interval = Options.FrameTimeout / 4;
+        _check = Time.CreateTimer(_ => CheckIncoming(), null, interval, interval);
     }
 
     private TcpPeer? PeerAt(ServerAddress name)
@@ -273,17 +273,17 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
 
         if (_peers.Count >= Options.PeersMax)
         {
-            ForgetOldestPeer();
+            EvictOldestPeer();
         }
 
-        TcpPeer made = _peers.GetOrAdd(name, (_, self) => new(self, name, address), this);
+        TcpPeer created = _peers.GetOrAdd(name, (_, self) => new(self, name, address), this);
         // A peer that was created while the transport was closing may have been overlooked, but it has no connection
         // yet.
-        return _closing.IsCancellationRequested ? null : made;
+        return _closing.IsCancellationRequested ? null : created;
     }
 
     // Any sender can supply a reply address. Bogus ones must neither use many resources nor crowd out real servers.
-    private void ForgetOldestPeer()
+    private void EvictOldestPeer()
     {
         long now = Time.GetTimestamp();
         if (_peers.Values.MaxBy(peer => now - peer.UsedAt) is { } oldest && _peers.TryRemove(new(oldest.Name, oldest)))

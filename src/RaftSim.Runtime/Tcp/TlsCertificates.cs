@@ -17,17 +17,17 @@ public sealed partial class TlsCertificates : IDisposable
     internal const SslProtocols Versions = SslProtocols.Tls12 | SslProtocols.Tls13;
 
     private static readonly TimeSpan _checkInterval = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan _warningTime = TimeSpan.FromDays(30);
+    private static readonly TimeSpan _warningWindow = TimeSpan.FromDays(30);
 
     private readonly ILogger _logger;
     private readonly TimeProvider _time;
     private readonly Lock _checking = new();
     private readonly ITimer _timer;
-    private string _known;
+    private string _loaded;
     private string _latest;
 
     // New files that are not valid yet, and from when they are.
-    private (string Content, DateTimeOffset From) _early = ("", default);
+    private (string Content, DateTimeOffset From) _notYetValid = ("", default);
     private volatile TlsFiles _inUse;
     private DateTimeOffset _warnedAt = DateTimeOffset.MinValue;
 
@@ -37,7 +37,7 @@ public sealed partial class TlsCertificates : IDisposable
         Region = region;
         _logger = logger;
         _time = time;
-        _latest = _known = TlsFiles.ContentOf(options);
+        _latest = _loaded = TlsFiles.ContentOf(options);
         _inUse = files;
         Warn();
         _timer = time.CreateTimer(_ => Watch(), null, _checkInterval, _checkInterval);
@@ -50,7 +50,7 @@ public sealed partial class TlsCertificates : IDisposable
     public string Region { get; }
 
     /// <summary>The earliest expiry in the certificate's chain, including its CA.</summary>
-    public DateTimeOffset ExpiresAt => _inUse.Chain.Shortest.To;
+    public DateTimeOffset ExpiresAt => _inUse.Chain.FirstToExpire.To;
 
     /// <summary>The time until <see cref="ExpiresAt"/>; negative after it.</summary>
     internal TimeSpan TimeLeft => ExpiresAt - _time.GetUtcNow();
@@ -91,18 +91,18 @@ public sealed partial class TlsCertificates : IDisposable
     }
 
     /// <summary>Returns the TLS options for an inbound connection from another server.</summary>
-    /// <param name="refused">Called with the reason when the certificate of the other server is not accepted.</param>
-    internal SslServerAuthenticationOptions OfListener(Action<string> refused) =>
-        OfServer(_inUse, isMutual: true, RequiredName, refused);
+    /// <param name="reject">Called with the reason when the certificate of the other server is not accepted.</param>
+    internal SslServerAuthenticationOptions ListenerOptions(Action<string> reject) =>
+        ServerOptions(_inUse, isMutual: true, RequiredName, reject);
 
     /// <summary>Returns the TLS options for a connection to the HTTP API.</summary>
-    /// <param name="refused">Called with the reason when the certificate of the client is not accepted.</param>
-    internal SslServerAuthenticationOptions OfHttps(Action<string> refused) =>
-        OfServer(_inUse, Options.VerifyHttpsClient, name: null, refused);
+    /// <param name="reject">Called with the reason when the certificate of the client is not accepted.</param>
+    internal SslServerAuthenticationOptions HttpsOptions(Action<string> reject) =>
+        ServerOptions(_inUse, Options.VerifyHttpsClient, name: null, reject);
 
     /// <summary>Returns the TLS options for a connection to another server.</summary>
-    /// <param name="refused">Called with the reason when the certificate of the other server is not accepted.</param>
-    internal SslClientAuthenticationOptions OfDialer(Action<string> refused)
+    /// <param name="reject">Called with the reason when the certificate of the other server is not accepted.</param>
+    internal SslClientAuthenticationOptions DialerOptions(Action<string> reject)
     {
         TlsFiles inUse = _inUse;
         return new()
@@ -113,13 +113,14 @@ public sealed partial class TlsCertificates : IDisposable
             CertificateChainPolicy = TlsTrust.NewPolicy(),
             AllowTlsResume = false,
             AllowRenegotiation = false,
-            RemoteCertificateValidationCallback = Check(inUse, TlsChain.ServerAuthentication, RequiredName, refused),
+            RemoteCertificateValidationCallback = Validator(inUse, TlsChain.ServerAuthentication, RequiredName, reject),
         };
     }
 
     private string? RequiredName => Options.VerifyServerHostname ? TlsFiles.ServerName(Region) : null;
 
-    private SslServerAuthenticationOptions OfServer(TlsFiles inUse, bool isMutual, string? name, Action<string> refused) => new()
+    private SslServerAuthenticationOptions ServerOptions(TlsFiles inUse, bool isMutual, string? name, Action<string> reject) =>
+        new()
     {
         EnabledSslProtocols = Versions,
         ServerCertificateContext = inUse.Context,
@@ -129,26 +130,26 @@ public sealed partial class TlsCertificates : IDisposable
         // A resumed session would not check the certificate again.
         AllowTlsResume = !isMutual,
         AllowRenegotiation = false,
-        RemoteCertificateValidationCallback = isMutual ? Check(inUse, TlsChain.ClientAuthentication, name, refused) : null,
+        RemoteCertificateValidationCallback = isMutual ? Validator(inUse, TlsChain.ClientAuthentication, name, reject) : null,
     };
 
-    private RemoteCertificateValidationCallback Check(TlsFiles inUse, string use, string? name, Action<string> refused) =>
+    private RemoteCertificateValidationCallback Validator(TlsFiles inUse, string usage, string? name, Action<string> reject) =>
         (_, certificate, chain, _) =>
         {
             // The platform puts the other certificates that were sent into the extra store.
-            string? reason = certificate is X509Certificate2 given && chain is not null
-                ? inUse.Trust.WhyNot(given, chain.ChainPolicy.ExtraStore, use, _time.GetUtcNow())
-                    ?? (name is null ? null : TlsTrust.WhyOther(given, name))
+            string? reason = certificate is X509Certificate2 presented && chain is not null
+                ? inUse.Trust.TrustError(presented, chain.ChainPolicy.ExtraStore, usage, _time.GetUtcNow())
+                    ?? (name is null ? null : TlsTrust.HostnameError(presented, name))
                 : "it has no certificate";
             if (reason is not null)
             {
-                refused(reason);
+                reject(reason);
             }
 
             return reason is null;
         };
 
-    private static string Text(DateTimeOffset time) => TlsChain.Text(time);
+    private static string FormatTime(DateTimeOffset time) => TlsChain.FormatTime(time);
 
     // Called by the timer, which can begin again before the last call has ended.
     private void Watch()
@@ -172,11 +173,11 @@ public sealed partial class TlsCertificates : IDisposable
         string content = TlsFiles.ContentOf(Options);
 
         // The files are replaced one after the other, so they are loaded only once they are unchanged between two checks.
-        bool isSettled = string.Equals(content, _latest, StringComparison.Ordinal);
+        bool isStable = string.Equals(content, _latest, StringComparison.Ordinal);
         _latest = content;
         DateTimeOffset now = _time.GetUtcNow();
-        bool isEarly = now < _early.From && string.Equals(content, _early.Content, StringComparison.Ordinal);
-        if (isSettled && !isEarly && !string.Equals(content, _known, StringComparison.Ordinal))
+        bool isTooEarly = now < _notYetValid.From && string.Equals(content, _notYetValid.Content, StringComparison.Ordinal);
+        if (isStable && !isTooEarly && !string.Equals(content, _loaded, StringComparison.Ordinal))
         {
             _ = Load(content, now);
         }
@@ -187,15 +188,15 @@ public sealed partial class TlsCertificates : IDisposable
         TlsFiles files = TlsFiles.Read(Options, Region);
         if (files.Problems.Count == 0 && files.Chain.ValidFrom > now)
         {
-            _early = (content, files.Chain.ValidFrom);
-            Log.Kept(_logger, $"the new one is valid only from {Text(files.Chain.ValidFrom)}");
+            _notYetValid = (content, files.Chain.ValidFrom);
+            Log.Kept(_logger, $"the new one is valid only from {FormatTime(files.Chain.ValidFrom)}");
             return false;
         }
 
-        _known = content;
+        _loaded = content;
         string? problem = files.Problems.Count > 0 ? files.Problems[0] : null;
-        problem ??= files.Chain.Shortest.To < now && TimeLeft > TimeSpan.Zero
-            ? $"the new one expired at {Text(files.Chain.Shortest.To)}"
+        problem ??= files.Chain.FirstToExpire.To < now && TimeLeft > TimeSpan.Zero
+            ? $"the new one expired at {FormatTime(files.Chain.FirstToExpire.To)}"
             : null;
         if (problem is not null)
         {
@@ -205,7 +206,7 @@ public sealed partial class TlsCertificates : IDisposable
 
         _inUse = files;
         _warnedAt = DateTimeOffset.MinValue;
-        Log.Loaded(_logger, Options.CertFile, Text(ExpiresAt));
+        Log.Loaded(_logger, Options.CertFile, FormatTime(ExpiresAt));
         return true;
     }
 
@@ -213,12 +214,12 @@ public sealed partial class TlsCertificates : IDisposable
     // the last quarter of the lifetime if that is shorter.
     private void Warn()
     {
-        TlsLink validity = _inUse.Chain.Shortest;
+        TlsCertInfo validity = _inUse.Chain.FirstToExpire;
         DateTimeOffset now = _time.GetUtcNow();
         TimeSpan left = validity.To - now;
         TimeSpan quarter = (validity.To - validity.From) / 4;
-        TimeSpan pause = left < TimeSpan.FromDays(1) ? TimeSpan.FromHours(1) : TimeSpan.FromDays(1);
-        if (left > (quarter < _warningTime ? quarter : _warningTime) || now - _warnedAt < pause)
+        TimeSpan interval = left < TimeSpan.FromDays(1) ? TimeSpan.FromHours(1) : TimeSpan.FromDays(1);
+        if (left > (quarter < _warningWindow ? quarter : _warningWindow) || now - _warnedAt < interval)
         {
             return;
         }
@@ -226,11 +227,11 @@ public sealed partial class TlsCertificates : IDisposable
         _warnedAt = now;
         if (left > TimeSpan.Zero)
         {
-            Log.Expires(_logger, Options.CertFile, Text(validity.To), validity.Subject);
+            Log.Expires(_logger, Options.CertFile, FormatTime(validity.To), validity.Subject);
         }
         else
         {
-            Log.Expired(_logger, Options.CertFile, validity.Subject, Text(validity.To));
+            Log.Expired(_logger, Options.CertFile, validity.Subject, FormatTime(validity.To));
         }
     }
 

@@ -29,7 +29,7 @@ internal sealed class TlsFiles
     public static TlsFiles Read(TlsOptions options, string region)
     {
         TlsFiles files = new(options);
-        if (files.Problems.Count == 0 && options.IsOn)
+        if (files.Problems.Count == 0 && options.IsEnabled)
         {
             files.ReadAll(options, region);
         }
@@ -45,45 +45,45 @@ internal sealed class TlsFiles
     {
         TlsFiles files = new(options);
         return string.Join('\0', ((string[])[options.CaFile, options.CertFile, options.KeyFile])
-            .Select(file => file.Length > 0 ? files.Use("", file, File.ReadAllText) : ""));
+            .Select(file => file.Length > 0 ? files.TryLoad("", file, File.ReadAllText) : ""));
     }
 
     private void ReadAll(TlsOptions options, string region)
     {
         X509Certificate2Collection? all =
-            Use(nameof(options.CertFile), options.CertFile, static path => new TlsPemFile(path).Certificates());
+            TryLoad(nameof(options.CertFile), options.CertFile, static path => new TlsPemFile(path).Certificates());
         if (options.CaFile.Length > 0)
         {
-            Trust = Use(nameof(options.CaFile), options.CaFile, static path =>
+            Trust = TryLoad(nameof(options.CaFile), options.CaFile, static path =>
                 new TlsTrust(new TlsPemFile(path).Certificates(), path)) ?? Trust;
         }
 
         X509Certificate2? certificate = all is null
             ? null
-            : Use(nameof(options.KeyFile), options.KeyFile, path => new TlsPemFile(path).KeyFor(all, options.CertFile));
+            : TryLoad(nameof(options.KeyFile), options.KeyFile, path => new TlsPemFile(path).KeyFor(all, options.CertFile));
         if (Problems.Count > 0)
         {
             return;
         }
 
-        Context = Use(nameof(options.CertFile), options.CertFile, _ =>
+        Context = TryLoad(nameof(options.CertFile), options.CertFile, _ =>
         {
             SslStreamCertificateContext context =
                 SslStreamCertificateContext.Create(certificate!, [.. all!.Skip(1)], offline: true);
             CheckChain(options, region, context);
-            return TlsTrial.WhyUnusable(context) is { } reason
+            return TlsSelfTest.FindError(context) is { } reason
                 ? throw new CryptographicException($"must have a key and a signature that this system's TLS accepts: {reason}")
                 : context;
         });
     }
 
     // Records an exception as a validation error of the setting.
-    private T? Use<T>(string name, string path, Func<string, T> use)
+    private T? TryLoad<T>(string name, string path, Func<string, T> load)
         where T : class
     {
         try
         {
-            return use(path);
+            return load(path);
         }
         catch (CryptographicException e)
         {
@@ -99,14 +99,15 @@ internal sealed class TlsFiles
 
     // Applies the checks that peers will apply to this server's chain, except for the validity period: the log warns about
     // expiry, and a server must be able to start with an expired certificate, so that it can at least respond.
-    private void CheckChain(TlsOptions options, string region, SslStreamCertificateContext own)
+    private void CheckChain(TlsOptions options, string region, SslStreamCertificateContext local)
     {
-        X509Certificate2 certificate = own.TargetCertificate;
-        TlsChain? signed = Trust.ChainsOf(certificate, [.. own.IntermediateCertificates])
-            .OrderBy(static chain => (chain.WhyBroken() ?? WhyNotForBoth(chain)) is not null)
-            .ThenByDescending(static chain => chain.Shortest.To)
+        X509Certificate2 certificate = local.TargetCertificate;
+        TlsChain? trusted = Trust.ChainsOf(certificate, [.. local.IntermediateCertificates])
+            .OrderBy(static chain => (chain.ChainError() ?? MutualUsageError(chain)) is not null)
+            .ThenByDescending(static chain => chain.FirstToExpire.To)
             .FirstOrDefault();
-        Chain = signed ?? new([.. own.IntermediateCertificates.Prepend(certificate).Select(static one => TlsLink.Of(one))]);
+        Chain =
+            trusted ?? new([.. local.IntermediateCertificates.Prepend(certificate).Select(static one => TlsCertInfo.Of(one))]);
         if (!options.Rpc)
         {
             return;
@@ -114,17 +115,18 @@ internal sealed class TlsFiles
 
         string name = ServerName(region);
         Require(
-            $"must be signed by a CA in {options.CaFile}, and contain all intermediate certificates", signed is not null);
-        Refuse("must be accepted by other servers", Chain.WhyBroken());
+            $"must be signed by a CA in {options.CaFile}, and contain all intermediate certificates", trusted is not null);
+        RequireNoError("must be accepted by other servers", Chain.ChainError());
         Require($"must be a certificate for {name}",
-            !options.VerifyServerHostname || TlsTrust.WhyOther(certificate, name) is null);
-        Refuse("must be for server and client authentication, because servers connect to each other", WhyNotForBoth(Chain));
+            !options.VerifyServerHostname || TlsTrust.HostnameError(certificate, name) is null);
+        RequireNoError(
+            "must be for server and client authentication, because servers connect to each other", MutualUsageError(Chain));
 
-        void Refuse(string rule, string? objection) => Require($"{rule}: {objection}", objection is null);
+        void RequireNoError(string rule, string? error) => Require($"{rule}: {error}", error is null);
 
-        void Require(string rule, bool isKept) => _problems.Check(isKept, nameof(options.CertFile), options.CertFile, rule);
+        void Require(string rule, bool condition) => _problems.Check(condition, nameof(options.CertFile), options.CertFile, rule);
     }
 
-    private static string? WhyNotForBoth(TlsChain chain) =>
-        chain.WhyNotFor(TlsChain.ServerAuthentication) ?? chain.WhyNotFor(TlsChain.ClientAuthentication);
+    private static string? MutualUsageError(TlsChain chain) =>
+        chain.UsageError(TlsChain.ServerAuthentication) ?? chain.UsageError(TlsChain.ClientAuthentication);
 }

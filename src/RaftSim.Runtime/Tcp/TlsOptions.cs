@@ -49,7 +49,7 @@ public sealed class TlsOptions
     public bool VerifyHttpsClient { get; set; }
 
     /// <summary>Whether there is a certificate.</summary>
-    internal bool IsOn => CertFile.Length > 0;
+    internal bool IsEnabled => CertFile.Length > 0;
 
     /// <summary>
     /// Reads the files. Returns the validation errors, one line each with the value and the rule; empty when all are valid.
@@ -61,17 +61,17 @@ public sealed class TlsOptions
     internal SettingProblems Check()
     {
         SettingProblems problems = new();
-        bool needsCa = IsOn && (Rpc || VerifyHttpsClient);
-        problems.Check(IsOn || CaFile.Length + KeyFile.Length == 0, nameof(CertFile), CertFile,
+        bool needsCa = IsEnabled && (Rpc || VerifyHttpsClient);
+        problems.Check(IsEnabled || CaFile.Length + KeyFile.Length == 0, nameof(CertFile), CertFile,
             "must be given with the other files");
-        problems.Check(!IsOn || KeyFile.Length > 0, nameof(KeyFile), KeyFile, "must be given with the certificate");
+        problems.Check(!IsEnabled || KeyFile.Length > 0, nameof(KeyFile), KeyFile, "must be given with the certificate");
         problems.Check(!needsCa || CaFile.Length > 0, nameof(CaFile), CaFile,
             "must be given with the certificate, unless only the HTTP API uses TLS");
 
         // These settings have no effect without TLS, so a caller that sets them expects TLS to be on.
-        problems.Check(!RpcUpgradeMode || (IsOn && Rpc), nameof(RpcUpgradeMode), "true",
+        problems.Check(!RpcUpgradeMode || (IsEnabled && Rpc), nameof(RpcUpgradeMode), "true",
             "must be false when TLS between servers is off");
-        problems.Check(!VerifyHttpsClient || (IsOn && Http), nameof(VerifyHttpsClient), "true",
+        problems.Check(!VerifyHttpsClient || (IsEnabled && Http), nameof(VerifyHttpsClient), "true",
             "must be false when TLS for the HTTP API is off");
         return problems;
     }

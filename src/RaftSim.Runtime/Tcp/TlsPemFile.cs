@@ -42,7 +42,7 @@ internal sealed class TlsPemFile
     public X509Certificate2Collection Certificates()
     {
         X509Certificate2Collection certificates = [];
-        string? damage = null;
+        string? hint = null;
         foreach (Block block in _blocks.Where(static block => block.Label is CertificateLabel))
         {
             try
@@ -51,13 +51,13 @@ internal sealed class TlsPemFile
             }
             catch (CryptographicException)
             {
-                damage = "; the one in it is corrupt or truncated";
+                hint = "; the one in it is corrupt or truncated";
             }
         }
 
         return certificates.Count > 0
             ? certificates
-            : throw new CryptographicException($"must contain a certificate in PEM form{damage ?? Instead()}");
+            : throw new CryptographicException($"must contain a certificate in PEM form{hint ?? ContentHint()}");
     }
 
     /// <summary>Returns the first certificate combined with its private key, which is in this file.</summary>
@@ -68,7 +68,7 @@ internal sealed class TlsPemFile
         Block[] blocks = [.. _blocks.Where(static block => block.Label.EndsWith(KeyLabel, StringComparison.Ordinal))];
         if (blocks.Length == 0)
         {
-            throw new CryptographicException($"must contain a private key in PEM form{Instead()}");
+            throw new CryptographicException($"must contain a private key in PEM form{ContentHint()}");
         }
 
         if (certificates[0].PublicKey.Oid is { Value: not (RsaOid or EcOid) } kind)
@@ -80,7 +80,8 @@ internal sealed class TlsPemFile
         AsymmetricAlgorithm[] keys = [.. blocks.Select(static block => KeyOf(block.Content)).OfType<AsymmetricAlgorithm>()];
         try
         {
-            return Join(certificates[0], keys) ?? throw new CryptographicException(WhyNone(blocks, keys, certificates, source));
+            return AttachKey(certificates[0], keys)
+                ?? throw new CryptographicException(KeyError(blocks, keys, certificates, source));
         }
         finally
         {
@@ -88,7 +89,7 @@ internal sealed class TlsPemFile
         }
     }
 
-    private static string WhyNone(
+    private static string KeyError(
         Block[] blocks, AsymmetricAlgorithm[] keys, X509Certificate2Collection certificates, string source)
     {
         if (blocks.Any(static block => block.IsEncrypted))
@@ -115,20 +116,20 @@ internal sealed class TlsPemFile
     private static bool IsKeyOf(X509Certificate2 certificate, AsymmetricAlgorithm key) =>
         key.ExportSubjectPublicKeyInfo().AsSpan().SequenceEqual(certificate.PublicKey.ExportSubjectPublicKeyInfo());
 
-    private static X509Certificate2? Join(X509Certificate2 certificate, AsymmetricAlgorithm[] keys)
+    private static X509Certificate2? AttachKey(X509Certificate2 certificate, AsymmetricAlgorithm[] keys)
     {
         foreach (AsymmetricAlgorithm key in keys)
         {
             try
             {
-                X509Certificate2 joined = key is RSA rsa
+                X509Certificate2 withKey = key is RSA rsa
                     ? certificate.CopyWithPrivateKey(rsa)
                     : certificate.CopyWithPrivateKey((ECDsa)key);
 
                 // TLS on Windows cannot use ephemeral keys.
                 return OperatingSystem.IsWindows()
-                    ? X509CertificateLoader.LoadPkcs12(joined.Export(X509ContentType.Pkcs12), null)
-                    : joined;
+                    ? X509CertificateLoader.LoadPkcs12(withKey.Export(X509ContentType.Pkcs12), null)
+                    : withKey;
             }
             catch (ArgumentException)
             {
@@ -167,15 +168,15 @@ internal sealed class TlsPemFile
         string[] parts = text.Split(Dashes, 3);
         string label = new([.. parts[0].TakeWhile(static letter => letter is ' ' || char.IsAsciiLetterOrDigit(letter))]);
         string body = parts is [_, string whole, string end] && end.StartsWith("END ", StringComparison.Ordinal) ? whole : "";
-        string digits = string.Concat(body.Split('\r', '\n').Where(static line => !line.Contains(':', StringComparison.Ordinal)));
-        byte[] content = new byte[digits.Length];
+        string base64 = string.Concat(body.Split('\r', '\n').Where(static line => !line.Contains(':', StringComparison.Ordinal)));
+        byte[] content = new byte[base64.Length];
         return new(
             label,
-            Convert.TryFromBase64String(digits, content, out int length) ? content[..length] : [],
+            Convert.TryFromBase64String(base64, content, out int length) ? content[..length] : [],
             label.StartsWith("ENCRYPTED", StringComparison.Ordinal) || body.Contains(",ENCRYPTED", StringComparison.Ordinal));
     }
 
-    private string Instead()
+    private string ContentHint()
     {
         if (_blocks.Length > 0)
         {

@@ -10,9 +10,9 @@ namespace RaftSim.Client.Tls;
 /// The trust anchors (CAs) of a server or a client. As in Go, any of them can terminate a chain, even an intermediate CA or the
 /// leaf itself. The platform alone would require a root.
 /// </summary>
-/// <param name="authorities">The certificates.</param>
+/// <param name="anchors">The certificates.</param>
 /// <param name="source">The name of their file or directory.</param>
-internal sealed class TlsTrust(X509Certificate2Collection authorities, string source)
+internal sealed class TlsTrust(X509Certificate2Collection anchors, string source)
 {
     /// <summary>Returns a chain policy with no trusted roots and no network access.</summary>
     public static X509ChainPolicy NewPolicy() => new()
@@ -28,7 +28,7 @@ internal sealed class TlsTrust(X509Certificate2Collection authorities, string so
     /// <param name="certificate">The certificate.</param>
     /// <param name="host">A name or an IP address.</param>
     /// <param name="allowCommonName">Whether the subject counts in a certificate without alternative names.</param>
-    public static string? WhyOther(X509Certificate2 certificate, string host, bool allowCommonName = false)
+    public static string? HostnameError(X509Certificate2 certificate, string host, bool allowCommonName = false)
     {
         if (certificate.MatchesHostname(host, allowWildcards: true, allowCommonName))
         {
@@ -45,50 +45,52 @@ internal sealed class TlsTrust(X509Certificate2Collection authorities, string so
     /// <summary>Returns why the peer's certificate is not accepted; <see langword="null"/> if it is.</summary>
     /// <param name="certificate">The peer's certificate.</param>
     /// <param name="others">The other certificates that it has sent.</param>
-    /// <param name="use">The extended key usage that they must allow.</param>
+    /// <param name="usage">The extended key usage that they must allow.</param>
     /// <param name="now">The time.</param>
-    public string? WhyNot(X509Certificate2 certificate, X509Certificate2Collection others, string use, DateTimeOffset now)
+    public string? TrustError(X509Certificate2 certificate, X509Certificate2Collection others, string usage, DateTimeOffset now)
     {
         string?[] reasons =
-            [.. ChainsOf(certificate, others).Select(chain => chain.WhyBroken() ?? chain.WhyNotAt(now) ?? chain.WhyNotFor(use))];
+            [.. ChainsOf(certificate, others)
+                .Select(chain => chain.ChainError() ?? chain.ValidityError(now) ?? chain.UsageError(usage))];
         return reasons.Contains(null)
             ? null
             : reasons.FirstOrDefault() ?? $"its certificate is not signed by a CA in {source}";
     }
 
     /// <summary>Returns a chain to each CA that has signed a certificate, directly or through intermediates.</summary>
-    public IEnumerable<TlsChain> ChainsOf(X509Certificate2 certificate, X509Certificate2Collection others) => authorities
-        .Where(authority => AreSame(authority, certificate) || others.Append(certificate)
-            .Any(one => AreSame(one.Issuer, authority.Subject)))
-        .Select(authority => ChainTo(authority, certificate, others))
+    public IEnumerable<TlsChain> ChainsOf(X509Certificate2 certificate, X509Certificate2Collection others) => anchors
+        .Where(anchor => AreSame(anchor, certificate) || others.Append(certificate)
+            .Any(one => AreSame(one.Issuer, anchor.Subject)))
+        .Select(anchor => ChainTo(anchor, certificate, others))
         .OfType<TlsChain>()
-        .Where(static chain => !chain.IsForged);
+        .Where(static chain => !chain.HasBadSignature);
 
-    private static TlsChain? ChainTo(X509Certificate2 authority, X509Certificate2 certificate, X509Certificate2Collection others)
+    private static TlsChain? ChainTo(X509Certificate2 anchor, X509Certificate2 certificate, X509Certificate2Collection others)
     {
-        if (AreSame(authority, certificate))
+        if (AreSame(anchor, certificate))
         {
-            return new([TlsLink.Of(certificate)]);
+            return new([TlsCertInfo.Of(certificate)]);
         }
 
         using X509Chain chain = new() { ChainPolicy = NewPolicy() };
-        chain.ChainPolicy.CustomTrustStore.Add(authority);
-        chain.ChainPolicy.ExtraStore.Add(authority);
+        chain.ChainPolicy.CustomTrustStore.Add(anchor);
+        chain.ChainPolicy.ExtraStore.Add(anchor);
 
         // A reissued certificate of the CA, or a certificate above it, must not replace it in the chain or add errors.
-        chain.ChainPolicy.ExtraStore.AddRange(others.Where(one => !one.GetPublicKey().SequenceEqual(authority.GetPublicKey())
-            && (!AreSame(one.Subject, authority.Issuer) || AreSame(one.Subject, authority.Subject))).ToArray());
+        chain.ChainPolicy.ExtraStore.AddRange(others.Where(one => !one.GetPublicKey().SequenceEqual(anchor.GetPublicKey())
+            && (!AreSame(one.Subject, anchor.Issuer) || AreSame(one.Subject, anchor.Subject))).ToArray());
         _ = chain.Build(certificate);
         X509ChainElement[] elements = [.. chain.ChainElements];
-        int end = Array.FindIndex(elements, element => AreSame(element.Certificate, authority));
-        TlsLink[] links = [.. elements[..(end + 1)].Select(static element => TlsLink.Of(element.Certificate, FaultsOf(element)))];
+        int end = Array.FindIndex(elements, element => AreSame(element.Certificate, anchor));
+        TlsCertInfo[] links =
+            [.. elements[..(end + 1)].Select(static element => TlsCertInfo.Of(element.Certificate, ErrorsOf(element)))];
         Array.ForEach(elements, static element => element.Certificate.Dispose());
         return end < 0 ? null : new(links);
     }
 
     // The chain is known to reach a trust anchor. The platform does not check the validity period of a non-root anchor, so
     // TlsChain does.
-    private static X509ChainStatusFlags FaultsOf(X509ChainElement element) =>
+    private static X509ChainStatusFlags ErrorsOf(X509ChainElement element) =>
         element.ChainElementStatus.Aggregate(X509ChainStatusFlags.NoError, static (all, one) => all | one.Status)
         & ~(X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.NotTimeValid);
 

@@ -40,6 +40,6 @@ internal abstract class TransportChannel
     public abstract void Close();
 
     /// <summary>Converts a stream exception to a socket exception.</summary>
-    protected static SocketException Broken(IOException fault) => fault.InnerException as SocketException
+    protected static SocketException ToSocketException(IOException fault) => fault.InnerException as SocketException
         ?? new SocketException((int)SocketError.ConnectionReset, fault.GetBaseException().Message);
 }

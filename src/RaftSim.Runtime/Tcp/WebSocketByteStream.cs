@@ -40,7 +40,7 @@ internal sealed class WebSocketByteStream(WebSocket socket) : Stream
 
             return result.Count;
         }
-        catch (Exception fault) when (IsBreak(fault, cancellationToken))
+        catch (Exception fault) when (IsDisconnect(fault, cancellationToken))
         {
             throw new IOException(fault.Message, fault);
         }
@@ -53,7 +53,7 @@ internal sealed class WebSocketByteStream(WebSocket socket) : Stream
             await socket.SendAsync(buffer, WebSocketMessageType.Binary, endOfMessage: true, cancellationToken)
                 .ConfigureAwait(false);
         }
-        catch (Exception fault) when (IsBreak(fault, cancellationToken))
+        catch (Exception fault) when (IsDisconnect(fault, cancellationToken))
         {
             throw new IOException(fault.Message, fault);
         }
@@ -95,7 +95,7 @@ internal sealed class WebSocketByteStream(WebSocket socket) : Stream
     }
 
     // An aborted WebSocket cancels its pending operations.
-    private static bool IsBreak(Exception fault, CancellationToken cancellation) =>
+    private static bool IsDisconnect(Exception fault, CancellationToken cancellation) =>
         fault is WebSocketException or ObjectDisposedException or OperationCanceledException
         && !cancellation.IsCancellationRequested;
 

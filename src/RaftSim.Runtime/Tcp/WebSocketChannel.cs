@@ -13,7 +13,7 @@ internal sealed class WebSocketChannel(WebSocketByteStream stream) : TransportCh
         }
         catch (IOException fault)
         {
-            throw Broken(fault);
+            throw ToSocketException(fault);
         }
     }
 
@@ -25,7 +25,7 @@ internal sealed class WebSocketChannel(WebSocketByteStream stream) : TransportCh
         }
         catch (IOException fault)
         {
-            throw Broken(fault);
+            throw ToSocketException(fault);
         }
     }
 
@@ -40,8 +40,8 @@ internal sealed class WebSocketChannel(WebSocketByteStream stream) : TransportCh
                 continue;
             }
 
-            using CancellationTokenSource late = new(timeout, time);
-            await write.AsTask().WaitAsync(late.Token).ConfigureAwait(false);
+            using CancellationTokenSource timer = new(timeout, time);
+            await write.AsTask().WaitAsync(timer.Token).ConfigureAwait(false);
         }
     }
 

@@ -7,8 +7,8 @@ namespace RaftSim.Simulation.Checkers;
 /// <summary>The changes of a server since it was last observed.</summary>
 public readonly struct ServerObservation
 {
-    private readonly KeptStatus? _before;
-    private readonly KeptStatus? _now;
+    private readonly SharedStatus? _before;
+    private readonly SharedStatus? _now;
 
     /// <summary>Creates an observation from the server's previous and current status.</summary>
     /// <param name="server">The server's number in the world.</param>
@@ -22,12 +22,12 @@ public readonly struct ServerObservation
     public ServerObservation(
         int server, int incarnation, DiskId disk, in RaftStatus before, in RaftStatus now, RaftChanges changes, ReplicaLog log,
         LogIndex changedFrom)
-        : this(server, incarnation, disk, new KeptStatus(before), new KeptStatus(now), changes, log, changedFrom)
+        : this(server, incarnation, disk, new SharedStatus(before), new SharedStatus(now), changes, log, changedFrom)
     {
     }
 
     internal ServerObservation(
-        int server, int incarnation, DiskId disk, KeptStatus before, KeptStatus now, RaftChanges changes, ReplicaLog log,
+        int server, int incarnation, DiskId disk, SharedStatus before, SharedStatus now, RaftChanges changes, ReplicaLog log,
         LogIndex changedFrom)
     {
         Server = server;
@@ -54,11 +54,11 @@ public readonly struct ServerObservation
     /// nothing committed.
     /// </summary>
     [UnscopedRef]
-    public ref readonly RaftStatus Before => ref KeptBefore.Value;
+    public ref readonly RaftStatus Before => ref SharedBefore.Value;
 
     /// <summary>The current status.</summary>
     [UnscopedRef]
-    public ref readonly RaftStatus Now => ref Kept.Value;
+    public ref readonly RaftStatus Now => ref SharedNow.Value;
 
     /// <summary>The parts of the status that changed.</summary>
     public RaftChanges Changes { get; }
@@ -75,10 +75,10 @@ public readonly struct ServerObservation
     public bool BecameLeader => Now.Role == RaftRole.Leader && (Before.Role != RaftRole.Leader || Before.Term != Now.Term);
 
     /// <summary><see cref="Before"/>, in a form that a checker can retain without copying.</summary>
-    internal KeptStatus KeptBefore => _before ?? KeptStatus.Default;
+    internal SharedStatus SharedBefore => _before ?? SharedStatus.Default;
 
     /// <summary><see cref="Now"/>, in a form that a checker can retain without copying.</summary>
-    internal KeptStatus Kept => _now ?? KeptStatus.Default;
+    internal SharedStatus SharedNow => _now ?? SharedStatus.Default;
 }
 
 /// <summary>A command that a server's state machine has applied.</summary>

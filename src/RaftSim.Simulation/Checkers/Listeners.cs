@@ -15,16 +15,16 @@ internal sealed class Listeners
     {
         All = checkers;
         InterfaceMapping[] maps = [.. checkers.Select(checker => checker.GetType().GetInterfaceMap(typeof(IChecker)))];
-        Observe = To<Handler<ServerObservation>>(nameof(IChecker.Observe), static checker => checker.Observe);
-        Sent = To<MessageHandler>(nameof(IChecker.Sent), static checker => checker.Sent);
-        Received = To<MessageHandler>(nameof(IChecker.Received), static checker => checker.Received);
-        Applied = To<Handler<AppliedObservation>>(nameof(IChecker.Applied), static checker => checker.Applied);
-        Requested = To<Action<int, ServerRequest>>(nameof(IChecker.Requested), static checker => checker.Requested);
-        Queried = To<Handler<QueryObservation>>(nameof(IChecker.Queried), static checker => checker.Queried);
-        Replied = To<Handler<ReplyObservation>>(nameof(IChecker.Replied), static checker => checker.Replied);
+        Observe = HandlersOf<Handler<ServerObservation>>(nameof(IChecker.Observe), static checker => checker.Observe);
+        Sent = HandlersOf<MessageHandler>(nameof(IChecker.Sent), static checker => checker.Sent);
+        Received = HandlersOf<MessageHandler>(nameof(IChecker.Received), static checker => checker.Received);
+        Applied = HandlersOf<Handler<AppliedObservation>>(nameof(IChecker.Applied), static checker => checker.Applied);
+        Requested = HandlersOf<Action<int, ServerRequest>>(nameof(IChecker.Requested), static checker => checker.Requested);
+        Queried = HandlersOf<Handler<QueryObservation>>(nameof(IChecker.Queried), static checker => checker.Queried);
+        Replied = HandlersOf<Handler<ReplyObservation>>(nameof(IChecker.Replied), static checker => checker.Replied);
 
-        T[] To<T>(string happening, Func<IChecker, T> handlerOf) =>
-            [.. checkers.Where((_, i) => Has(maps[i], happening)).Select(handlerOf)];
+        T[] HandlersOf<T>(string methodName, Func<IChecker, T> handlerOf) =>
+            [.. checkers.Where((_, i) => Implements(maps[i], methodName)).Select(handlerOf)];
     }
 
     public delegate void Handler<T>(in T observation);
@@ -48,9 +48,10 @@ internal sealed class Listeners
     public Handler<ReplyObservation>[] Replied { get; }
 
     // A method that a checker does not implement maps to the interface's own default, which does nothing.
-    private static bool Has(InterfaceMapping map, string happening)
+    private static bool Implements(InterfaceMapping map, string methodName)
     {
-        int at = Array.FindIndex(map.InterfaceMethods, method => string.Equals(method.Name, happening, StringComparison.Ordinal));
+        int at =
+            Array.FindIndex(map.InterfaceMethods, method => string.Equals(method.Name, methodName, StringComparison.Ordinal));
         return map.TargetMethods[at].DeclaringType != typeof(IChecker);
     }
 }

@@ -49,7 +49,7 @@ internal sealed class PagedList<T>
     }
 
     /// <summary>Removes everything after the first <paramref name="count"/> items.</summary>
-    public void Keep(int count)
+    public void Truncate(int count)
     {
         if (count >= Count)
         {

@@ -10,7 +10,7 @@ internal static class Senders
     /// Returns whether a message comes from the member that a configuration names. Messages from a copy of that member, or from
     /// the same server with an earlier disk or address, may be ignored.
     /// </summary>
-    public static bool Has(Configuration configuration, in Envelope envelope) =>
+    public static bool IsMember(Configuration configuration, in Envelope envelope) =>
         configuration.TryFind(envelope.From, out ConfiguredServer member)
         && member.Disk == envelope.FromDisk && member.Address == envelope.FromAddress;
 }

@@ -9,10 +9,10 @@ namespace RaftSim.Simulation;
 /// <summary>The checkers of a world. A new checker only needs to be added to one of the lists here.</summary>
 internal sealed class WorldCheckers(SimWorld world)
 {
-    private readonly LastObservedIndex _shown = new();
+    private readonly LastObservedIndex _lastObserved = new();
     private readonly List<IChecker> _all = [];
     private Listeners _listeners = null!;
-    private Listeners _listenersOfCopies = null!;
+    private Listeners _copyListeners = null!;
 
     /// <summary>All checkers, in the order in which they see each step.</summary>
     public IReadOnlyList<IChecker> All => _all;
@@ -21,9 +21,9 @@ internal sealed class WorldCheckers(SimWorld world)
 
     public ElectionSafety Elections { get; } = new();
 
-    public TimeKeeper Times { get; private set; } = null!;
+    public RunTimesRecorder Times { get; private set; } = null!;
 
-    public StateWatch States { get; private set; } = null!;
+    public StateCoverage States { get; private set; } = null!;
 
     public Contacts Contacts { get; private set; } = null!;
 
@@ -37,21 +37,21 @@ internal sealed class WorldCheckers(SimWorld world)
 
     public StatesOnDisk? StatesOnDisk { get; private set; }
 
-    public SavedStates? Saves { get; private set; }
+    public SnapshotSaveChecker? Saves { get; private set; }
 
-    public TrueAnswers? Replies { get; private set; }
+    public ReplyValidity? Replies { get; private set; }
 
-    public HealthTruth? Health { get; private set; }
+    public HealthAccuracy? Health { get; private set; }
 
     public Reconnections? Reconnections { get; private set; }
 
     /// <summary>Tracks which commands the servers have skipped.</summary>
-    public SameSkips Skips { get; } = new();
+    public SkipConsistency Skips { get; } = new();
 
     /// <summary>
     /// Compares the results of state machines; <see langword="null"/> if the expected results can be calculated.
     /// </summary>
-    public SameAnswers? Answers { get; private set; }
+    public ResultDeterminism? Results { get; private set; }
 
     /// <summary>The jobs of all servers; <see langword="null"/> without <see cref="SimOptions.LeaderJob"/>.</summary>
     public SimJobs? Jobs { get; private set; }
@@ -59,87 +59,90 @@ internal sealed class WorldCheckers(SimWorld world)
     /// <summary>Creates the checkers of the world's profile, before any server starts.</summary>
     public void Create()
     {
-        (Times, Contacts) = (new TimeKeeper(world), NewContacts());
-        States = new StateWatch(world.ServerCount, () => world.Now, Contacts.Look);
+        (Times, Contacts) = (new RunTimesRecorder(world), NewContacts());
+        States = new StateCoverage(world.ServerCount, () => world.Now, Contacts.ViewOf);
         Order = new CommandOrder(
             () => world.Now,
             () => Array.TrueForAll(world.Servers, one => one.Options.ClockDriftPpmMax >= world.Options.DriftPpmMax));
-        Answers = world.HasUserMachine ? new SameAnswers(world) : null;
-        _all.AddRange(world.Has(Profile.Checked) ? [new ServerRegistry(world.Membership.WhatIs), new OneVote(world.IsCopy)] : []);
-        _all.AddRange(world.Has(Profile.Story) ? [History, Elections, Times] : []);
-        _all.AddRange(world.Has(Profile.Checked) ? OfLogs() : []);
-        _all.AddRange(world.Has(Profile.Service) ? OfStateMachines() : []);
+        Results = world.HasUserMachine ? new ResultDeterminism(world) : null;
+        _all.AddRange(world.Has(
+            Profile.Checked) ? [new ServerRegistry(world.Membership.GroundTruthOf), new SingleVotePerTerm(world.IsCopy)] : []);
+        _all.AddRange(world.Has(Profile.RecordOnly) ? [History, Elections, Times] : []);
+        _all.AddRange(world.Has(Profile.Checked) ? LogCheckers() : []);
+        _all.AddRange(world.Has(Profile.Service) ? StateMachineCheckers() : []);
         if (world.Has(Profile.Checked))
         {
-            SettingsHistory settings = new(History, _shown) { Codec = world.Configurations };
-            _all.AddRange([settings, .. OfAutopilot(settings), .. OfSteps(), .. OfProgress(), .. OfReplies(settings)]);
+            SettingsHistory settings = new(History, _lastObserved) { Codec = world.Configurations };
+            _all.AddRange(
+                [settings, .. AutopilotCheckers(settings), .. StepCheckers(), .. LivenessCheckers(), .. ReplyCheckers(settings)]);
         }
 
         _all.AddRange(
-            world.Has(Profile.Service) ? [.. world.Options.Checkers.Select(own => new UserCheckerGuard(own)), States] : []);
+            world.Has(Profile.Service) ? [.. world.Options.Checkers.Select(custom => new UserCheckerGuard(custom)), States] : []);
         _all.AddRange(world.Options.CheckersOf(world));
-        (_listeners, _listenersOfCopies) = (new(_all), new([.. _all.Where(SeesCopies)]));
+        (_listeners, _copyListeners) = (new(_all), new([.. _all.Where(SeesCopies)]));
     }
 
     /// <summary>Returns the checker of a type; <see langword="null"/> if this world has none.</summary>
     /// <typeparam name="TChecker">The type.</typeparam>
     public TChecker? Find<TChecker>() => _all.OfType<TChecker>().FirstOrDefault();
 
-    public Listeners ListenersTo(SimServer server) => world.IsCopy(server.Number) ? _listenersOfCopies : _listeners;
+    public Listeners ListenersTo(SimServer server) => world.IsCopy(server.Number) ? _copyListeners : _listeners;
 
-    private IChecker[] OfLogs() =>
+    private IChecker[] LogCheckers() =>
     [
         new LogMatching(), new LeaderCompleteness(History), new LeaderAppendOnly(), new CommittedOnQuorum(),
         new ConfigurationSafety(world.Configurations.Decode),
     ];
 
-    private IChecker[] OfStateMachines() =>
+    private IChecker[] StateMachineCheckers() =>
     [
         new StateMachineSafety(History), new ExactlyOnce(), Order, new Checkers.Durability(History),
-        new Linearizability(History, _shown) { KnowsAnswers = !world.HasUserMachine },
-        Watches = new(Order.InLog), Checksums = new(world), StatesOnDisk = new(world), new FinalChecksums(world), .. StartJobs(),
+        new Linearizability(History, _lastObserved) { KnowsResults = !world.HasUserMachine },
+        Watches = new(Order.ToLogIndex), Checksums = new(world), StatesOnDisk =
+            new(world), new FinalChecksums(world), .. StartJobs(),
     ];
 
-    private IChecker[] OfAutopilot(SettingsHistory settings)
+    private IChecker[] AutopilotCheckers(SettingsHistory settings)
     {
         ServerRegistry registry = Find<ServerRegistry>()!;
         AutopilotModel model = new(settings, Contacts, registry);
-        ChangesDue due = new(model, Contacts, AutopilotRoundOf);
-        Health = new(settings, Contacts) { Shown = shown => due.Judge(shown, model.Describe(shown)) };
+        AutopilotLiveness liveness = new(model, Contacts, AutopilotRoundOf);
+        Health = new(settings, Contacts) { OnValidated = current => liveness.Check(current, model.Describe(current)) };
         return
         [
             model, Health, new AutopilotSafety(model, settings, Contacts, Health, registry),
-            new QuorumKept(model, Contacts, registry), new ToleranceKept(model), new VotersReplaced(model),
-            new VotersRecorded(model), new StepsInOrder(model), due,
+            new QuorumPreservation(model, Contacts, registry), new TolerancePreservation(model), new VoterReplacement(model),
+            new RecordedVoterTarget(model), new AutopilotStepOrder(model), liveness,
         ];
     }
 
-    private IChecker[] OfSteps() =>
+    private IChecker[] StepCheckers() =>
     [
         new PromisesKept(), new ElectedByMajority(), new Refinement { IsCopy = world.Copies.IsCopyAt },
-        new LeasePromises(ClockOf, PromiseOf), new DamageCheck(world),
-        .. world.Options.OldRelease is { } old ? [new OldReleases(world, old.Level)] : Array.Empty<IChecker>(),
+        new LeasePromises(ClockOf, LeasePromiseOf), new CorruptionCheck(world),
+        .. world.Options.OldRelease is { } old ? [new MixedVersionChecker(world, old.Level)] : Array.Empty<IChecker>(),
     ];
 
-    private IChecker[] OfProgress() =>
+    private IChecker[] LivenessCheckers() =>
     [
         new ElectionsBegin(ClockOf, TimeoutOf) { AddressOf = world.AddressOf },
         new CallersAnswered(ClockOf, TimeoutOf, IsApplying),
-        new VotesOwed(ClockOf, TimeoutOf, number => world.At(number).Options.ReadLease), new CommitsOwed(ClockOf),
-        new RepliesOwed(ClockOf, TimeoutOf, CouldAnswer, IsCallerForgotten), new LeadersResign(ClockOf, TimeoutOf),
+        new VoteLiveness(ClockOf, TimeoutOf, number => world.At(number).Options.ReadLease), new CommitLiveness(ClockOf),
+        new ResponseLiveness(ClockOf, TimeoutOf, CouldReply, IsRequestOverdue), new StepDownChecker(ClockOf, TimeoutOf),
         Reconnections = new(world),
     ];
 
-    private IChecker[] OfReplies(SettingsHistory settings)
+    private IChecker[] ReplyCheckers(SettingsHistory settings)
     {
         RecordHistory records = new(world, History);
         Linearizability commands = Find<Linearizability>()!;
         return
         [
-            new ReadsSeeCommits(History), new OperatorAnswers(History, _shown), new ReadsConfirmed(world),
-            Replies = new(world, History, settings), .. Replies.Judges, new CalmAnswers(world),
-            records, new TokenChecks(History, records), Saves = new(world, History, settings, records, commands),
-            new RestoreAnswers(world, History, Saves),
+            new ReadsSeeCommits(History), new OperatorReplyChecker(History, _lastObserved), new ReadQuorum(world),
+            Replies = new(world, History, settings), .. Replies.ReplyCheckers, new FaultFreeRequestCheck(world),
+            records, new TokenAuthChecker(History, records), Saves = new(world, History, settings, records, commands),
+            new RestoreReplyChecker(world, History, Saves),
         ];
     }
 
@@ -159,8 +162,9 @@ internal sealed class WorldCheckers(SimWorld world)
     // Returns whether a checker observes copies, too. Checkers that find servers by id or disk do not. So a copy's messages
     // never count toward a majority for them, and a leader that counts a copy is detected.
     private static bool SeesCopies(IChecker checker) =>
-        checker is not (ServerRegistry or CommittedOnQuorum or ElectedByMajority or ElectionsBegin or StateWatch or TimeKeeper
-            or VotesOwed or CommitsOwed or RepliesOwed or Checkers.Reconnections);
+        checker is not (ServerRegistry or CommittedOnQuorum or ElectedByMajority or ElectionsBegin or StateCoverage
+            or RunTimesRecorder
+            or VoteLiveness or CommitLiveness or ResponseLiveness or Checkers.Reconnections);
 
     /// <summary>Returns the time between the rounds of a server's autopilot; null while it must not act.</summary>
     private Duration? AutopilotRoundOf(int server) =>
@@ -172,39 +176,39 @@ internal sealed class WorldCheckers(SimWorld world)
 
     // Returns whether the disk is idle, the server has handled its completions, and no link refuses its messages. A server
     // retries a disk that was full only after a delay.
-    private bool CouldAnswer(int server) =>
-        world.Servers[server] is { HiddenImpairments: 0, InboxCount: 0, Disk: { InFlight: 0, IsFull: false } } asked
-        && asked.DisturbedAt + (asked.Options.ElectionTimeout * 5).Nanos < world.Timeline.Now;
+    private bool CouldReply(int server) =>
+        world.Servers[server] is { HiddenImpairments: 0, InboxCount: 0, Disk: { InFlight: 0, IsFull: false } } target
+        && target.DisturbedAt + (target.Options.ElectionTimeout * 5).Nanos < world.Timeline.Now;
 
     // Returns whether a client request is overdue. Requests that wait for the state machine may take longer, and the last two
     // steps of a restore wait for the leader's state machine. A paused or slow server has not handled its requests yet.
-    private bool IsCallerForgotten(int server)
+    private bool IsRequestOverdue(int server)
     {
-        SimServer asked = world.Servers[server];
-        long bound = (asked.Options.RequestTimeout * 2).Nanos;
-        if (asked.Open.Count == 0 || asked.Open[0].AskedAt.Nanos + bound >= world.Timeline.Now)
+        SimServer target = world.Servers[server];
+        long bound = (target.Options.RequestTimeout * 2).Nanos;
+        if (target.PendingRequests.Count == 0 || target.PendingRequests[0].AskedAt.Nanos + bound >= world.Timeline.Now)
         {
             return false;
         }
 
-        SimRequest? first = asked.Open.Find(static request =>
+        SimRequest? first = target.PendingRequests.Find(static request =>
             request.Request is not RestoreSnapshotRequest { Step.Verb: RestoreVerb.Verify or RestoreVerb.Commit });
         return first is not null && first.AskedAt.Nanos + bound < world.Timeline.Now
-            && asked.DisturbedAt + bound < world.Timeline.Now && asked.Impairments == 0 && !IsApplying(server);
+            && target.DisturbedAt + bound < world.Timeline.Now && target.Impairments == 0 && !IsApplying(server);
     }
 
     private Contacts NewContacts() =>
-        new(number => Sight(world.At(number)), number => world.At(number).Node?.AutopilotStateAt(ClockOf(number)))
+        new(number => ViewOf(world.At(number)), number => world.At(number).Node?.AutopilotStateAt(ClockOf(number)))
         {
             HasMoved = configured => world.Servers.Any(server =>
                 server.DiskId == configured.Disk && !world.IsCopy(server.Number) && server.Options.Address != configured.Address),
         };
 
-    private ServerSight Sight(SimServer server)
+    private LiveServerState ViewOf(SimServer server)
     {
         MonoTime now = server.TimeAt(world.Timeline.Now);
         WallTime wall = server.WallClockOrigin + new Duration(now.Nanos);
-        return new ServerSight(now, wall, server.Incarnation, server.Options.FailureTimeout, server.Node?.AutopilotState)
+        return new LiveServerState(now, wall, server.Incarnation, server.Options.FailureTimeout, server.Node?.AutopilotState)
         {
             RequestTimeout = server.Options.RequestTimeout,
             StateInterval = server.Options.AutopilotStateInterval,
@@ -215,6 +219,6 @@ internal sealed class WorldCheckers(SimWorld world)
 
     private bool IsApplying(int server) => world.At(server).Node?.Raft?.Status is { } status && status.Applied < status.Commit;
 
-    private Duration? PromiseOf(int server) =>
+    private Duration? LeasePromiseOf(int server) =>
         world.At(server).Options is { ReadLease: true } options ? options.ElectionTimeout : null;
 }

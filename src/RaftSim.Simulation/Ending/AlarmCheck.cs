@@ -7,7 +7,7 @@ internal sealed class AlarmCheck(SimWorld world) : ServiceCheck(world)
     private static readonly Duration _slack = Duration.Seconds(2);
 
     /// <inheritdoc/>
-    public override string Name => Wakes.Name;
+    public override string Name => WakeUpCheck.Name;
 
     protected override void Run(int leader)
     {

@@ -14,7 +14,7 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
     private static readonly Duration _bound = Duration.Seconds(60);
 
     // The servers whose latest report is that their state has diverged.
-    private readonly SortedSet<int> _warning = [];
+    private readonly SortedSet<int> _reportingServers = [];
 
     /// <inheritdoc/>
     public override string Name => "checksums";
@@ -24,9 +24,9 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
     {
         if (raised.Code is { Action: EventAction.CompareState, Reason: ReasonCode.StateDiffers })
         {
-            _warning.Add(server);
+            _reportingServers.Add(server);
         }
-        else if (raised.Code.Action == EventAction.CompareState && !_warning.Remove(server))
+        else if (raised.Code.Action == EventAction.CompareState && !_reportingServers.Remove(server))
         {
             throw new ViolationException(Name, $"server {server} withdraws a report that it has not made: {raised.Text}");
         }
@@ -34,11 +34,11 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
 
     protected override void Run(int leader)
     {
-        for (ulong flaws = 1 + random.Below(2); flaws > 0; flaws--)
+        for (ulong remaining = 1 + random.Below(2); remaining > 0; remaining--)
         {
             int server = Members[random.Below((ulong)Members.Length)];
-            World.Checkers.Checksums!.Plant(server);
-            ServicesOf(server).Flaw = 1 + random.Below(2);
+            World.Checkers.Checksums!.MarkDiverged(server);
+            ServicesOf(server).InjectedDivergence = 1 + random.Below(2);
         }
 
         bool isBusy = random.Chance(1, 2);
@@ -48,7 +48,7 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
         // Diverged results stay in the checksum until the state is replaced.
         if (ServicesOf(leader).Has(TallyFeatures.Checksum))
         {
-            Array.ForEach(Members, server => ServicesOf(server).Flaw = 0);
+            Array.ForEach(Members, server => ServicesOf(server).InjectedDivergence = 0);
             RequireReports(isBusy, "the states became equal again");
         }
     }
@@ -56,9 +56,9 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
     private void RequireReports(bool isBusy, string since)
     {
         Duration end = World.Now + _bound;
-        while (Members.Select(Misjudged).FirstOrDefault(static why => why is not null) is { } why)
+        while (Members.Select(ReportError).FirstOrDefault(static error => error is not null) is { } error)
         {
-            Require(World.Now < end, $"{_bound} after {since}, {why}");
+            Require(World.Now < end, $"{_bound} after {since}, {error}");
             if (isBusy)
             {
                 World.Request(Members[0], NewCommand());
@@ -68,7 +68,7 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
         }
     }
 
-    private string? Misjudged(int server)
+    private string? ReportError(int server)
     {
         if (World.Leader is not int leader || World.Node(leader).AutopilotState?.Find(World.Status(server).Self) is not { } seen)
         {
@@ -78,17 +78,17 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
         ulong[] votes =
         [
             .. Members.Where(one => World.Status(leader).Configuration.IsVoter(World.Status(one).Self))
-                .Select(one => ServicesOf(one).Flaw),
+                .Select(one => ServicesOf(one).InjectedDivergence),
         ];
-        bool differs = !HasMajority(ServicesOf(server).Flaw);
+        bool differs = !HasMajority(ServicesOf(server).InjectedDivergence);
         bool isTie = !Array.Exists(votes, HasMajority);
         Divergence found = seen.Stats.Divergence;
-        return (found.At > LogIndex.Zero, found.IsTie, _warning.Contains(server)) == (differs, isTie, differs)
+        return (found.At > LogIndex.Zero, found.IsTie, _reportingServers.Contains(server)) == (differs, isTie, differs)
             && !(differs && seen.Health.Healthy)
                 ? null
                 : $"server {server} {(differs ? "diverges" : "is correct")} and {(isTie ? "no" : "a")} state has a majority, but "
-                    + $"its leader finds {found}, and it {(_warning.Contains(server) ? "warns" : "does not warn")}";
+                    + $"its leader finds {found}, and it {(_reportingServers.Contains(server) ? "warns" : "does not warn")}";
 
-        bool HasMajority(ulong flaw) => votes.Count(vote => vote == flaw) >= Rulebook.Majority(votes.Length);
+        bool HasMajority(ulong variant) => votes.Count(vote => vote == variant) >= ReferenceRules.Majority(votes.Length);
     }
 }

@@ -15,14 +15,14 @@ internal sealed class FalseAlarms(SimWorld world)
 
     // The contact threshold must be at least this many heartbeat intervals. With a lower one, a healthy server may seem
     // late.
-    private const int UsualContacts = 3;
+    private const int ThresholdHeartbeatsMin = 3;
 
     // With a lower limit, the first entries of a new leader may be enough to make a server seem behind.
-    private const ulong UsualTrail = 100;
+    private const ulong TrailingLogsMin = 100;
     private static readonly Duration _bound = Duration.Seconds(10);
 
     /// <summary>Whether leadership was moved in a healthy cluster.</summary>
-    public bool HasJudged { get; private set; }
+    public bool HasChecked { get; private set; }
 
     /// <summary>Moves leadership, and runs the world until the new leader's autopilot has a state.</summary>
     public void Check()
@@ -48,7 +48,7 @@ internal sealed class FalseAlarms(SimWorld world)
         world.Network.Rule = rule;
         if (isMoved && first is not null)
         {
-            HasJudged = true;
+            HasChecked = true;
             if (!first.Healthy)
             {
                 world.Fail(Name, $"leadership moved from server {old} to server {world.Leader} in a healthy cluster, and the "
@@ -58,8 +58,8 @@ internal sealed class FalseAlarms(SimWorld world)
     }
 
     private bool IsHealthy() => world.Leader is int leader && world.Node(leader).AutopilotState is { Healthy: true }
-        && world.Node(leader).State.Autopilot is { MaxTrailingLogs: >= UsualTrail } settings
-        && settings.LastContactThreshold >= world.Servers[leader].Options.HeartbeatInterval * UsualContacts;
+        && world.Node(leader).State.Autopilot is { MaxTrailingLogs: >= TrailingLogsMin } settings
+        && settings.LastContactThreshold >= world.Servers[leader].Options.HeartbeatInterval * ThresholdHeartbeatsMin;
 
     private AutopilotState? FirstAfter(Term term) =>
         world.Leader is int leader && world.Status(leader).Term > term ? world.Node(leader).AutopilotState : null;

@@ -18,16 +18,16 @@ internal sealed class FinalChecksums(SimWorld world) : IChecker
     /// <summary>Checks the states once the servers have applied everything.</summary>
     public void Run()
     {
-        if (!world.Checkers.Checksums!.IsPlanted)
+        if (!world.Checkers.Checksums!.HasDivergence)
         {
             RequireSameChecksums();
             return;
         }
 
         HasJudged = true;
-        if (!world.RunUntil(() => Misjudged() is null, _bound))
+        if (!world.RunUntil(() => ReportError() is null, _bound))
         {
-            world.Fail(Name, $"{_bound} after the faults, {Misjudged()}");
+            world.Fail(Name, $"{_bound} after the faults, {ReportError()}");
         }
     }
 
@@ -49,13 +49,13 @@ internal sealed class FinalChecksums(SimWorld world) : IChecker
                 continue;
             }
 
-            (LogIndex, int) place = (stage.LastApplied, stage.Machine.CodeVersion);
-            if (!seen.TryAdd(place, (server.Number, sum)))
+            (LogIndex, int) key = (stage.LastApplied, stage.Machine.CodeVersion);
+            if (!seen.TryAdd(key, (server.Number, sum)))
             {
                 HasJudged = true;
-                if (seen[place].Sum != sum)
+                if (seen[key].Sum != sum)
                 {
-                    world.Fail(Name, $"servers {seen[place].Server} and {server.Number} have different checksums at index "
+                    world.Fail(Name, $"servers {seen[key].Server} and {server.Number} have different checksums at index "
                         + $"{stage.LastApplied}: their states differ, or the checksum depends on more than the state");
                 }
             }
@@ -63,7 +63,7 @@ internal sealed class FinalChecksums(SimWorld world) : IChecker
     }
 
     // Compares the leader's divergence reports with the actual states, which must be small, and byte-identical if equal.
-    private string? Misjudged()
+    private string? ReportError()
     {
         if (world.Leader is not int leader || world.Node(leader).AutopilotState is not { } state)
         {
@@ -75,14 +75,15 @@ internal sealed class FinalChecksums(SimWorld world) : IChecker
             .. world.Servers.Where(server => server.Apply is not null && state.Find(server.Status.Self) is not null)
                 .Select(server => (state.Find(server.Status.Self)!, StateOf(server))),
         ];
-        int majority = Rulebook.Majority(state.Voters.Count);
+        int majority = ReferenceRules.Majority(state.Voters.Count);
         foreach ((AutopilotServerState seen, string own) in members)
         {
-            bool isWrong = members.Count(other => Rulebook.Votes(other.Seen) && own.Equals(other.State, StringComparison.Ordinal))
+            bool diverges =
+                members.Count(other => ReferenceRules.Votes(other.Seen) && own.Equals(other.State, StringComparison.Ordinal))
                 < majority;
-            if (isWrong != seen.Stats.Divergence.At > LogIndex.Zero || (isWrong && seen.Health.Healthy))
+            if (diverges != seen.Stats.Divergence.At > LogIndex.Zero || (diverges && seen.Health.Healthy))
             {
-                return isWrong ? $"{seen.Server.Name} diverged, but is not reported" : $"{seen.Server.Name} is still reported";
+                return diverges ? $"{seen.Server.Name} diverged, but is not reported" : $"{seen.Server.Name} is still reported";
             }
         }
 

@@ -26,30 +26,30 @@ internal sealed class Liveness(SimWorld world)
     private readonly Duration _membershipBound = (Duration.Seconds(180) * SlownessOf(world)) + StabilizationOf(world);
 
     // The next announcement and the next health reports take a few seconds.
-    private readonly Duration _hearingBound = Duration.Seconds(30) * SlownessOf(world);
+    private readonly Duration _statusBound = Duration.Seconds(30) * SlownessOf(world);
     private readonly Duration _catchUpBound = Duration.Seconds(60) * SlownessOf(world);
-    private readonly Duration _answerBound = Duration.Seconds(30) * SlownessOf(world);
+    private readonly Duration _replyBound = Duration.Seconds(30) * SlownessOf(world);
 
-    private readonly QuietVotes _quiet = new(world);
+    private readonly VoterPolicyCheck _policy = new(world);
     private readonly FalseAlarms _alarms = new(world);
 
-    private const int RestTries = 3;
+    private const int StabilityTries = 3;
 
     // The index of the first request that may still be pending.
-    private int _over;
+    private int _firstPending;
 
-    private static readonly Duration _askEvery = Duration.Milliseconds(1);
+    private static readonly Duration _pollInterval = Duration.Milliseconds(1);
 
     public const string Name = "liveness";
 
     /// <summary>Whether there was an upgrade that had to complete.</summary>
-    public bool HasJudgedUpgrade { get; private set; }
+    public bool HasCheckedUpgrade { get; private set; }
 
     /// <summary>Whether leadership has moved in a healthy cluster.</summary>
-    public bool HasJudgedAlarms => _alarms.HasJudged;
+    public bool HasCheckedAlarms => _alarms.HasChecked;
 
     /// <summary>Whether there were zones.</summary>
-    public bool HasJudgedZones => _quiet.HasJudgedZones;
+    public bool HasCheckedZones => _policy.HasCheckedZones;
 
     /// <summary>Runs the world until every condition has held. Fails the world when one does not hold in time.</summary>
     public void Check()
@@ -61,77 +61,77 @@ internal sealed class Liveness(SimWorld world)
         }
 
         // A pending request may be a removal, which would change the voter set that is checked next.
-        RequireAnswers();
+        RequireReplies();
         if (!world.Has(Profile.Checked))
         {
             return;
         }
 
-        RequireVotes("not every server has exactly the expected servers as voters");
-        Require(AllHeard, _hearingBound, "the leader does not consider every server alive");
-        RequireUpgradeSaid();
+        RequireVoters("not every server has exactly the expected servers as voters");
+        Require(AllAlive, _statusBound, "the leader does not consider every server alive");
+        RequireVersionsReported();
         Require(AllCaughtUp, _catchUpBound, "not every server has all committed entries");
-        RequireRest();
+        RequireStableVoters();
         _alarms.Check();
         Transfer();
-        RequireAnswers();
-        if (world.Membership.IsShaped)
+        RequireReplies();
+        if (world.Membership.IsHeterogeneous)
         {
-            RequireVotes("the voters changed after a leadership transfer");
+            RequireVoters("the voters changed after a leadership transfer");
         }
     }
 
-    private IEnumerable<int> Servers => Enumerable.Range(0, world.ServerCount).Where(world.IsHere);
+    private IEnumerable<int> Servers => Enumerable.Range(0, world.ServerCount).Where(world.IsPresent);
 
     // The bounds are for the default timeouts, and a scenario may set longer ones.
-    private static long SlownessOf(SimWorld world) => world.Course.Stage?.Scenario.Cluster.Timing.Slowness ?? 1;
+    private static long SlownessOf(SimWorld world) => world.Runner.Stage?.Scenario.Cluster.Timing.SlowdownFactor ?? 1;
 
     private static Duration StabilizationOf(SimWorld world) =>
-        world.Course.Stage?.Scenario.Cluster.Settings?.ServerStabilizationTime ?? Duration.Zero;
+        world.Runner.Stage?.Scenario.Cluster.Settings?.ServerStabilizationTime ?? Duration.Zero;
 
-    private void RequireVotes(string what)
+    private void RequireVoters(string message)
     {
-        if (Await(AllVote, _membershipBound))
+        if (Await(VotersAreCorrect, _membershipBound))
         {
             return;
         }
 
-        (string name, string why) = world.Membership.IsShaped ? _quiet.WhyNot() : ("", "");
+        (string name, string reason) = world.Membership.IsHeterogeneous ? _policy.FindViolation() : ("", "");
         world.Fail(
             name.Length > 0 ? name : Name,
-            $"{_membershipBound.Rounded()} after all faults ended, {(why.Length > 0 ? why : what)}: {Describe(world)}");
+            $"{_membershipBound.Rounded()} after all faults ended, {(reason.Length > 0 ? reason : message)}: {Describe(world)}");
     }
 
-    private void RequireUpgradeSaid()
+    private void RequireVersionsReported()
     {
-        if (!Await(() => _quiet.WhyNotSaid().Length == 0, _hearingBound))
+        if (!Await(() => _policy.MetadataError().Length == 0, _statusBound))
         {
-            world.Fail(DueChange.Upgrade,
-                $"{_hearingBound.Rounded()} after all faults ended, {_quiet.WhyNotSaid()}: {Describe(world)}");
+            world.Fail(ExpectedChange.Upgrade,
+                $"{_statusBound.Rounded()} after all faults ended, {_policy.MetadataError()}: {Describe(world)}");
         }
 
-        HasJudgedUpgrade = world.Versions.IsUpgraded || world.Options.Newcomers > 0;
+        HasCheckedUpgrade = world.Versions.IsUpgraded || world.Options.Newcomers > 0;
     }
 
     // Requires that a correct voter set does not change again: the policy must not oscillate. Only a delayed request for a
     // removal may interfere, so there are several tries.
-    private void RequireRest()
+    private void RequireStableVoters()
     {
-        for (int tries = 0; world.Membership.IsShaped && tries < RestTries; tries++)
+        for (int tries = 0; world.Membership.IsHeterogeneous && tries < StabilityTries; tries++)
         {
             world.RunFor(world.Servers[0].Options.AutopilotReconcileInterval * 2);
-            if (AllVote())
+            if (VotersAreCorrect())
             {
                 return;
             }
 
-            RequireVotes("the set of voters does not stay correct");
+            RequireVoters("the set of voters does not stay correct");
         }
 
-        if (world.Membership.IsShaped)
+        if (world.Membership.IsHeterogeneous)
         {
             world.Fail(Name,
-                $"the set of voters became correct {RestTries} times, but changed again each time: {Describe(world)}");
+                $"the set of voters became correct {StabilityTries} times, but changed again each time: {Describe(world)}");
         }
     }
 
@@ -144,23 +144,23 @@ internal sealed class Liveness(SimWorld world)
             return;
         }
 
-        LoadedTransfer transfer = new(world);
-        while (!world.RunUntil(() => transfer.IsMoved() || (transfer.IsRefused && !AllVote()), _leaderBound)
+        TransferUnderLoad transfer = new(world);
+        while (!world.RunUntil(() => transfer.IsMoved() || (transfer.IsRefused && !VotersAreCorrect()), _leaderBound)
             || !transfer.IsMoved())
         {
-            if (AllVote())
+            if (VotersAreCorrect())
             {
                 world.Fail(Name, $"leadership did not move in one election within {_leaderBound.Rounded()}: {transfer.Reply}");
             }
 
-            Require(AllVote, _membershipBound, "after a late removal not every server votes again");
+            Require(VotersAreCorrect, _membershipBound, "after a late removal not every server votes again");
         }
     }
 
     private void Probe(int server)
     {
         SimRequest? probe = null;
-        bool isThrough = Await(
+        bool succeeded = Await(
             () =>
             {
                 // The server may still fail because of an earlier fault, and restart. Then the probe is retried.
@@ -172,17 +172,17 @@ internal sealed class Liveness(SimWorld world)
                 return probe?.Reply is CommandReply;
             },
             _probeBound);
-        if (!isThrough)
+        if (!succeeded)
         {
             world.Fail(Name, $"no command succeeded through server {server} within {_probeBound.Rounded()}: {probe?.Reply}");
         }
     }
 
-    private void Require(Func<bool> condition, Duration bound, string what)
+    private void Require(Func<bool> condition, Duration bound, string message)
     {
         if (!Await(condition, bound))
         {
-            world.Fail(Name, $"{bound.Rounded()} after all faults ended, {what}: {Describe(world)}");
+            world.Fail(Name, $"{bound.Rounded()} after all faults ended, {message}: {Describe(world)}");
         }
     }
 
@@ -196,7 +196,7 @@ internal sealed class Liveness(SimWorld world)
         do
         {
             before = Progress();
-            if (world.RunUntil(IsSo, bound))
+            if (world.RunUntil(Holds, bound))
             {
                 return true;
             }
@@ -206,15 +206,15 @@ internal sealed class Liveness(SimWorld world)
         return false;
 
         // With hundreds of servers, evaluating the condition after each event would take longer than the events themselves.
-        bool IsSo()
+        bool Holds()
         {
             if (world.Now < next)
             {
                 return false;
             }
 
-            next = world.Now + _askEvery;
-            world.Addresses.MendLists();
+            next = world.Now + _pollInterval;
+            world.Addresses.RepairPeerLists();
             return condition();
         }
     }
@@ -233,11 +233,11 @@ internal sealed class Liveness(SimWorld world)
     private bool HasLeader() => world.Leader is int leader && world.Status(leader).HasCommittedThisTerm;
 
     // Returns whether all servers are voters in the configuration of every server, not just in the leader's.
-    private bool AllVote()
+    private bool VotersAreCorrect()
     {
-        if (world.Membership.IsShaped)
+        if (world.Membership.IsHeterogeneous)
         {
-            return _quiet.IsSo();
+            return _policy.IsSatisfied();
         }
 
         // The leader's configuration is checked first, because that is fast and usually enough to return false.
@@ -253,7 +253,7 @@ internal sealed class Liveness(SimWorld world)
         ];
         for (int server = 0; server < world.ServerCount; server++)
         {
-            if (!world.IsUp(server) || !Lists(world.Status(server).Configuration, all))
+            if (!world.IsUp(server) || !HasExactly(world.Status(server).Configuration, all))
             {
                 return false;
             }
@@ -265,12 +265,12 @@ internal sealed class Liveness(SimWorld world)
     /// <summary>
     /// Returns whether a configuration contains exactly these servers, with the same addresses, disks and suffrage.
     /// </summary>
-    internal static bool Lists(Configuration configuration, ReadOnlySpan<ConfiguredServer> servers)
+    internal static bool HasExactly(Configuration configuration, ReadOnlySpan<ConfiguredServer> servers)
     {
         foreach (ConfiguredServer server in servers)
         {
-            if (!configuration.TryFind(server.Id, out ConfiguredServer listed)
-                || (listed.Address, listed.Disk, listed.Suffrage) != (server.Address, server.Disk, server.Suffrage))
+            if (!configuration.TryFind(server.Id, out ConfiguredServer member)
+                || (member.Address, member.Disk, member.Suffrage) != (server.Address, server.Disk, server.Suffrage))
             {
                 return false;
             }
@@ -280,7 +280,7 @@ internal sealed class Liveness(SimWorld world)
     }
 
     // Returns whether the autopilot state of the leader contains exactly the servers of the world, all alive.
-    private bool AllHeard() => world.Leader is int leader
+    private bool AllAlive() => world.Leader is int leader
         && world.Node(leader).AutopilotState is { } state
         && state.Servers.Count == Servers.Count()
         && state.Servers.All(server => server.Server.NodeStatus == NodeStatus.Alive);
@@ -299,21 +299,22 @@ internal sealed class Liveness(SimWorld world)
     }
 
     // If one of the last two steps of a restore is lost, its server replies only when the leader drops the restore, after 30 s.
-    private void RequireAnswers()
+    private void RequireReplies()
     {
-        bool isRestoring = world.Requests.Skip(_over).Any(static request => request is
+        bool isRestoring = world.Requests.Skip(_firstPending).Any(static request => request is
             { IsOver: false, Request: RestoreSnapshotRequest { Step.Verb: RestoreVerb.Verify or RestoreVerb.Commit } });
-        Require(AllAnswered, isRestoring ? _answerBound * 2 : _answerBound, "a request has no reply");
+        Require(AllReplied, isRestoring ? _replyBound * 2 : _replyBound, "a request has no reply");
     }
 
-    private bool AllAnswered()
+    private bool AllReplied()
     {
-        while (_over < world.Requests.Count && world.Requests[_over] is { IsOver: true } or { Request: WaitRequest })
+        while (_firstPending < world.Requests.Count
+            && world.Requests[_firstPending] is { IsOver: true } or { Request: WaitRequest })
         {
-            _over++;
+            _firstPending++;
         }
 
-        return _over == world.Requests.Count;
+        return _firstPending == world.Requests.Count;
     }
 
     /// <summary>Describes the Raft status of every server.</summary>

@@ -9,7 +9,7 @@ internal sealed class NewFeatures(SimWorld world)
     private const string Name = "old-releases";
     private const int TriesMax = 60;
 
-    private static readonly Duration _pause = Duration.Seconds(1);
+    private static readonly Duration _backoff = Duration.Seconds(1);
 
     /// <summary>Requires that the new features work. All servers must be upgraded, and the faults must have ended.</summary>
     public void Require()
@@ -19,7 +19,7 @@ internal sealed class NewFeatures(SimWorld world)
         LogIndex restore = Require(asked, () => ReleaseFaults.BeginRestore(Limits.RestoreBytesMax + 1));
         world.Call(asked, new RestoreSnapshotRequest(new(RestoreVerb.Abandon, restore)));
         Require(asked, () => ReleaseFaults.NewCommand((ulong)world.Requests.Count));
-        if (!world.RunUntil(() => world.Node(asked).State.Clock > Duration.Zero, _pause * TriesMax))
+        if (!world.RunUntil(() => world.Node(asked).State.Clock > Duration.Zero, _backoff * TriesMax))
         {
             world.Fail(Name, "every server is upgraded, but the cluster's time has not started");
         }
@@ -30,7 +30,7 @@ internal sealed class NewFeatures(SimWorld world)
         for (int tries = 1; ; tries++)
         {
             SimRequest asked = world.Call(server, request());
-            world.RunUntil(() => asked.IsOver, _pause * TriesMax);
+            world.RunUntil(() => asked.IsOver, _backoff * TriesMax);
             if (asked.Reply is CommandReply done)
             {
                 return done.Index;
@@ -38,10 +38,10 @@ internal sealed class NewFeatures(SimWorld world)
 
             if (tries == TriesMax)
             {
-                world.Fail(Name, $"every server is upgraded, but {Tracer.Gist(asked.Request)} fails: {asked.Reply}");
+                world.Fail(Name, $"every server is upgraded, but {Tracer.Summarize(asked.Request)} fails: {asked.Reply}");
             }
 
-            world.RunFor(_pause);
+            world.RunFor(_backoff);
         }
     }
 }

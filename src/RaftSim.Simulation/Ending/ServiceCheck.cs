@@ -33,9 +33,10 @@ internal abstract class ServiceCheck(SimWorld world) : IChecker
     public void Run()
     {
         // A disk with a latent fault is lost when its server stops.
-        Members = [.. Enumerable.Range(0, world.ServerCount).Where(world.IsHere)];
-        if (Members.Length <= ServersMax && Array.TrueForAll(Members, server => world.At(server).Doom == PendingDiskLoss.None)
-            && Await(IsCalm, Step * 50))
+        Members = [.. Enumerable.Range(0, world.ServerCount).Where(world.IsPresent)];
+        if (Members.Length <= ServersMax
+            && Array.TrueForAll(Members, server => world.At(server).PendingLoss == PendingDiskLoss.None)
+            && Await(IsStable, Step * 50))
         {
             HasJudged = true;
             Run(world.Leader!.Value);
@@ -44,7 +45,7 @@ internal abstract class ServiceCheck(SimWorld world) : IChecker
 
     protected abstract void Run(int leader);
 
-    protected bool IsCalm() => world.Leader is int leader
+    protected bool IsStable() => world.Leader is int leader
         && world.Status(leader) is { HasCommittedThisTerm: true, TransferTarget.IsNone: true } status
         && status.Configuration.Servers.Length == Members.Length
         && Array.TrueForAll(Members, server => world.At(server).IsObserved && world.Status(server).Leader == status.Self
@@ -57,28 +58,28 @@ internal abstract class ServiceCheck(SimWorld world) : IChecker
     protected ProposeRequest NewCommand() => new(Encoding.UTF8.GetBytes($"check {world.Requests.Count}"));
 
     /// <summary>Sends a command through a server until it succeeds.</summary>
-    protected CommandReply Write(int server, ReadOnlyMemory<byte>? command = null) => (CommandReply)Repeat(
+    protected CommandReply Write(int server, ReadOnlyMemory<byte>? command = null) => (CommandReply)Retry(
         server, () => command is { } given ? new ProposeRequest(given) : NewCommand(), static reply => reply is CommandReply);
 
     /// <summary>Retries a request until the server returns the expected reply, and returns that reply.</summary>
-    protected ServerReply Repeat(int server, Func<ServerRequest> make, Func<ServerReply?, bool> isAwaited)
+    protected ServerReply Retry(int server, Func<ServerRequest> create, Func<ServerReply?, bool> isExpected)
     {
-        SimRequest? asked = null;
+        SimRequest? sent = null;
         for (Duration end = world.Now + _bound; world.Now < end; world.RunFor(Step))
         {
-            world.Addresses.MendLists();
+            world.Addresses.RepairPeerLists();
             if (world.IsUp(server))
             {
-                asked = world.Request(server, make());
-                if (world.RunUntil(() => asked.IsOver, _bound) && isAwaited(asked.Reply))
+                sent = world.Request(server, create());
+                if (world.RunUntil(() => sent.IsOver, _bound) && isExpected(sent.Reply))
                 {
-                    return asked.Reply!;
+                    return sent.Reply!;
                 }
             }
         }
 
-        world.Fail(Name, $"for {_bound} without faults, server {server} gives no correct reply to {asked?.Request}; the last one "
-            + $"was {asked?.Reply?.ToString() ?? "none"}: {Liveness.Describe(world)}");
+        world.Fail(Name, $"for {_bound} without faults, server {server} gives no correct reply to {sent?.Request}; the last one "
+            + $"was {sent?.Reply?.ToString() ?? "none"}: {Liveness.Describe(world)}");
         return null!;
     }
 
@@ -96,11 +97,11 @@ internal abstract class ServiceCheck(SimWorld world) : IChecker
         return true;
     }
 
-    protected void Require(bool isSo, string otherwise)
+    protected void Require(bool condition, string message)
     {
-        if (!isSo)
+        if (!condition)
         {
-            world.Fail(Name, otherwise);
+            world.Fail(Name, message);
         }
     }
 }

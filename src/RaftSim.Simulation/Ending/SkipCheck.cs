@@ -14,7 +14,7 @@ internal sealed class SkipCheck(SimWorld world, Prng random) : ServiceCheck(worl
     private int? _warned;
 
     /// <inheritdoc/>
-    public override string Name => SameSkips.Name;
+    public override string Name => SkipConsistency.Name;
 
     /// <inheritdoc/>
     public void Raised(int server, in ServerEvent raised)
@@ -31,34 +31,34 @@ internal sealed class SkipCheck(SimWorld world, Prng random) : ServiceCheck(worl
     {
         if (random.Chance(1, 3))
         {
-            Mistype(Any());
+            StartWithBadSetting(RandomMember());
         }
 
         ProposeRequest fatal = new(TallyServices.FatalCommand);
-        SessionReply session = (SessionReply)Repeat(
-            Any(), static () => new OpenSessionRequest(Duration.Seconds(3_600)), static reply => reply is SessionReply);
-        if (random.Chance(1, 2) && Await(IsCalm, Step * 20))
+        SessionReply session = (SessionReply)Retry(
+            RandomMember(), static () => new OpenSessionRequest(Duration.Seconds(3_600)), static reply => reply is SessionReply);
+        if (random.Chance(1, 2) && Await(IsStable, Step * 20))
         {
-            StopWithout(Any(), fatal);
+            SendFatalWhileDown(RandomMember(), fatal);
         }
 
-        Repeat(
-            Any(),
+        Retry(
+            RandomMember(),
             () => fatal with { Session = new SessionNumber(session.Session, 1, 1) },
             static reply => reply is ErrorReply { Kind: ServerErrorKind.Refused, Reason: ReasonCode.CommandSkipped });
         Array.ForEach(Members, server => Write(server));
 
-        int restarted = Any();
+        int restarted = RandomMember();
         World.Kill(restarted);
         World.Restart(restarted);
         Write(restarted);
-        Await(IsCalm, Step * 100);
+        Await(IsStable, Step * 100);
     }
 
-    private int Any() => Members[random.Below((ulong)Members.Length)];
+    private int RandomMember() => Members[random.Below((ulong)Members.Length)];
 
     // The index has been applied, or lies beyond the log.
-    private void Mistype(int server)
+    private void StartWithBadSetting(int server)
     {
         World.Kill(server);
         string setting = World.At(server).SkipCommands = random.Chance(1, 2) ? "1-00000000" : "999999999-00000000";
@@ -69,7 +69,7 @@ internal sealed class SkipCheck(SimWorld world, Prng random) : ServiceCheck(worl
     }
 
     // Queries arrive meanwhile, and must keep their position among the pending entries.
-    private void StopWithout(int absent, ProposeRequest fatal)
+    private void SendFatalWhileDown(int absent, ProposeRequest fatal)
     {
         _absent = absent;
         World.Kill(absent);

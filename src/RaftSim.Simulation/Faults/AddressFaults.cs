@@ -9,22 +9,22 @@ internal static class AddressFaults
         new(FaultKind.NewAddress, 30, Move),
     ];
 
-    private static void Move(FaultStrike strike)
+    private static void Move(FaultContext fault)
     {
-        SimWorld world = strike.World;
+        SimWorld world = fault.World;
         if (world.Committed == LogIndex.Zero)
         {
             // Before there is a cluster, all servers need the same initial peers, which is the operators' task.
             return;
         }
 
-        int[] here = [.. strike.Shuffled().Where(world.IsHere)];
-        int[] moved = strike.Draw.Below(MoveKey.Moved, 8) switch
+        int[] present = [.. fault.Shuffled().Where(world.IsPresent)];
+        int[] moved = fault.Draw.Below(MoveKey.Moved, 8) switch
         {
-            0 or 1 or 2 => [.. here.Where(server => server == strike.LeaderOrServer)],
-            3 or 4 => here[..(1 + strike.Draw.Below(MoveKey.Count, here.Length))],
-            5 => here[..Math.Min(2, here.Length)],
-            _ => here,
+            0 or 1 or 2 => [.. present.Where(server => server == fault.LeaderOrServer)],
+            3 or 4 => present[..(1 + fault.Draw.Below(MoveKey.Count, present.Length))],
+            5 => present[..Math.Min(2, present.Length)],
+            _ => present,
         };
         if (moved.Length == 0)
         {
@@ -33,60 +33,60 @@ internal static class AddressFaults
 
         // The other servers keep running if the budget allows it; otherwise all servers stop. In half of the cases with
         // several moving servers, each of them takes over the address of the next one.
-        bool isKept = strike.Budget.MayMove(moved);
-        moved = isKept || FaultBudget.LeavesNoQuorum(world, moved) ? moved : here;
-        if (!isKept && !strike.Budget.IsRecoverable(moved))
+        bool othersStayUp = fault.Budget.MayMove(moved);
+        moved = othersStayUp || FaultBudget.LeavesNoQuorum(world, moved) ? moved : present;
+        if (!othersStayUp && !fault.Budget.IsRecoverable(moved))
         {
             return;
         }
 
-        bool isPassedOn = moved.Length > 1 && strike.Draw.PerMille(MoveKey.IsPassedOn, 500);
+        bool isRotated = moved.Length > 1 && fault.Draw.PerMille(MoveKey.IsRotated, 500);
         ServerAddress[] addresses = [.. moved.Select(world.AddressOf)];
-        addresses = isPassedOn
+        addresses = isRotated
             ? [.. addresses[1..], addresses[0]]
             : [.. moved.Select(_ => world.Addresses.NewAddress())];
-        int[] stopped = isKept ? moved : here;
+        int[] stopped = othersStayUp ? moved : present;
         foreach (int server in stopped)
         {
-            Stop(strike, server);
+            Stop(fault, server);
         }
 
         world.Addresses.Move(moved, addresses);
         foreach (int server in stopped)
         {
-            world.Addresses.Enlist(server, isWhole: !isKept);
-            strike.RestartLater(server, strike.Draw.At(server).Around(StrikePartKey.Down, Duration.Seconds(1)));
+            world.Addresses.RefreshPeers(server, includeAll: !othersStayUp);
+            fault.RestartLater(server, fault.Draw.At(server).Around(FaultPartKey.Down, Duration.Seconds(1)));
         }
 
-        if (isKept)
+        if (othersStayUp)
         {
-            UpdateOthers(strike, moved);
+            UpdateOthers(fault, moved);
         }
     }
 
     // In half of the cases the power fails, and unsynced data may be lost.
-    private static void Stop(FaultStrike strike, int server)
+    private static void Stop(FaultContext fault, int server)
     {
-        if (strike.Draw.PerMille(MoveKey.IsPowerLoss, 500))
+        if (fault.Draw.PerMille(MoveKey.IsPowerLoss, 500))
         {
-            strike.World.Crash(server);
+            fault.World.Crash(server);
         }
         else
         {
-            strike.World.Kill(server);
+            fault.World.Kill(server);
         }
     }
 
     // In half of the cases the other servers keep their peer lists, unless most of the addresses are stale.
-    private static void UpdateOthers(FaultStrike strike, int[] moved)
+    private static void UpdateOthers(FaultContext fault, int[] moved)
     {
-        bool isUpdated = strike.Draw.PerMille(MoveKey.IsUpdated, 500);
-        ProcessFaults.OneByOne(strike, server =>
+        bool isUpdated = fault.Draw.PerMille(MoveKey.IsUpdated, 500);
+        ProcessFaults.OneByOne(fault, server =>
         {
-            if (!moved.Contains(server) && (isUpdated || strike.World.Addresses.IsListUseless(server)))
+            if (!moved.Contains(server) && (isUpdated || fault.World.Addresses.IsPeerListUnusable(server)))
             {
-                strike.StopAndRestart(server, Duration.Milliseconds(100));
-                strike.World.Addresses.Enlist(server);
+                fault.StopAndRestart(server, Duration.Milliseconds(100));
+                fault.World.Addresses.RefreshPeers(server);
             }
         });
     }
@@ -96,7 +96,7 @@ internal static class AddressFaults
     {
         public const ushort Moved = 5;
         public const ushort Count = 6;
-        public const ushort IsPassedOn = 7;
+        public const ushort IsRotated = 7;
         public const ushort IsPowerLoss = 8;
         public const ushort IsUpdated = 9;
     }

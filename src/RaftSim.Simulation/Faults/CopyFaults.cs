@@ -9,41 +9,41 @@ internal static class CopyFaults
     // The part of a copy's draw that belongs to its clients. The disturbances have the parts from 1 on.
     private const int RequestPart = 0;
 
-    private static readonly Duration _lifeMin = Duration.Seconds(2);
-    private static readonly Duration _lifeMean = Duration.Seconds(15);
+    private static readonly Duration _lifetimeMin = Duration.Seconds(2);
+    private static readonly Duration _lifetimeMean = Duration.Seconds(15);
     private static readonly Duration _disturbMean = Duration.Seconds(3);
-    private static readonly Duration _askGap = Duration.Milliseconds(50);
+    private static readonly Duration _requestGap = Duration.Milliseconds(50);
 
     public static FaultCatalogue.Entry[] All =>
     [
         new(FaultKind.CopiedDisk, 30, Copy),
     ];
 
-    private static void Copy(FaultStrike strike)
+    private static void Copy(FaultContext fault)
     {
-        SimWorld world = strike.World;
-        int original = strike.LeaderOrServer;
-        bool isInPlace = strike.Draw.PerMille(CopyKey.IsInPlace, 500) && world.Copies.MayCopy(original, isInPlace: true);
+        SimWorld world = fault.World;
+        int original = fault.LeaderOrServer;
+        bool isInPlace = fault.Draw.PerMille(CopyKey.IsInPlace, 500) && world.Copies.MayCopy(original, isInPlace: true);
         if (world.Committed == LogIndex.Zero || !world.Copies.MayCopy(original, isInPlace))
         {
             return;
         }
 
         int copy = world.CopyDisk(original, isInPlace);
-        strike.EndLater(_lifeMin + strike.Draw.Around(CopyKey.Life, _lifeMean), () => world.EndCopy(copy));
-        Disturb(strike, original, copy, 1);
-        Ask(strike, copy, 1);
+        fault.EndLater(_lifetimeMin + fault.Draw.Around(CopyKey.Lifetime, _lifetimeMean), () => world.EndCopy(copy));
+        Disturb(fault, original, copy, 1);
+        SendRequests(fault, copy, 1);
     }
 
     // Gives other servers opportunities to wrongly accept the copy, by forcing elections and isolating the original. Also
     // restarts the copy.
-    private static void Disturb(FaultStrike strike, int original, int copy, ulong count)
+    private static void Disturb(FaultContext fault, int original, int copy, ulong count)
     {
-        SimWorld world = strike.World;
-        Draw draw = strike.Draw.At(copy).At(count);
-        strike.Later(draw.Around(DisturbKey.Gap, _disturbMean), () =>
+        SimWorld world = fault.World;
+        Draw draw = fault.Draw.At(copy).At(count);
+        fault.Later(draw.Around(DisturbKey.Gap, _disturbMean), () =>
         {
-            if (!world.IsHere(copy))
+            if (!world.IsPresent(copy))
             {
                 return;
             }
@@ -52,47 +52,47 @@ internal static class CopyFaults
             switch (draw.Below(DisturbKey.Act, 4))
             {
                 case 0 when world.Leader is int leader:
-                    strike.CrashAndRestart(leader, span);
+                    fault.CrashAndRestart(leader, span);
                     break;
                 case 1:
-                    NetworkFaults.CutOff(strike, original, span);
+                    NetworkFaults.IsolateFor(fault, original, span);
                     break;
                 case 2:
-                    strike.CrashAndRestart(copy, span);
+                    fault.CrashAndRestart(copy, span);
                     break;
                 default:
-                    strike.KillAndRestart(copy, Duration.Milliseconds(100));
+                    fault.KillAndRestart(copy, Duration.Milliseconds(100));
                     break;
             }
 
-            Disturb(strike, original, copy, count + 1);
+            Disturb(fault, original, copy, count + 1);
         });
     }
 
     // Lets clients that have the address of the copy write and read through it.
-    private static void Ask(FaultStrike strike, int copy, ulong count)
+    private static void SendRequests(FaultContext fault, int copy, ulong count)
     {
-        Draw draw = strike.Draw.At(copy).At(RequestPart).At(count);
-        strike.Later(draw.Around(RequestKey.Gap, _askGap), () =>
+        Draw draw = fault.Draw.At(copy).At(RequestPart).At(count);
+        fault.Later(draw.Around(RequestKey.Gap, _requestGap), () =>
         {
-            if (!strike.World.IsHere(copy))
+            if (!fault.World.IsPresent(copy))
             {
                 return;
             }
 
-            byte[] text = new byte[2 * sizeof(ulong)];
-            BinaryPrimitives.WriteUInt64LittleEndian(text, ulong.MaxValue - 1);
-            BinaryPrimitives.WriteUInt64LittleEndian(text.AsSpan(sizeof(ulong)), draw.Key);
-            strike.Ask(copy, draw.PerMille(RequestKey.IsWrite, 500) ? new ProposeRequest(text) : new QueryRequest(text));
-            Ask(strike, copy, count + 1);
+            byte[] payload = new byte[2 * sizeof(ulong)];
+            BinaryPrimitives.WriteUInt64LittleEndian(payload, ulong.MaxValue - 1);
+            BinaryPrimitives.WriteUInt64LittleEndian(payload.AsSpan(sizeof(ulong)), draw.Key);
+            fault.Send(copy, draw.PerMille(RequestKey.IsWrite, 500) ? new ProposeRequest(payload) : new QueryRequest(payload));
+            SendRequests(fault, copy, count + 1);
         });
     }
 
     // Draw keys for a copied disk.
-    private abstract class CopyKey : StrikeKey
+    private abstract class CopyKey : InjectionKey
     {
         public const ushort IsInPlace = 5;
-        public const ushort Life = 6;
+        public const ushort Lifetime = 6;
     }
 
     // Draw keys for one disturbance.

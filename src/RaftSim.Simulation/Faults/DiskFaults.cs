@@ -4,9 +4,9 @@ namespace RaftSim.Simulation.Faults;
 // they are known to be lost.
 internal static class DiskFaults
 {
-    private const int PieceBytes = 4_096;
-    private static readonly Duration _again = Duration.Milliseconds(500);
-    private static readonly Duration _doom = Duration.Seconds(1);
+    private const int CommandBytes = 4_096;
+    private static readonly Duration _retryInterval = Duration.Milliseconds(500);
+    private static readonly Duration _latentMax = Duration.Seconds(1);
 
     public static FaultCatalogue.Entry[] All =>
     [
@@ -14,96 +14,96 @@ internal static class DiskFaults
         new(FaultKind.SlowDisk, 10, Slow),
         new(FaultKind.StalledDisk, 10, Stall),
         new(FaultKind.FullDisk, 10, Fill),
-        new(FaultKind.UnsyncedLoss, 12, strike => strike.CrashAndRestart(strike.Server, strike.Span, SimDiskCrash.LoseAll)),
-        new(FaultKind.TornWrite, 12, strike => strike.World.FailNext(strike.LeaderOrServer, SimDiskFault.WriteTorn)),
-        new(FaultKind.FailedSync, 20, strike => strike.World.FailNext(strike.LeaderOrServer, SimDiskFault.SyncFailure)),
-        new(FaultKind.FailedIo, 20, strike => strike.World.FailNext(strike.LeaderOrServer, SimDiskFault.Failure)),
-        new(FaultKind.LyingSync, 10, strike => Doom(strike, SimDiskFault.SyncLie)),
-        new(FaultKind.MisdirectedWrite, 10, strike => Doom(strike, SimDiskFault.Misdirected)),
-        new(FaultKind.BitRot, 10, Rot),
+        new(FaultKind.UnsyncedLoss, 12, context => context.CrashAndRestart(context.Server, context.Span, SimDiskCrash.LoseAll)),
+        new(FaultKind.TornWrite, 12, context => context.World.FailNext(context.LeaderOrServer, SimDiskFault.WriteTorn)),
+        new(FaultKind.FailedSync, 20, context => context.World.FailNext(context.LeaderOrServer, SimDiskFault.SyncFailure)),
+        new(FaultKind.FailedIo, 20, context => context.World.FailNext(context.LeaderOrServer, SimDiskFault.Failure)),
+        new(FaultKind.LyingSync, 10, context => InjectLatentFault(context, SimDiskFault.SyncLie)),
+        new(FaultKind.MisdirectedWrite, 10, context => InjectLatentFault(context, SimDiskFault.Misdirected)),
+        new(FaultKind.BitRot, 10, InjectBitRot),
     ];
 
     // Runs an action when the budget allows it. Often it allows nothing for the moment, so this retries for a while.
-    private static void WhenAllowed(FaultStrike strike, Action action, int tries = 20)
+    private static void WhenAllowed(FaultContext context, Action action, int tries = 20)
     {
-        if (strike.Budget.MayLose(strike.Server))
+        if (context.Budget.MayLose(context.Server))
         {
             action();
         }
         else if (tries > 0)
         {
-            strike.Later(_again, () => WhenAllowed(strike, action, tries - 1));
+            context.Later(_retryInterval, () => WhenAllowed(context, action, tries - 1));
         }
     }
 
-    private static void Wipe(FaultStrike strike) => WhenAllowed(strike, () =>
+    private static void Wipe(FaultContext context) => WhenAllowed(context, () =>
     {
-        strike.World.Wipe(strike.Server);
-        strike.RestartLater(strike.Server);
+        context.World.Wipe(context.Server);
+        context.RestartLater(context.Server);
     });
 
-    private static void Slow(FaultStrike strike)
+    private static void Slow(FaultContext context)
     {
-        SimWorld world = strike.World;
-        int server = strike.Server;
-        world.SlowDisk(server, 2 << strike.Draw.Below(SlowKey.Times, 10));
-        strike.Impairs([server], () => world.SlowDisk(server, 1));
+        SimWorld world = context.World;
+        int server = context.Server;
+        world.SlowDisk(server, 2 << context.Draw.Below(SlowKey.Times, 10));
+        context.Impair([server], () => world.SlowDisk(server, 1));
     }
 
-    private static void Stall(FaultStrike strike)
+    private static void Stall(FaultContext context)
     {
-        int server = strike.LeaderOrServer;
-        strike.World.StallDisk(server, strike.Span);
+        int server = context.LeaderOrServer;
+        context.World.StallDisk(server, context.Span);
     }
 
-    private static void Fill(FaultStrike strike)
+    private static void Fill(FaultContext context)
     {
-        SimWorld world = strike.World;
-        int server = strike.LeaderOrServer;
+        SimWorld world = context.World;
+        int server = context.LeaderOrServer;
         world.FillDisk(server, isFull: true);
-        if (strike.IsOverdue && strike.Decision.Number > 1)
+        if (context.IsOverdue && context.Decision.Number > 1)
         {
             // A full disk still accepts data where space is already allocated, so write more than a segment of the log can hold.
-            int pieces = 1 + (int)(world.Servers[server].Options.SegmentBytes / PieceBytes);
-            strike.Flood(world.Leader ?? server, pieces, PieceBytes);
+            int commands = 1 + (int)(world.Servers[server].Options.SegmentBytes / CommandBytes);
+            context.Flood(world.Leader ?? server, commands, CommandBytes);
         }
 
-        strike.Impairs([server], () => world.FillDisk(server, isFull: false));
+        context.Impair([server], () => world.FillDisk(server, isFull: false));
     }
 
     // Injects a latent fault: the disk seems to work, but loses data. The server is crashed soon afterwards, before the
     // configuration can depend on that disk.
-    private static void Doom(FaultStrike strike, SimDiskFault fault) => WhenAllowed(strike, () =>
+    private static void InjectLatentFault(FaultContext context, SimDiskFault fault) => WhenAllowed(context, () =>
     {
-        strike.World.FailNext(strike.Server, fault);
-        EndDoom(strike);
+        context.World.FailNext(context.Server, fault);
+        EndLatentFault(context);
     });
 
-    private static void Rot(FaultStrike strike) => WhenAllowed(strike, () =>
+    private static void InjectBitRot(FaultContext context) => WhenAllowed(context, () =>
     {
-        strike.World.Disks.Rot(strike.Server, strike.Draw.Stream());
-        EndDoom(strike);
+        context.World.Disks.Rot(context.Server, context.Draw.Stream());
+        EndLatentFault(context);
     });
 
-    private static void EndDoom(FaultStrike strike) => strike.EndLater(
-        strike.Draw.Between(DoomKey.Doom, Duration.Zero, _doom),
+    private static void EndLatentFault(FaultContext context) => context.EndLater(
+        context.Draw.Between(LatentFaultKey.InjectLatentFault, Duration.Zero, _latentMax),
         () =>
         {
-            if (strike.World.Disks.EndDoom(strike.Server))
+            if (context.World.Disks.ResolveLatentFault(context.Server))
             {
-                strike.CrashAndRestart(strike.Server, strike.Span);
+                context.CrashAndRestart(context.Server, context.Span);
             }
         });
 
     // Draw keys for a slow disk.
-    private abstract class SlowKey : StrikeKey
+    private abstract class SlowKey : InjectionKey
     {
         public const ushort Times = 4;
     }
 
     // Draw keys for a latent disk fault.
-    private abstract class DoomKey : StrikeKey
+    private abstract class LatentFaultKey : InjectionKey
     {
-        public const ushort Doom = 6;
+        public const ushort InjectLatentFault = 6;
     }
 }

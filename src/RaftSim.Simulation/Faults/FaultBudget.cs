@@ -9,25 +9,25 @@ namespace RaftSim.Simulation.Faults;
 /// operators have requested. The budget is computed again each time, so it shrinks with the configuration.
 /// </summary>
 /// <param name="world">The world into which the faults are injected.</param>
-/// <param name="isReckless">
+/// <param name="ignoresSuspects">
 /// Whether servers may be lost while others seem dead. This loses nothing that is committed, but autopilot may then
 /// remove one server too many for the others to go on. Such a world need not recover.
 /// </param>
-internal sealed class FaultBudget(SimWorld world, bool isReckless)
+internal sealed class FaultBudget(SimWorld world, bool ignoresSuspects)
 {
     // How long a server may still be treated as dead after it was unresponsive.
-    private static readonly Duration _suspicion = Duration.Seconds(5);
+    private static readonly Duration _suspectPeriod = Duration.Seconds(5);
 
     // How long a removal with an unknown outcome may still take effect: as long as its request can be in flight.
-    private static readonly Duration _removalDoubt = Duration.Seconds(30);
+    private static readonly Duration _removalWindow = Duration.Seconds(30);
 
     private readonly List<SimRequest> _removals = [];
 
     /// <summary>Records that an operator has requested a removal.</summary>
-    public void Removing(SimRequest request) => _removals.Add(request);
+    public void RecordRemoval(SimRequest request) => _removals.Add(request);
 
     /// <summary>Returns whether the disk of a server may be lost, now or at its next crash.</summary>
-    public bool MayLose(int server) => Allows([server], PendingRemovals()) && !HasLastLogOfList(server);
+    public bool MayLose(int server) => Allows([server], PendingRemovals()) && !HasLastLogOfPeers(server);
 
     /// <summary>Returns whether one more server may be removed now.</summary>
     public bool MayRemove() => Allows([], PendingRemovals() + 1);
@@ -65,15 +65,15 @@ internal sealed class FaultBudget(SimWorld world, bool isReckless)
     // Servers whose initial peers are only each other bootstrap a new cluster when all of them are empty. They cannot know of the
     // servers that joined later. A peer list names the first servers of the world, and a new disk comes with their current
     // addresses.
-    private bool HasLastLogOfList(int server)
+    private bool HasLastLogOfPeers(int server)
     {
         ServerOptions options = world.Servers[server].Options;
         return !options.WaitToJoin && options.Join.Count == 0
-            && !world.Servers.Take(options.Peers.Count).Any(listed => listed.Number != server && KeepsLog(listed));
+            && !world.Servers.Take(options.Peers.Count).Any(peer => peer.Number != server && KeepsLog(peer));
     }
 
     private static bool KeepsLog(SimServer server) =>
-        server is { Doom: PendingDiskLoss.None, DiskId.IsNone: false } && server.Status.DurableIndex > LogIndex.Zero;
+        server is { PendingLoss: PendingDiskLoss.None, DiskId.IsNone: false } && server.Status.DurableIndex > LogIndex.Zero;
 
     private bool Allows(ReadOnlySpan<int> losing, int removals)
     {
@@ -92,9 +92,9 @@ internal sealed class FaultBudget(SimWorld world, bool isReckless)
                 continue;
             }
 
-            (int lost, int doubtful) = Count(configuration, losing);
-            int voters = Math.Min(configuration.VoterCount, world.Membership.FewestVoters);
-            if (2 * lost > voters - doubtful - removals - 1)
+            (int lost, int suspect) = Count(configuration, losing);
+            int voters = Math.Min(configuration.VoterCount, world.Membership.MinVoters);
+            if (2 * lost > voters - suspect - removals - 1)
             {
                 return false;
             }
@@ -127,9 +127,11 @@ internal sealed class FaultBudget(SimWorld world, bool isReckless)
         int lost = 0;
         foreach (ConfiguredServer member in configuration.Servers)
         {
-            bool isThere = OwnerOf(world, member.Disk) is { Doom: PendingDiskLoss.None, Presence: Presence.Here } owner
-                && ((owner.Options.Address == member.Address && !moved.Contains(owner.Number)) || KnowsItself(owner, member));
-            lost += member.Suffrage == Suffrage.Voter && !isThere ? 1 : 0;
+            bool isAvailable =
+                OwnerOf(world, member.Disk) is { PendingLoss: PendingDiskLoss.None, Presence: Presence.Present } owner
+                && ((owner.Options.Address == member.Address && !moved.Contains(owner.Number))
+                    || HasOwnConfigEntry(owner, member));
+            lost += member.Suffrage == Suffrage.Voter && !isAvailable ? 1 : 0;
         }
 
         return configuration.VoterCount == 0 || 2 * lost < configuration.VoterCount;
@@ -137,41 +139,42 @@ internal sealed class FaultBudget(SimWorld world, bool isReckless)
 
     // Other servers recognise a server at a new address by its log. Until the log has the entry that added the server,
     // it has no vote there.
-    private static bool KnowsItself(SimServer server, in ConfiguredServer member) =>
+    private static bool HasOwnConfigEntry(SimServer server, in ConfiguredServer member) =>
         server.Status.DurableIndex >= server.Status.ConfigurationIndex
         && server.Status.Configuration.TryFind(member.Id, out ConfiguredServer own) && own.AddedAt == member.AddedAt;
 
     private (int Lost, int Doubtful) Count(Configuration configuration, ReadOnlySpan<int> losing)
     {
         int lost = 0;
-        int doubtful = 0;
+        int suspect = 0;
         foreach (ConfiguredServer member in configuration.Servers)
         {
             SimServer? owner = OwnerOf(world, member.Disk);
-            if (owner is { Presence: Presence.Gone } && member.Suffrage == Suffrage.NonVoter)
+            if (owner is { Presence: Presence.Removed } && member.Suffrage == Suffrage.NonVoter)
             {
                 // This server was retired after its demotion, so nothing depends on it.
             }
-            else if (owner is not { Presence: Presence.Here, Doom: PendingDiskLoss.None } || losing.Contains(owner.Number)
+            else if (owner is not { Presence: Presence.Present, PendingLoss: PendingDiskLoss.None }
+                || losing.Contains(owner.Number)
                 || owner.Options.Address != member.Address)
             {
                 lost++;
             }
-            else if (!isReckless && MaySeemDead(owner))
+            else if (!ignoresSuspects && MaySeemDead(owner))
             {
-                doubtful++;
+                suspect++;
             }
         }
 
-        return (lost, doubtful);
+        return (lost, suspect);
     }
 
     // Returns whether a server is down, unreachable or slow, or was so a moment ago.
     private bool MaySeemDead(SimServer server) => !server.IsUp
-        || world.Network.IsSilenced(server.Number)
-        || server.DiskSlowness > 1
+        || world.Network.IsPartitioned(server.Number)
+        || server.DiskSlowdown > 1
         || server.Impairments > 0
-        || server.DisturbedAt + _suspicion.Nanos > world.Timeline.Now;
+        || server.DisturbedAt + _suspectPeriod.Nanos > world.Timeline.Now;
 
     private static SimServer? OwnerOf(SimWorld world, DiskId disk)
     {
@@ -192,7 +195,7 @@ internal sealed class FaultBudget(SimWorld world, bool isReckless)
         foreach (SimRequest removal in _removals)
         {
             bool isOpen = removal.Reply is null or ErrorReply { Kind: ServerErrorKind.OutcomeUnknown };
-            pending += isOpen && removal.AskedAt + _removalDoubt > world.Now ? 1 : 0;
+            pending += isOpen && removal.AskedAt + _removalWindow > world.Now ? 1 : 0;
         }
 
         return pending;

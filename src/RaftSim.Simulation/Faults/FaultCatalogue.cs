@@ -7,12 +7,12 @@ internal static class FaultCatalogue
         [
             .. NetworkFaults.All, .. ProcessFaults.All, .. DiskFaults.All, .. OperatorFaults.All, .. LeadershipFaults.All,
             .. PolicyFaults.All, .. AddressFaults.All, .. CopyFaults.All, .. LeaveFaults.All, .. RestoreFaults.All,
-            .. ReleaseFaults.All, .. RecoveryFaults.All, .. TokenFaults.All, .. SaveFaults.All, .. StrangerFaults.All,
-            .. TightSpots.All, .. Lasting,
+            .. ReleaseFaults.All, .. RecoveryFaults.All, .. TokenFaults.All, .. SaveFaults.All, .. ForeignClusterFaults.All,
+            .. RaceWindowFaults.All, .. Continuous,
         ]);
 
     // These kinds have no discrete injections. They affect messages or clocks until the fault phase ends.
-    private static Entry[] Lasting =>
+    private static Entry[] Continuous =>
     [
         new(FaultKind.Drop), new(FaultKind.Duplicate), new(FaultKind.Reorder), new(FaultKind.Delay), new(FaultKind.LateCopy),
         new(FaultKind.CorruptFrame), new(FaultKind.Drift), new(FaultKind.Skew),
@@ -26,16 +26,16 @@ internal static class FaultCatalogue
     /// <summary>
     /// Returns whether a kind is injected at discrete times, instead of affecting messages or clocks continuously.
     /// </summary>
-    public static bool Strikes(FaultKind kind) => _entries[(int)kind].Strike is not null;
+    public static bool IsDiscrete(FaultKind kind) => _entries[(int)kind].Inject is not null;
 
     /// <summary>Returns the share of the worlds that have a kind; <see langword="null"/> if the seed decides.</summary>
     public static int? PerMille(FaultKind kind) => _entries[(int)kind].PerMille;
 
     /// <summary>Injects a fault. Does nothing if this kind does not apply to the world now.</summary>
-    public static void Strike(FaultKind kind, FaultStrike strike) => _entries[(int)kind].Strike!(strike);
+    public static void Inject(FaultKind kind, FaultContext fault) => _entries[(int)kind].Inject!(fault);
 
     /// <summary>Returns the options of a network with one more kind of fault, of level 0 to 3.</summary>
-    public static LinkOptions Worsen(LinkOptions options, FaultKind kind, int level) => kind switch
+    public static LinkOptions Degrade(LinkOptions options, FaultKind kind, int level) => kind switch
     {
         FaultKind.Drop => options with { DropPerMille = 3 << (2 * level) },
         FaultKind.Duplicate => options with { DuplicatePerMille = 5 << (2 * level) },
@@ -64,10 +64,10 @@ internal static class FaultCatalogue
     /// <param name="GapSeconds">
     /// The average number of seconds between two faults. Each world scales it by a factor from 1/4 to 2.
     /// </param>
-    /// <param name="Strike">The action that injects the fault.</param>
+    /// <param name="Inject">The action that injects the fault.</param>
     /// <param name="PerMille">
     /// The share of the worlds that have the kind, if it should not depend on a world's fault density. That suits the kinds that
     /// find the most defects, and operator procedures, which achieve little under heavy faults.
     /// </param>
-    internal sealed record Entry(FaultKind Kind, int GapSeconds = 0, Action<FaultStrike>? Strike = null, int? PerMille = null);
+    internal sealed record Entry(FaultKind Kind, int GapSeconds = 0, Action<FaultContext>? Inject = null, int? PerMille = null);
 }

@@ -29,9 +29,9 @@ public sealed class FaultCounts
     /// <summary>Finds the kind with a name; returns false if there is no such kind.</summary>
     internal static bool TryFind(string name, out FaultKind found)
     {
-        int place = Array.IndexOf(_names, name);
-        found = (FaultKind)Math.Max(place, 0);
-        return place >= 0;
+        int index = Array.IndexOf(_names, name);
+        found = (FaultKind)Math.Max(index, 0);
+        return index >= 0;
     }
 
     /// <summary>Adds the counts of another instance.</summary>

@@ -8,29 +8,29 @@ namespace RaftSim.Simulation.Faults;
 internal static class FaultFocus
 {
     /// <summary>One of this many seeds has a focus.</summary>
-    private const ulong Every = 3;
+    private const ulong FocusInterval = 3;
 
     // Kinds whose numbers are this far apart share a slot in the rotation.
-    private const ulong Turns = 71;
+    private const ulong RotationLength = 71;
 
-    private const int CompanionsMax = 2;
+    private const int ExtraKindsMax = 2;
 
     /// <summary>
     /// Returns the kind that the world of a seed concentrates on; <see langword="null"/> for a mix. The kinds rotate, so that any
     /// short range of seeds has them all.
     /// </summary>
-    public static FaultKind? Of(ulong seed, FaultPlan plan) => plan.IsSwarm && seed % Every == 0
-        ? Shuffled(seed, plan.Kinds.Where(kind => (ulong)kind % Turns == seed / Every % Turns))
+    public static FaultKind? Of(ulong seed, FaultPlan plan) => plan.IsSwarm && seed % FocusInterval == 0
+        ? Shuffled(seed, plan.Kinds.Where(kind => (ulong)kind % RotationLength == seed / FocusInterval % RotationLength))
             .Cast<FaultKind?>().FirstOrDefault()
         : null;
 
     /// <summary>Returns the kinds of a world with a focus: that one, and up to two others.</summary>
     public static IReadOnlyList<FaultKind> KindsOf(ulong seed, FaultPlan plan, FaultKind focus)
     {
-        int companions = Draw.Of(seed, Concern.Swarm).Below(PlanKey.Companions, CompanionsMax + 1);
-        return FaultPlan.Of([focus, .. Shuffled(seed, plan.Kinds).Take(companions)]).Kinds;
+        int extraKinds = Draw.Of(seed, RandomStream.Swarm).Below(PlanKey.ExtraKinds, ExtraKindsMax + 1);
+        return FaultPlan.Of([focus, .. Shuffled(seed, plan.Kinds).Take(extraKinds)]).Kinds;
     }
 
     private static IEnumerable<FaultKind> Shuffled(ulong seed, IEnumerable<FaultKind> kinds) =>
-        kinds.OrderBy(kind => Draw.Of(seed, Concern.Swarm).At((int)kind).Bits(PlanKey.Rank));
+        kinds.OrderBy(kind => Draw.Of(seed, RandomStream.Swarm).At((int)kind).Bits(PlanKey.Rank));
 }

@@ -10,24 +10,24 @@ namespace RaftSim.Simulation.Faults;
 internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration duration)
 {
     // How soon a kind that was requested by name is retried if it found no target.
-    private static readonly Duration _again = Duration.Milliseconds(500);
+    private static readonly Duration _retryInterval = Duration.Milliseconds(500);
 
     // How many of 1000 worlds with a quiet period before the end of the fault phase heal all active faults at its start.
-    private const int CalmPerMille = 700;
+    private const int HealPerMille = 700;
 
-    private readonly Draw _draw = Draw.Of(world.Seed, Concern.Fault);
+    private readonly Draw _draw = Draw.Of(world.Seed, RandomStream.Fault);
     private readonly ulong[] _counts = new ulong[FaultCounts.Kinds.Length];
     private readonly long[] _dueAt = new long[FaultCounts.Kinds.Length];
-    private readonly FaultBudget _budget = new(world, IsReckless(world.Seed, plan));
-    private readonly SlotPool<Ending> _endings = new();
-    private readonly SortedDictionary<int, Ending> _open = [];
-    private readonly List<ILookout> _lookouts = [];
-    private readonly PerServer<TokenGate?> _gates = new(_ => null);
-    private readonly IReadOnlyList<Decision>? _only = world.Filter.OnlyStrikes;
+    private readonly FaultBudget _budget = new(world, IgnoresSuspects(world.Seed, plan));
+    private readonly SlotPool<ScheduledAction> _actions = new();
+    private readonly SortedDictionary<int, ScheduledAction> _pendingEnds = [];
+    private readonly List<IFaultTrigger> _triggers = [];
+    private readonly PerServer<SimAccessControl?> _accessControls = new(_ => null);
+    private readonly IReadOnlyList<Decision>? _selected = world.Filter.SelectedInjections;
     private Func<bool>? _awaited;
     private long _halfAt;
-    private bool _isResting;
-    private bool _isCalm;
+    private bool _isQuiet;
+    private bool _isHealed;
     private bool _isStopped;
 
     /// <summary>The average duration of faults that last for a while.</summary>
@@ -37,7 +37,8 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     /// Returns the average duration of faults in the world of a seed. It is 3 s in most worlds, and always if the kinds
     /// were requested by name.
     /// </summary>
-    public static Duration SpanOf(ulong seed, FaultPlan plan) => Draw.Of(seed, Concern.Swarm).Below(PlanKey.SpanMean, 8) switch
+    public static Duration SpanOf(ulong seed, FaultPlan plan) =>
+        Draw.Of(seed, RandomStream.Swarm).Below(PlanKey.SpanMean, 8) switch
     {
         0 when plan.IsSwarm => Duration.Milliseconds(300),
         1 when plan.IsSwarm => Duration.Seconds(12),
@@ -46,14 +47,15 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     };
 
     /// <summary>Returns whether disks may be lost while servers seem dead: in one of eight worlds of a swarm.</summary>
-    public static bool IsReckless(ulong seed, FaultPlan plan) =>
-        plan.IsSwarm && Draw.Of(seed, Concern.Swarm).Below(PlanKey.IsReckless, 8) == 0;
+    public static bool IgnoresSuspects(ulong seed, FaultPlan plan) =>
+        plan.IsSwarm && Draw.Of(seed, RandomStream.Swarm).Below(PlanKey.IgnoresSuspects, 8) == 0;
 
     /// <summary>Finds the servers that are promoted or added again.</summary>
-    public Arrivals Arrivals { get; } = new(world);
+    public MemberChangeTracker MemberChanges { get; } = new(world);
 
     /// <summary>The latest responses, for replay; null if the world has no event-triggered faults.</summary>
-    public KeptAnswers? Answers { get; } = plan.KindsOf(world.Seed).Contains(FaultKind.Ambush) ? new KeptAnswers(world) : null;
+    public ResponseReplayer? Responses { get; } =
+        plan.KindsOf(world.Seed).Contains(FaultKind.Ambush) ? new ResponseReplayer(world) : null;
 
     /// <summary>Whether the kinds of faults were requested by name.</summary>
     public bool IsByName => !plan.IsSwarm;
@@ -62,10 +64,10 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     public bool IsOverdue(FaultKind kind) => !plan.IsSwarm && world.Faults[kind] == 0;
 
     /// <summary>Returns the access control of a server; null if the server is down.</summary>
-    public TokenGate? GateOf(int server) => _gates[server] = _gates[server] switch
+    public SimAccessControl? AccessControlOf(int server) => _accessControls[server] = _accessControls[server] switch
     {
         { IsOpen: true } open => open,
-        _ => world.IsUp(server) ? new TokenGate(world, server) : null,
+        _ => world.IsUp(server) ? new SimAccessControl(world, server) : null,
     };
 
     /// <summary>Returns whether the remaining servers can make progress.</summary>
@@ -74,37 +76,37 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     public void Begin()
     {
         IReadOnlyList<FaultKind> kinds = plan.KindsOf(world.Seed);
-        world.Network.Options = FaultRates.Worsen(world.Seed, kinds, world.Network.Options);
+        world.Network.Options = FaultRates.Degrade(world.Seed, kinds, world.Network.Options);
         _halfAt = world.Timeline.Now + (duration.Nanos / 2);
-        foreach (FaultKind kind in kinds.Where(FaultCatalogue.Strikes))
+        foreach (FaultKind kind in kinds.Where(FaultCatalogue.IsDiscrete))
         {
             ScheduleNext(kind);
         }
 
         foreach (FaultKind kind in FaultCounts.Kinds)
         {
-            ScheduleOnly(kind, 0);
+            ScheduleSelected(kind, 0);
         }
     }
 
     /// <summary>Defers all injections until a condition is true, but for half of the run at most.</summary>
-    public void WaitFor(Func<bool> isSo) => _awaited = isSo;
+    public void WaitFor(Func<bool> condition) => _awaited = condition;
 
     /// <summary>
     /// Begins the quiet period: stops new faults and random message loss. In most worlds all active faults are healed, too, and
     /// every server is started; in the others they run to their scheduled end.
     /// </summary>
-    public void Rest()
+    public void BeginQuietPeriod()
     {
-        _isResting = true;
+        _isQuiet = true;
         world.Network.Options = world.Options.Network;
-        foreach (ILookout lookout in _lookouts.ToArray())
+        foreach (IFaultTrigger trigger in _triggers.ToArray())
         {
-            Remove(lookout);
+            Remove(trigger);
         }
 
-        _isCalm = _draw.PerMille(Draw.OnlyValue, CalmPerMille);
-        if (_isCalm)
+        _isHealed = _draw.PerMille(Draw.OnlyValue, HealPerMille);
+        if (_isHealed)
         {
             EndAll();
             for (int server = 0; server < world.ServerCount; server++)
@@ -125,17 +127,17 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     /// Injects the next fault of a kind. In a run with selected decisions only, <paramref name="slot"/> is the position of the
     /// decision.
     /// </summary>
-    public void Strike(int slot)
+    public void Inject(int slot)
     {
-        if (_isResting || _isStopped)
+        if (_isQuiet || _isStopped)
         {
             return;
         }
 
-        if (_only is not null)
+        if (_selected is not null)
         {
-            Strike(_only[slot]);
-            ScheduleOnly(_only[slot].Fault, slot + 1);
+            Inject(_selected[slot]);
+            ScheduleSelected(_selected[slot].Fault, slot + 1);
             return;
         }
 
@@ -148,104 +150,104 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
         }
 
         _awaited = _awaited?.Invoke() == false && world.Timeline.Now < _halfAt ? _awaited : null;
-        if (_awaited is not null || GivesWay(kind))
+        if (_awaited is not null || MustYield(kind))
         {
-            Schedule(kind, world.Timeline.Now + _again.Nanos);
+            Schedule(kind, world.Timeline.Now + _retryInterval.Nanos);
             return;
         }
 
-        Strike(Decision.Strike(kind, _counts[slot], world.Now));
+        Inject(Decision.Strike(kind, _counts[slot], world.Now));
         ScheduleNext(kind);
     }
 
     // Returns whether a kind must wait because another kind, which was requested by name, has not been injected yet. That kind
     // may need a quiet moment, which the others would never leave it.
-    private bool GivesWay(FaultKind kind) => !plan.IsSwarm && world.Timeline.Now >= _halfAt && !IsOverdue(kind)
-        && plan.Kinds.Any(other => FaultCatalogue.Strikes(other) && IsOverdue(other));
+    private bool MustYield(FaultKind kind) => !plan.IsSwarm && world.Timeline.Now >= _halfAt && !IsOverdue(kind)
+        && plan.Kinds.Any(other => FaultCatalogue.IsDiscrete(other) && IsOverdue(other));
 
-    private void Strike(Decision decision)
+    private void Inject(Decision decision)
     {
-        world.Filter.Begins(decision);
-        FaultStrike strike = new(
+        world.Filter.TryBegin(decision);
+        FaultContext fault = new(
             world, this, _budget, decision, _draw.At((int)decision.Fault).At(decision.Number));
         if (decision.Kind == DecisionKind.Blow)
         {
             // Injects after all other events of this instant, because one of them may be the trigger event.
-            strike.Later(Duration.Zero, () => new Ambush(strike).Strike(decision.To, decision.Part));
+            fault.Later(Duration.Zero, () => new EventTriggeredFault(fault).Inject(decision.To, decision.Part));
         }
         else
         {
-            FaultCatalogue.Strike(decision.Fault, strike);
+            FaultCatalogue.Inject(decision.Fault, fault);
         }
 
-        world.Filter.Follows(null);
+        world.Filter.SetCause(null);
     }
 
     /// <summary>Registers a trigger.</summary>
-    public void Add(ILookout lookout) => _lookouts.Add(lookout);
+    public void Add(IFaultTrigger trigger) => _triggers.Add(trigger);
 
     /// <summary>Unregisters a trigger.</summary>
-    public void Remove(ILookout lookout)
+    public void Remove(IFaultTrigger trigger)
     {
-        lookout.End();
-        _lookouts.Remove(lookout);
+        trigger.End();
+        _triggers.Remove(trigger);
     }
 
     /// <summary>Notifies the triggers that a server has changed, so that they may inject a fault.</summary>
-    public void Noticed(in ServerObservation seen)
+    public void Observe(in ServerObservation seen)
     {
-        foreach (ILookout lookout in _lookouts)
+        foreach (IFaultTrigger trigger in _triggers)
         {
-            lookout.Notice(seen);
+            trigger.Observe(seen);
         }
 
-        Arrivals.Remember(seen);
+        MemberChanges.RecordMembers(seen);
     }
 
     /// <summary>Passes a sent message to the components that may replay it.</summary>
     public void Sent(int from, in Envelope envelope)
     {
-        Answers?.Keep(from, envelope);
-        foreach (ILookout lookout in _lookouts)
+        Responses?.Record(from, envelope);
+        foreach (IFaultTrigger trigger in _triggers)
         {
-            lookout.Sent(from, envelope);
+            trigger.Sent(from, envelope);
         }
     }
 
     /// <summary>Notifies the triggers that a server has started, so that they may inject a fault.</summary>
     public void Started(int server)
     {
-        foreach (ILookout lookout in _lookouts)
+        foreach (IFaultTrigger trigger in _triggers)
         {
-            lookout.Started(server);
+            trigger.Started(server);
         }
     }
 
     /// <summary>Executes a scheduled action that is due.</summary>
-    public void Due(int slot)
+    public void RunScheduled(int slot)
     {
-        Ending ending = _endings.Take(slot);
-        bool isTooLate = _isStopped || (_isCalm && !ending.IsPlanned);
-        if (!ending.IsOver && (!isTooLate || ending.IsRestart))
+        ScheduledAction scheduled = _actions.Take(slot);
+        bool isTooLate = _isStopped || (_isHealed && !scheduled.IsPlanned);
+        if (!scheduled.HasRun && (!isTooLate || scheduled.IsRestart))
         {
-            _open.Remove(slot);
-            Carry(ending);
+            _pendingEnds.Remove(slot);
+            Execute(scheduled);
         }
     }
 
     /// <summary>Schedules an action that is not a fault. It is dropped if the fault phase ends first.</summary>
     public void Later(Duration span, Action action) =>
-        Schedule(span, new Ending(action, IsRestart: false, Cause: null) { IsPlanned = true });
+        Schedule(span, new ScheduledAction(action, IsRestart: false, Cause: null) { IsPlanned = true });
 
     /// <summary>Schedules an action. It is dropped if the quiet period begins or the fault phase ends first.</summary>
     public void Later(Duration span, int? cause, Action action) =>
-        Schedule(span, new Ending(action, IsRestart: false, cause));
+        Schedule(span, new ScheduledAction(action, IsRestart: false, cause));
 
     /// <summary>Schedules an action that ends a fault. If the fault phase ends first, it runs then.</summary>
     public void EndLater(Duration span, int? cause, Action end)
     {
-        Ending ending = new(end, IsRestart: false, cause);
-        _open.Add(Schedule(span, ending), ending);
+        ScheduledAction scheduled = new(end, IsRestart: false, cause);
+        _pendingEnds.Add(Schedule(span, scheduled), scheduled);
     }
 
     /// <summary>
@@ -256,7 +258,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     {
         SimServer down = world.At(server);
         int? outage = down.IsUp ? null : down.Incarnation;
-        Schedule(span ?? Duration.Seconds(1), new Ending(Restart, IsRestart: true, cause));
+        Schedule(span ?? Duration.Seconds(1), new ScheduledAction(Restart, IsRestart: true, cause));
 
         void Restart()
         {
@@ -269,38 +271,38 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
 
     private void EndAll()
     {
-        foreach (Ending ending in _open.Values.ToArray())
+        foreach (ScheduledAction scheduled in _pendingEnds.Values.ToArray())
         {
-            ending.IsOver = true;
-            Carry(ending);
+            scheduled.HasRun = true;
+            Execute(scheduled);
         }
 
-        _open.Clear();
+        _pendingEnds.Clear();
     }
 
-    private void Carry(Ending ending)
+    private void Execute(ScheduledAction scheduled)
     {
-        int? before = world.Filter.Follows(ending.Cause);
-        ending.Action();
-        world.Filter.Follows(before);
+        int? before = world.Filter.SetCause(scheduled.Cause);
+        scheduled.Action();
+        world.Filter.SetCause(before);
     }
 
-    private int Schedule(Duration span, Ending ending)
+    private int Schedule(Duration span, ScheduledAction scheduled)
     {
-        int slot = _endings.Put(ending);
+        int slot = _actions.Put(scheduled);
         world.Timeline.Schedule(world.Timeline.Now + span.Nanos, SimEventKind.FaultEnd, slot: slot);
         return slot;
     }
 
     // Schedules the next selected decision of a kind, at its original time. As in a complete run, it is scheduled only
     // now, so that events of the same moment keep their order.
-    private void ScheduleOnly(FaultKind kind, int from)
+    private void ScheduleSelected(FaultKind kind, int from)
     {
-        for (int i = from; i < _only?.Count; i++)
+        for (int i = from; i < _selected?.Count; i++)
         {
-            if (_only[i].Fault == kind)
+            if (_selected[i].Fault == kind)
             {
-                world.Timeline.Schedule(_only[i].At.Nanos, SimEventKind.Fault, slot: i);
+                world.Timeline.Schedule(_selected[i].At.Nanos, SimEventKind.Fault, slot: i);
                 return;
             }
         }
@@ -308,35 +310,36 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
 
     private void ScheduleNext(FaultKind kind)
     {
-        if (_only is not null)
+        if (_selected is not null)
         {
             return;
         }
 
         ulong number = ++_counts[(int)kind];
         Draw draw = _draw.At((int)kind).At(number);
-        Duration gap = draw.Around(StrikeKey.Gap, FaultRates.MeanGap(world.Seed, plan, kind));
+        Duration gap = draw.Around(InjectionKey.Gap, FaultRates.MeanGap(world.Seed, plan, kind));
         if (number == 1 && IsOverdue(kind))
         {
             // The kind was requested by name, so it should be injected in the first half of the run. An old release may be gone
             // after the first tenth.
-            Duration soon = draw.Between(StrikeKey.FirstGap, Duration.Zero, duration / (kind == FaultKind.OldRelease ? 10 : 2));
+            Duration soon =
+                draw.Between(InjectionKey.FirstGap, Duration.Zero, duration / (kind == FaultKind.OldRelease ? 10 : 2));
             gap = gap < soon ? gap : soon;
         }
 
         long now = world.Timeline.Now;
         _dueAt[(int)kind] = now + gap.Nanos;
-        Schedule(kind, IsOverdue(kind) && number > 1 ? Math.Min(now + _again.Nanos, now + gap.Nanos) : now + gap.Nanos);
+        Schedule(kind, IsOverdue(kind) && number > 1 ? Math.Min(now + _retryInterval.Nanos, now + gap.Nanos) : now + gap.Nanos);
     }
 
     private void Schedule(FaultKind kind, long at) => world.Timeline.Schedule(at, SimEventKind.Fault, slot: (int)kind);
 
-    private sealed record Ending(Action Action, bool IsRestart, int? Cause)
+    private sealed record ScheduledAction(Action Action, bool IsRestart, int? Cause)
     {
         /// <summary>Whether the action runs even during the quiet period.</summary>
         public bool IsPlanned { get; init; }
 
         /// <summary>Whether the action has already run, ahead of its scheduled time.</summary>
-        public bool IsOver { get; set; }
+        public bool HasRun { get; set; }
     }
 }

@@ -62,19 +62,19 @@ public sealed record FaultPlan
             return FaultFocus.KindsOf(seed, this, focus);
         }
 
-        Draw swarm = Draw.Of(seed, Concern.Swarm);
+        Draw swarm = Draw.Of(seed, RandomStream.Swarm);
         int perMille = swarm.Below(PlanKey.Density, 4) switch { 0 => 60, 1 => 120, 2 => 250, _ => 500 };
 
         // Faults aimed at zones and upgrades apply only where these exist, so more worlds have them.
         return
         [
             .. Kinds.Where(kind => swarm.At((int)kind).PerMille(
-                PlanKey.IsIncluded, FaultCatalogue.PerMille(kind) ?? (IsAboutPolicy(kind) ? PolicyPerMille : perMille))),
+                PlanKey.IsIncluded, FaultCatalogue.PerMille(kind) ?? (IsPolicyFault(kind) ? PolicyPerMille : perMille))),
         ];
     }
 
     /// <summary>Returns whether a kind of a swarm applies only to worlds with zones, read replicas or joining servers.</summary>
-    internal static bool IsAboutPolicy(FaultKind kind) => kind is >= FaultKind.ZoneLoss and <= FaultKind.SettingsRace;
+    internal static bool IsPolicyFault(FaultKind kind) => kind is >= FaultKind.ZoneLoss and <= FaultKind.SettingsRace;
 
     /// <summary>
     /// Parses <c>all</c>, <c>none</c> or names separated by commas. For anything else returns false and the reason.

@@ -9,15 +9,15 @@ internal static class FaultRates
     /// </summary>
     public static Duration MeanGap(ulong seed, FaultPlan plan, FaultKind kind)
     {
-        int scale = Draw.Of(seed, Concern.Swarm).At((int)kind).Below(PlanKey.Gap, FaultFocus.Of(seed, plan) == kind ? 2 : 4);
+        int scale = Draw.Of(seed, RandomStream.Swarm).At((int)kind).Below(PlanKey.Gap, FaultFocus.Of(seed, plan) == kind ? 2 : 4);
         return FaultCatalogue.MeanGap(kind) * (1L << scale) / 4;
     }
 
     /// <summary>Returns the link options that apply during the fault phase.</summary>
-    public static LinkOptions Worsen(ulong seed, IReadOnlyList<FaultKind> kinds, LinkOptions options)
+    public static LinkOptions Degrade(ulong seed, IReadOnlyList<FaultKind> kinds, LinkOptions options)
     {
-        Draw swarm = Draw.Of(seed, Concern.Swarm);
+        Draw swarm = Draw.Of(seed, RandomStream.Swarm);
         return kinds.Aggregate(
-            options, (worse, kind) => FaultCatalogue.Worsen(worse, kind, swarm.At((int)kind).Below(PlanKey.Level, 4)));
+            options, (degraded, kind) => FaultCatalogue.Degrade(degraded, kind, swarm.At((int)kind).Below(PlanKey.Level, 4)));
     }
 }

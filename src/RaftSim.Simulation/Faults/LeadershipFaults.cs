@@ -7,157 +7,157 @@ namespace RaftSim.Simulation.Faults;
 // Faults that target leaders: another server takes over, and the old leader does not learn of it.
 internal static class LeadershipFaults
 {
-    private const ulong Tries = 6;
+    private const ulong Rounds = 6;
 
     public static FaultCatalogue.Entry[] All =>
     [
-        new(FaultKind.LateNews, 15, LateNews),
-        new(FaultKind.Relay, 20, strike => strike.Set(new Relay(strike))),
+        new(FaultKind.LateNews, 15, StaleLeader),
+        new(FaultKind.Relay, 20, fault => fault.AddTrigger(new LeaderChurn(fault))),
     ];
 
     /// <summary>
     /// Repeatedly isolates the leader for a little longer than its lease lasts, while clients that still reach it keep querying.
     /// If the clocks drift apart as far as they may, another leader is elected just when that lease ends.
     /// </summary>
-    internal static void TryLease(FaultStrike strike, ulong count)
+    internal static void StressLease(FaultContext fault, ulong count)
     {
-        Draw draw = strike.Draw.At(count);
-        if (strike.World.Leader is int leader)
+        Draw draw = fault.Draw.At(count);
+        if (fault.World.Leader is int leader)
         {
-            switch (draw.Below(LeaseTurnKey.Act, 5))
+            switch (draw.Below(LeaseRoundKey.Act, 5))
             {
                 case 0 or 1:
-                    HurryAnother(strike, draw, leader);
+                    ProvokeElection(fault, draw, leader);
                     break;
-                case 2 when SlowestClock(strike.World) is int slowest && slowest != leader:
+                case 2 when SlowestClock(fault.World) is int slowest && slowest != leader:
                     // If any lease lasts too long, it is that of the server with the slowest clock.
-                    Transfer(strike, leader, slowest);
-                    strike.Fired();
-                    strike.Later(TimeoutOf(strike), () => CutOffAndAsk(strike, draw, slowest));
+                    Transfer(fault, leader, slowest);
+                    fault.CountEffect();
+                    fault.Later(TimeoutOf(fault), () => IsolateAndQuery(fault, draw, slowest));
                     break;
                 default:
-                    CutOffAndAsk(strike, draw, leader, strike.NextBite());
+                    IsolateAndQuery(fault, draw, leader, fault.NewEffectCounter());
                     break;
             }
         }
 
-        TryAgain(strike, count, TryLease);
+        NextRound(fault, count, StressLease);
     }
 
-    private static void LateNews(FaultStrike strike)
+    private static void StaleLeader(FaultContext fault)
     {
-        if (strike.World.HasLeases && strike.World.ServerCount > 1 && strike.Draw.PerMille(NewsKey.TriesLease, 700))
+        if (fault.World.HasLeases && fault.World.ServerCount > 1 && fault.Draw.PerMille(StaleLeaderKey.StressesLease, 700))
         {
-            TryLease(strike, 1);
+            StressLease(fault, 1);
         }
         else
         {
-            TakeOver(strike, 1);
+            TakeOver(fault, 1);
         }
     }
 
     // Moves leadership to another server, and lets the old leader learn of it late, because messages to it take a good part of an
     // election timeout. Responses that the others sent before they voted arrive when another server already leads.
-    private static void TakeOver(FaultStrike strike, ulong count)
+    private static void TakeOver(FaultContext fault, ulong count)
     {
-        if (strike.World.Leader is int leader && strike.World.ServerCount > 1)
+        if (fault.World.Leader is int leader && fault.World.ServerCount > 1)
         {
-            Draw draw = strike.Draw.At(count);
-            Duration timeout = TimeoutOf(strike);
-            int next = Other(strike, draw, leader);
-            strike.Fired();
-            if (draw.PerMille(NewsTurnKey.IsUnheard, 300))
+            Draw draw = fault.Draw.At(count);
+            Duration timeout = TimeoutOf(fault);
+            int next = Other(fault, draw, leader);
+            fault.CountEffect();
+            if (draw.PerMille(TakeoverRoundKey.IsolatesCandidate, 300))
             {
                 // The server receives a TimeoutNow, but its vote requests reach no other server. Its term is then ahead of all
                 // others.
-                strike.Set(new Candidacy(next, () => NetworkFaults.CutOff(strike, next, timeout * 2)));
+                fault.AddTrigger(new CandidacyTrigger(next, () => NetworkFaults.IsolateFor(fault, next, timeout * 2)));
             }
             else
             {
-                Delay(strike, leader, draw.Between(NewsTurnKey.Delay, timeout / 20, timeout / 2));
-                strike.Interrogate(leader, timeout, draw);
+                Delay(fault, leader, draw.Between(TakeoverRoundKey.Delay, timeout / 20, timeout / 2));
+                fault.KeepQuerying(leader, timeout, draw);
             }
 
-            Transfer(strike, leader, next);
+            Transfer(fault, leader, next);
         }
 
-        TryAgain(strike, count, TakeOver);
+        NextRound(fault, count, TakeOver);
     }
 
-    private static void Transfer(FaultStrike strike, int leader, int next) =>
-        strike.Ask(leader, new TransferLeadershipRequest(null, strike.World.AddressOf(next).Value));
+    private static void Transfer(FaultContext fault, int leader, int next) =>
+        fault.Send(leader, new TransferLeadershipRequest(null, fault.World.AddressOf(next).Value));
 
-    private static void TryAgain(FaultStrike strike, ulong count, Action<FaultStrike, ulong> again)
+    private static void NextRound(FaultContext fault, ulong count, Action<FaultContext, ulong> again)
     {
-        if (count < Tries)
+        if (count < Rounds)
         {
-            strike.Later(strike.Draw.At(count).Around(TurnKey.Gap, TimeoutOf(strike) * 3), () => again(strike, count + 1));
+            fault.Later(fault.Draw.At(count).Around(RoundKey.Gap, TimeoutOf(fault) * 3), () => again(fault, count + 1));
         }
     }
 
-    private static void CutOffAndAsk(FaultStrike strike, Draw draw, int leader, Action? onEffect = null)
+    private static void IsolateAndQuery(FaultContext fault, Draw draw, int leader, Action? onEffect = null)
     {
-        Duration span = TimeoutOf(strike) * 2;
-        NetworkFaults.CutOff(strike, leader, span, onEffect);
-        strike.Interrogate(leader, span, draw);
+        Duration span = TimeoutOf(fault) * 2;
+        NetworkFaults.IsolateFor(fault, leader, span, onEffect);
+        fault.KeepQuerying(leader, span, draw);
     }
 
     // Makes one server request votes continuously, because it does not hear from the leader. The others keep their lease promise
     // to the leader, even after a restart. The leader is then isolated, and may still hold a lease that depends on them.
-    private static void HurryAnother(FaultStrike strike, Draw draw, int leader)
+    private static void ProvokeElection(FaultContext fault, Draw draw, int leader)
     {
-        SimWorld world = strike.World;
-        Duration timeout = TimeoutOf(strike);
-        Duration wait = timeout + draw.Between(LeaseTurnKey.Wait, Duration.Zero, timeout * 2);
-        int hurried = Other(strike, draw, leader);
+        SimWorld world = fault.World;
+        Duration timeout = TimeoutOf(fault);
+        Duration wait = timeout + draw.Between(LeaseRoundKey.Wait, Duration.Zero, timeout * 2);
+        int challenger = Other(fault, draw, leader);
         NetworkFaults.CutFor(
-            strike, [leader, hurried], [(leader, hurried), (hurried, leader)], wait + timeout, strike.NextBite());
-        strike.Later(wait, () =>
+            fault, [leader, challenger], [(leader, challenger), (challenger, leader)], wait + timeout, fault.NewEffectCounter());
+        fault.Later(wait, () =>
         {
             if (world.Leader != leader)
             {
                 return;
             }
 
-            CutOffAndAsk(strike, draw, leader);
+            IsolateAndQuery(fault, draw, leader);
             for (int server = 0; server < world.ServerCount; server++)
             {
-                if (server != leader && server != hurried)
+                if (server != leader && server != challenger)
                 {
-                    strike.KillAndRestart(server, draw.At(server).Around(StrikePartKey.ShortDown, Duration.Milliseconds(5)));
+                    fault.KillAndRestart(server, draw.At(server).Around(FaultPartKey.ShortDown, Duration.Milliseconds(5)));
                 }
             }
         });
     }
 
     // Delays all messages to a server by about this long for a while.
-    private static void Delay(FaultStrike strike, int server, Duration late)
+    private static void Delay(FaultContext fault, int server, Duration late)
     {
-        SimNetwork network = strike.World.Network;
+        SimNetwork network = fault.World.Network;
         Duration usual = network.Options.DelayMin + network.Options.DelayMean;
         int times = (int)Math.Clamp(late.Nanos / usual.Nanos, 2, 1 << 13);
-        Turn(times);
-        strike.World.Say($"links to s{server} take {times} times as long");
-        strike.Impairs([server], () =>
+        SetSlowdown(times);
+        fault.World.Log($"links to s{server} take {times} times as long");
+        fault.Impair([server], () =>
         {
-            Turn(1);
-            strike.World.Say($"links to s{server} are back to normal");
-        }, TimeoutOf(strike) + (late * 2));
+            SetSlowdown(1);
+            fault.World.Log($"links to s{server} are back to normal");
+        }, TimeoutOf(fault) + (late * 2));
 
-        void Turn(int times)
+        void SetSlowdown(int times)
         {
-            for (int other = 0; other < strike.World.ServerCount; other++)
+            for (int other = 0; other < fault.World.ServerCount; other++)
             {
                 if (other != server)
                 {
-                    network.Slow(other, server, times);
+                    network.SetSlowdown(other, server, times);
                 }
             }
         }
     }
 
-    private static int Other(FaultStrike strike, Draw draw, int server) =>
-        (server + 1 + draw.Below(TurnKey.Other, strike.World.ServerCount - 1)) % strike.World.ServerCount;
+    private static int Other(FaultContext fault, Draw draw, int server) =>
+        (server + 1 + draw.Below(RoundKey.Other, fault.World.ServerCount - 1)) % fault.World.ServerCount;
 
     private static int SlowestClock(SimWorld world)
     {
@@ -170,20 +170,20 @@ internal static class LeadershipFaults
         return slowest;
     }
 
-    private static Duration TimeoutOf(FaultStrike strike) => strike.World.Servers[0].Options.ElectionTimeout;
+    private static Duration TimeoutOf(FaultContext fault) => fault.World.Servers[0].Options.ElectionTimeout;
 
     // Fires once, when a server has just begun to campaign and has not sent any vote request yet.
-    private sealed class Candidacy(int candidate, Action strike) : ILookout
+    private sealed class CandidacyTrigger(int candidate, Action fault) : IFaultTrigger
     {
         private bool _isOver;
 
-        public void Notice(in ServerObservation seen)
+        public void Observe(in ServerObservation seen)
         {
             if (!_isOver && seen.Server == candidate && seen.Now.Role == RaftRole.Candidate
                 && seen.Before.Role != RaftRole.Candidate)
             {
                 _isOver = true;
-                strike();
+                fault();
             }
         }
 
@@ -191,29 +191,29 @@ internal static class LeadershipFaults
     }
 
     // Draw keys for a stale leader.
-    private abstract class NewsKey : LookoutKey
+    private abstract class StaleLeaderKey : TriggerKey
     {
-        public const ushort TriesLease = 12;
+        public const ushort StressesLease = 12;
     }
 
     // Draw keys for one of several rounds.
-    private abstract class TurnKey
+    private abstract class RoundKey
     {
         public const ushort Gap = 1;
         public const ushort Other = 4;
     }
 
     // Draw keys for a round that stresses the lease.
-    private abstract class LeaseTurnKey : TurnKey
+    private abstract class LeaseRoundKey : RoundKey
     {
         public const ushort Act = 2;
         public const ushort Wait = 3;
     }
 
     // Draw keys for a round in which another server takes over.
-    private abstract class NewsTurnKey : TurnKey
+    private abstract class TakeoverRoundKey : RoundKey
     {
         public const ushort Delay = 2;
-        public const ushort IsUnheard = 6;
+        public const ushort IsolatesCandidate = 6;
     }
 }

@@ -7,18 +7,18 @@ internal static class LeaveFaults
 {
     public static FaultCatalogue.Entry[] All =>
     [
-        new(FaultKind.Leave, 25, strike => WhenAllowed(strike, Leave)),
-        new(FaultKind.ForceLeave, 25, strike => WhenAllowed(strike, ForceLeave)),
+        new(FaultKind.Leave, 25, fault => WhenAllowed(fault, Leave)),
+        new(FaultKind.ForceLeave, 25, fault => WhenAllowed(fault, ForceLeave)),
     ];
 
-    private static void WhenAllowed(FaultStrike strike, Action<FaultStrike> action) =>
-        strike.When(() => strike.Budget.MayRemove(), Duration.Seconds(20), () => action(strike));
+    private static void WhenAllowed(FaultContext fault, Action<FaultContext> action) =>
+        fault.When(() => fault.Budget.MayRemove(), Duration.Seconds(20), () => action(fault));
 
     // Asks a server to leave. The server stops once it is removed; if it cannot leave, it keeps running.
-    private static void Leave(FaultStrike strike)
+    private static void Leave(FaultContext fault)
     {
-        SimWorld world = strike.World;
-        int server = strike.LeaderOrServer;
+        SimWorld world = fault.World;
+        int server = fault.LeaderOrServer;
         if (!world.IsUp(server))
         {
             return;
@@ -29,55 +29,55 @@ internal static class LeaveFaults
         {
             if (leave is { Reply: DoneReply })
             {
-                world.Membership.HasLeft(server);
-                strike.Fired();
-                strike.RestartLater(server);
-                JoinLater(strike);
+                world.Membership.RecordLeave(server);
+                fault.CountEffect();
+                fault.RestartLater(server);
+                JoinLater(fault);
             }
         });
-        leave = strike.Ask(server, new LeaveRequest())!;
-        strike.Budget.Removing(leave);
+        leave = fault.Send(server, new LeaveRequest())!;
+        fault.Budget.RecordRemoval(leave);
     }
 
-    private static void ForceLeave(FaultStrike strike)
+    private static void ForceLeave(FaultContext fault)
     {
-        SimWorld world = strike.World;
-        int server = strike.Server;
+        SimWorld world = fault.World;
+        int server = fault.Server;
         ServerId id = world.Status(server).Self;
-        int asked = Array.Find(strike.Shuffled(), other => other != server && world.IsUp(other));
-        if (id.IsNone || asked == server)
+        int target = Array.Find(fault.Shuffled(), other => other != server && world.IsUp(other));
+        if (id.IsNone || target == server)
         {
             return;
         }
 
         // A running server must not be removed, unless another fault makes it unreachable.
-        if (strike.Draw.PerMille(ForceKey.IsDead, 600))
+        if (fault.Draw.PerMille(ForceKey.IsDead, 600))
         {
             world.Kill(server);
-            strike.RestartLater(server, strike.Span + Duration.Seconds(2));
+            fault.RestartLater(server, fault.Span + Duration.Seconds(2));
         }
 
-        if (strike.Ask(asked, new RemoveServerRequest(id.Value, null) { OnlyFailed = true }) is { } request)
+        if (fault.Send(target, new RemoveServerRequest(id.Value, null) { OnlyFailed = true }) is { } request)
         {
-            world.Membership.HasLeft(server);
-            strike.Budget.Removing(request);
-            strike.Fired();
+            world.Membership.RecordLeave(server);
+            fault.Budget.RecordRemoval(request);
+            fault.CountEffect();
         }
 
-        JoinLater(strike);
+        JoinLater(fault);
     }
 
-    private static void JoinLater(FaultStrike strike) =>
-        strike.Later(strike.Span + Duration.Seconds(5), () =>
+    private static void JoinLater(FaultContext fault) =>
+        fault.Later(fault.Span + Duration.Seconds(5), () =>
         {
-            if (strike.World.Leader is int leader)
+            if (fault.World.Leader is int leader)
             {
-                strike.World.Membership.Readmit(leader);
+                fault.World.Membership.Readmit(leader);
             }
         });
 
     // Draw keys for a force-leave.
-    private abstract class ForceKey : StrikeKey
+    private abstract class ForceKey : InjectionKey
     {
         public const ushort IsDead = 6;
     }

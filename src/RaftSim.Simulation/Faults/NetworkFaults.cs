@@ -7,13 +7,13 @@ internal static class NetworkFaults
 
     public static FaultCatalogue.Entry[] All =>
     [
-        new(FaultKind.Partition, 10, strike => Split(strike, strike.World.ServerCount > 1 ? strike.Side() : [])),
+        new(FaultKind.Partition, 10, fault => Split(fault, fault.World.ServerCount > 1 ? fault.Side() : [])),
         new(FaultKind.Isolate, 10, Isolate),
-        new(FaultKind.OneWay, 10, strike => CutSome(strike, OneWay)),
-        new(FaultKind.Bridge, 15, strike => CutSome(strike, Bridge)),
-        new(FaultKind.CutLink, 10, strike => CutSome(strike, BothWays)),
-        new(FaultKind.Deaf, 15, strike => CutSome(strike, strike => AllOf(strike, isHeard: true))),
-        new(FaultKind.Mute, 15, strike => CutSome(strike, strike => AllOf(strike, isHeard: false))),
+        new(FaultKind.OneWay, 10, fault => CutSome(fault, OneWay)),
+        new(FaultKind.Bridge, 15, fault => CutSome(fault, Bridge)),
+        new(FaultKind.CutLink, 10, fault => CutSome(fault, BothWays)),
+        new(FaultKind.Deaf, 15, fault => CutSome(fault, fault => AllOf(fault, cutsInbound: true))),
+        new(FaultKind.Mute, 15, fault => CutSome(fault, fault => AllOf(fault, cutsInbound: false))),
         new(FaultKind.FlappingLink, 15, Flap),
         new(FaultKind.SlowLink, 10, SlowLink),
         new(FaultKind.Bandwidth, 15, Bandwidth),
@@ -23,56 +23,56 @@ internal static class NetworkFaults
         new(FaultKind.BurstLoss, 15, BurstLoss),
     ];
 
-    private static void Split(FaultStrike strike, int[] side)
+    private static void Split(FaultContext fault, int[] side)
     {
-        SimWorld world = strike.World;
+        SimWorld world = fault.World;
         if (world.ServerCount > 1)
         {
-            int split = world.Links.Split(side, strike.OnEffect);
-            strike.Impairs(side, () => world.Links.Rejoin(split), isCut: true);
+            int split = world.Links.StartPartition(side, fault.OnEffect);
+            fault.Impair(side, () => world.Links.EndPartition(split), isCut: true);
         }
     }
 
-    private static void Isolate(FaultStrike strike)
+    private static void Isolate(FaultContext fault)
     {
-        int server = strike.LeaderOrServer;
-        if (strike.World.HasLeases && strike.World.ServerCount > 1 && strike.Draw.PerMille(IsolateKey.TriesLease, 700))
+        int server = fault.LeaderOrServer;
+        if (fault.World.HasLeases && fault.World.ServerCount > 1 && fault.Draw.PerMille(IsolateKey.StressesLease, 700))
         {
-            LeadershipFaults.TryLease(strike, 1);
+            LeadershipFaults.StressLease(fault, 1);
             return;
         }
 
-        Split(strike, [server]);
-        if (strike.Draw.PerMille(IsolateKey.IsAsked, 500))
+        Split(fault, [server]);
+        if (fault.Draw.PerMille(IsolateKey.IsQueried, 500))
         {
-            strike.Interrogate(server, strike.Span, strike.Draw);
+            fault.KeepQuerying(server, fault.Span, fault.Draw);
         }
     }
 
-    private static void CutSome(FaultStrike strike, Func<FaultStrike, List<(int From, int To)>> choose)
+    private static void CutSome(FaultContext fault, Func<FaultContext, List<(int From, int To)>> choose)
     {
-        if (strike.World.ServerCount == 1)
+        if (fault.World.ServerCount == 1)
         {
             return;
         }
 
-        List<(int From, int To)> links = choose(strike);
+        List<(int From, int To)> links = choose(fault);
         if (links.Count == 0)
         {
             return;
         }
 
-        strike.Impairs(Ends(links), Cut(strike.World, links, strike.OnEffect), isCut: true);
+        fault.Impair(Ends(links), Cut(fault.World, links, fault.OnEffect), isCut: true);
     }
 
     /// <summary>
     /// Cuts all links of a server for a while; returns an action that heals them sooner. The optional callback is called when a
     /// message is first lost.
     /// </summary>
-    internal static Action CutOff(FaultStrike strike, int server, Duration span, Action? onEffect = null)
+    internal static Action IsolateFor(FaultContext fault, int server, Duration span, Action? onEffect = null)
     {
         List<(int From, int To)> links = [];
-        for (int other = 0; other < strike.World.ServerCount; other++)
+        for (int other = 0; other < fault.World.ServerCount; other++)
         {
             if (other != server)
             {
@@ -81,16 +81,16 @@ internal static class NetworkFaults
             }
         }
 
-        return CutFor(strike, [server], links, span, onEffect);
+        return CutFor(fault, [server], links, span, onEffect);
     }
 
     /// <summary>Cuts some links of servers for a while; returns an action that heals them sooner.</summary>
     internal static Action CutFor(
-        FaultStrike strike, ReadOnlySpan<int> servers, List<(int From, int To)> links, Duration span, Action? onEffect = null)
+        FaultContext fault, ReadOnlySpan<int> servers, List<(int From, int To)> links, Duration span, Action? onEffect = null)
     {
-        Action mend = Cut(strike.World, links, onEffect);
-        strike.Impairs(servers, mend, span, isCut: true);
-        return mend;
+        Action heal = Cut(fault.World, links, onEffect);
+        fault.Impair(servers, heal, span, isCut: true);
+        return heal;
     }
 
     // Returns an action that heals the links. It works only once, and not if a script has healed the whole network in the
@@ -98,11 +98,11 @@ internal static class NetworkFaults
     private static Action Cut(SimWorld world, List<(int From, int To)> links, Action? onEffect)
     {
         Change(1, "cuts");
-        int heals = world.Network.Heals;
+        int heals = world.Network.HealCount;
         bool isCut = true;
         return () =>
         {
-            if (isCut && world.Network.Heals == heals)
+            if (isCut && world.Network.HealCount == heals)
             {
                 Change(-1, "mends");
             }
@@ -110,34 +110,34 @@ internal static class NetworkFaults
             isCut = false;
         };
 
-        void Change(int count, string what)
+        void Change(int count, string description)
         {
             foreach ((int from, int to) in links)
             {
                 world.Network.Cut(from, to, count, onEffect);
             }
 
-            world.Say($"network {what} {string.Join(' ', links.Select(link => $"s{link.From}>s{link.To}"))}");
+            world.Log($"network {description} {string.Join(' ', links.Select(link => $"s{link.From}>s{link.To}"))}");
         }
     }
 
     private static int[] Ends(List<(int From, int To)> links) =>
         [.. links.SelectMany(link => (int[])[link.From, link.To]).Distinct().Order()];
 
-    private static List<(int From, int To)> OneWay(FaultStrike strike) => [(strike.Server, strike.Other(strike.Server))];
+    private static List<(int From, int To)> OneWay(FaultContext fault) => [(fault.Server, fault.Other(fault.Server))];
 
-    private static List<(int From, int To)> BothWays(FaultStrike strike)
+    private static List<(int From, int To)> BothWays(FaultContext fault)
     {
-        int one = strike.LeaderOrServer;
-        int other = strike.Other(one);
+        int one = fault.LeaderOrServer;
+        int other = fault.Other(one);
         return [(one, other), (other, one)];
     }
 
     // Forms two sides, and one server that reaches both. Often the leader is on one of the sides, and may reach only
     // that server.
-    private static List<(int From, int To)> Bridge(FaultStrike strike)
+    private static List<(int From, int To)> Bridge(FaultContext fault)
     {
-        int[] servers = strike.Shuffled();
+        int[] servers = fault.Shuffled();
         int half = (servers.Length - 1) / 2;
         List<(int From, int To)> links = [];
         foreach (int one in servers[1..(1 + half)])
@@ -152,34 +152,34 @@ internal static class NetworkFaults
         return links;
     }
 
-    private static List<(int From, int To)> AllOf(FaultStrike strike, bool isHeard)
+    private static List<(int From, int To)> AllOf(FaultContext fault, bool cutsInbound)
     {
-        int server = strike.LeaderOrServer;
+        int server = fault.LeaderOrServer;
         return
         [
-            .. Enumerable.Range(0, strike.World.ServerCount)
+            .. Enumerable.Range(0, fault.World.ServerCount)
                 .Where(other => other != server)
-                .Select(other => isHeard ? (other, server) : (server, other)),
+                .Select(other => cutsInbound ? (other, server) : (server, other)),
         ];
     }
 
-    private static void Flap(FaultStrike strike)
+    private static void Flap(FaultContext fault)
     {
-        if (strike.World.ServerCount == 1)
+        if (fault.World.ServerCount == 1)
         {
             return;
         }
 
-        SimWorld world = strike.World;
-        List<(int From, int To)> link = BothWays(strike);
-        Duration period = strike.Draw.Between(DegreeKey.Degree, Duration.Milliseconds(20), Duration.Milliseconds(800));
-        Action? mend = null;
+        SimWorld world = fault.World;
+        List<(int From, int To)> link = BothWays(fault);
+        Duration period = fault.Draw.Between(DegreeKey.Degree, Duration.Milliseconds(20), Duration.Milliseconds(800));
+        Action? heal = null;
         bool isOver = false;
         Toggle();
-        strike.Impairs(Ends(link), () =>
+        fault.Impair(Ends(link), () =>
         {
             isOver = true;
-            mend?.Invoke();
+            heal?.Invoke();
         });
 
         void Toggle()
@@ -189,105 +189,106 @@ internal static class NetworkFaults
                 return;
             }
 
-            if (mend is null)
+            if (heal is null)
             {
-                mend = Cut(world, link, strike.OnEffect);
+                heal = Cut(world, link, fault.OnEffect);
             }
             else
             {
-                mend();
-                mend = null;
+                heal();
+                heal = null;
             }
 
-            strike.Later(period, Toggle);
+            fault.Later(period, Toggle);
         }
     }
 
-    private static void SlowLink(FaultStrike strike)
+    private static void SlowLink(FaultContext fault)
     {
-        int times = 8 << strike.Draw.Below(DegreeKey.Degree, 11);
+        int times = 8 << fault.Draw.Below(DegreeKey.Degree, 11);
         OnLink(
-            strike,
+            fault,
             $"takes {times} times as long",
-            (network, from, to, isOn) => network.Slow(from, to, isOn ? times : 1, isOn ? strike.OnEffect : null));
+            (network, from, to, isOn) => network.SetSlowdown(from, to, isOn ? times : 1, isOn ? fault.OnEffect : null));
     }
 
-    private static void Bandwidth(FaultStrike strike)
+    private static void Bandwidth(FaultContext fault)
     {
-        int bytesPerSecond = BandwidthMin << strike.Draw.Below(DegreeKey.Degree, 8);
+        int bytesPerSecond = BandwidthMin << fault.Draw.Below(DegreeKey.Degree, 8);
         OnLink(
-            strike,
+            fault,
             $"carries {bytesPerSecond} bytes per second",
-            (network, from, to, isOn) => network.Limit(from, to, isOn ? bytesPerSecond : null, isOn ? strike.OnEffect : null));
+            (network, from, to, isOn) =>
+                network.LimitBandwidth(from, to, isOn ? bytesPerSecond : null, isOn ? fault.OnEffect : null));
     }
 
-    private static void BulkStall(FaultStrike strike) => OnLink(
-        strike,
+    private static void BulkStall(FaultContext fault) => OnLink(
+        fault,
         "blocks bulk traffic",
-        (network, from, to, isOn) => network.StallBulk(from, to, isOn, isOn ? strike.OnEffect : null));
+        (network, from, to, isOn) => network.StallBulk(from, to, isOn, isOn ? fault.OnEffect : null));
 
     // Changes one link in one direction for a while.
-    private static void OnLink(FaultStrike strike, string what, Action<SimNetwork, int, int, bool> turn)
+    private static void OnLink(FaultContext fault, string description, Action<SimNetwork, int, int, bool> apply)
     {
-        if (strike.World.ServerCount > 1)
+        if (fault.World.ServerCount > 1)
         {
-            SimNetwork network = strike.World.Network;
-            int from = strike.LeaderOrServer;
-            int to = strike.Other(from);
-            turn(network, from, to, true);
-            strike.World.Say($"link s{from}>s{to} {what}");
-            strike.Impairs([from, to], () =>
+            SimNetwork network = fault.World.Network;
+            int from = fault.LeaderOrServer;
+            int to = fault.Other(from);
+            apply(network, from, to, true);
+            fault.World.Log($"link s{from}>s{to} {description}");
+            fault.Impair([from, to], () =>
             {
-                turn(network, from, to, false);
-                strike.World.Say($"link s{from}>s{to} is back to normal");
+                apply(network, from, to, false);
+                fault.World.Log($"link s{from}>s{to} is back to normal");
             });
         }
     }
 
-    private static void Reset(FaultStrike strike)
+    private static void Reset(FaultContext fault)
     {
-        if (strike.World.ServerCount > 1)
+        if (fault.World.ServerCount > 1)
         {
-            int one = strike.LeaderOrServer;
-            int other = strike.Other(one);
-            strike.World.Network.Reset(one, other, strike.OnEffect);
-            strike.World.Say($"connection between s{one} and s{other} breaks");
-            if (strike.IsOverdue)
+            int one = fault.LeaderOrServer;
+            int other = fault.Other(one);
+            fault.World.Network.Reset(one, other, fault.OnEffect);
+            fault.World.Log($"connection between s{one} and s{other} breaks");
+            if (fault.IsOverdue)
             {
                 // Often no message is in flight at this moment.
-                strike.World.Network.ResetWhenUsed(one, other, strike.OnEffect);
+                fault.World.Network.ResetOnNextSend(one, other, fault.OnEffect);
             }
         }
     }
 
-    private static void Congestion(FaultStrike strike)
+    private static void Congestion(FaultContext fault)
     {
-        SimNetwork network = strike.World.Network;
-        network.Slow(4 << strike.Draw.Below(DegreeKey.Degree, 7), strike.OnEffect);
-        strike.World.Say($"network takes {network.Slowness} times as long");
-        strike.Impairs(strike.Shuffled(), () =>
+        SimNetwork network = fault.World.Network;
+        network.SetSlowdown(4 << fault.Draw.Below(DegreeKey.Degree, 7), fault.OnEffect);
+        fault.World.Log($"network takes {network.Slowdown} times as long");
+        fault.Impair(fault.Shuffled(), () =>
         {
-            network.Slow(1);
-            strike.World.Say("network speed is back to normal");
+            network.SetSlowdown(1);
+            fault.World.Log("network speed is back to normal");
         });
     }
 
-    private static void BurstLoss(FaultStrike strike)
+    private static void BurstLoss(FaultContext fault)
     {
-        SimNetwork network = strike.World.Network;
-        network.SetBurstLoss(500 + strike.Draw.Below(DegreeKey.Degree, 501), strike.OnEffect);
-        strike.World.Say($"network loses {network.BurstLossPerMille} of 1000 messages");
-        strike.Impairs(strike.Shuffled(), () =>
+        SimNetwork network = fault.World.Network;
+        network.SetBurstLoss(500 + fault.Draw.Below(DegreeKey.Degree, 501), fault.OnEffect);
+        fault.World.Log($"network loses {network.BurstLossPerMille} of 1000 messages");
+        fault.Impair(fault.Shuffled(), () =>
         {
             network.SetBurstLoss(0);
-            strike.World.Say("network stops losing messages");
+            fault.World.Log("network stops losing messages");
         });
     }
 
     // Draw keys for an isolated server.
-    private abstract class IsolateKey : StrikeKey
+    private abstract class IsolateKey : InjectionKey
     {
-        public const ushort IsAsked = 9;
-        public const ushort TriesLease = 12;
+        public const ushort IsQueried = 9;
+        public const ushort StressesLease = 12;
     }
 }

@@ -17,135 +17,136 @@ internal static class OperatorFaults
         new(FaultKind.Upgrade, 40, Upgrade, PerMille: 300),
     ];
 
-    private static void Configure(FaultStrike strike)
+    private static void Configure(FaultContext fault)
     {
-        int asked = strike.Server;
-        if (!strike.World.IsUp(asked))
+        int target = fault.Server;
+        if (!fault.World.IsUp(target))
         {
             return;
         }
 
-        Draw draw = strike.Draw;
-        ulong known = strike.World.Node(asked).State.ModifyIndex.Value;
-        AutopilotConfig own = strike.World.Servers[asked].Options.InitialAutopilot;
+        Draw draw = fault.Draw;
+        ulong known = fault.World.Node(target).State.ModifyIndex.Value;
+        AutopilotConfig initial = fault.World.Servers[target].Options.InitialAutopilot;
         AutopilotConfig config = new()
         {
-            EnableRedundancyZones = own.EnableRedundancyZones && draw.PerMille(ConfigureKey.HasZones, 900),
-            EnableCustomUpgrades = own.EnableCustomUpgrades && draw.PerMille(ConfigureKey.HasCustomUpgrades, 900),
-            DisableUpgradeMigration = strike.World.Membership.IsShaped && draw.PerMille(ConfigureKey.MigratesNothing, 150),
+            EnableRedundancyZones = initial.EnableRedundancyZones && draw.PerMille(ConfigureKey.HasZones, 900),
+            EnableCustomUpgrades = initial.EnableCustomUpgrades && draw.PerMille(ConfigureKey.HasCustomUpgrades, 900),
+            DisableUpgradeMigration =
+                fault.World.Membership.IsHeterogeneous && draw.PerMille(ConfigureKey.DisablesMigration, 150),
             CleanupDeadServers = draw.PerMille(ConfigureKey.RemovesDead, 800),
             LastContactThreshold = Duration.Milliseconds(200L << draw.Below(ConfigureKey.LastContact, 4)),
             MaxTrailingLogs = 100UL << draw.Below(ConfigureKey.TrailingLogs, 4),
             MinQuorum = draw.Below(ConfigureKey.MinQuorum, 4UL),
             ServerStabilizationTime = Duration.Seconds(1L << draw.Below(ConfigureKey.Stabilization, 4)),
         };
-        strike.Ask(asked, new SetAutopilotConfigRequest(config, draw.PerMille(ConfigureKey.IsChecked, 500) ? known : null));
-        strike.Fired();
+        fault.Send(target, new SetAutopilotConfigRequest(config, draw.PerMille(ConfigureKey.UsesCas, 500) ? known : null));
+        fault.CountEffect();
     }
 
-    private static void Remove(FaultStrike strike)
+    private static void Remove(FaultContext fault)
     {
-        if (TryRemove(strike, strike.Server, strike.Draw.Below(StrikeKey.Other, strike.World.ServerCount)))
+        if (TryRemove(fault, fault.Server, fault.Draw.Below(InjectionKey.Other, fault.World.ServerCount)))
         {
-            strike.Fired();
+            fault.CountEffect();
         }
     }
 
     // Requests each removal through another server, so that the leader may receive the second while the first is in progress.
-    private static void Churn(FaultStrike strike)
+    private static void Churn(FaultContext fault)
     {
-        int[] servers = strike.Shuffled();
+        int[] servers = fault.Shuffled();
         bool hasBegun = false;
-        for (int i = 0; i < Math.Min(2 + strike.Draw.Below(RemoveKey.Count, 3), servers.Length); i++)
+        for (int i = 0; i < Math.Min(2 + fault.Draw.Below(RemoveKey.Count, 3), servers.Length); i++)
         {
-            hasBegun |= TryRemove(strike, servers[^(i + 1)], servers[i]);
+            hasBegun |= TryRemove(fault, servers[^(i + 1)], servers[i]);
         }
 
         if (hasBegun)
         {
-            strike.Fired();
+            fault.CountEffect();
         }
     }
 
     /// <summary>Asks a server to remove another one, if the budget allows it; returns whether the request was sent.</summary>
-    public static bool TryRemove(FaultStrike strike, int asked, int removed)
+    public static bool TryRemove(FaultContext fault, int target, int removed)
     {
-        ServerId id = strike.World.Status(removed).Self;
-        if (!strike.World.IsUp(asked) || id.IsNone || !strike.Budget.MayRemove())
+        ServerId id = fault.World.Status(removed).Self;
+        if (!fault.World.IsUp(target) || id.IsNone || !fault.Budget.MayRemove())
         {
             return false;
         }
 
-        RemoveServerRequest request = strike.Draw.PerMille(RemoveKey.IsById, 500)
+        RemoveServerRequest request = fault.Draw.PerMille(RemoveKey.IsById, 500)
             ? new RemoveServerRequest(id.Value, null)
-            : new RemoveServerRequest(null, strike.World.AddressOf(removed).Value);
-        strike.Budget.Removing(strike.Ask(asked, request)!);
+            : new RemoveServerRequest(null, fault.World.AddressOf(removed).Value);
+        fault.Budget.RecordRemoval(fault.Send(target, request)!);
 
         // The operator may retry while the removal is not committed yet.
-        if (strike.Draw.PerMille(RemoveKey.IsRepeated, 250) && strike.Ask(asked, request with { }) is { } repeated)
+        if (fault.Draw.PerMille(RemoveKey.IsRetried, 250) && fault.Send(target, request with { }) is { } retry)
         {
-            strike.Budget.Removing(repeated);
+            fault.Budget.RecordRemoval(retry);
         }
 
         return true;
     }
 
-    private static void Transfer(FaultStrike strike)
+    private static void Transfer(FaultContext fault)
     {
-        int target = strike.Draw.Below(StrikeKey.Other, strike.World.ServerCount);
-        TransferLeadershipRequest request = strike.Draw.PerMille(TransferKey.IsById, 500)
-            ? new(strike.World.Status(target).Self.ToString(), null)
-            : new(null, strike.World.AddressOf(target).Value);
-        request = strike.Draw.PerMille(TransferKey.HasNoTarget, 300) ? new(null, null) : request;
-        if (strike.Ask(strike.Server, request) is not null)
+        int target = fault.Draw.Below(InjectionKey.Other, fault.World.ServerCount);
+        TransferLeadershipRequest request = fault.Draw.PerMille(TransferKey.IsById, 500)
+            ? new(fault.World.Status(target).Self.ToString(), null)
+            : new(null, fault.World.AddressOf(target).Value);
+        request = fault.Draw.PerMille(TransferKey.HasNoTarget, 300) ? new(null, null) : request;
+        if (fault.Send(fault.Server, request) is not null)
         {
-            strike.Fired();
+            fault.CountEffect();
         }
     }
 
-    private static void Burst(FaultStrike strike)
+    private static void Burst(FaultContext fault)
     {
-        strike.Flood(strike.Server, 50 << strike.Draw.Below(DegreeKey.Degree, 4), 0);
-        if (strike.World.IsUp(strike.Server))
+        fault.Flood(fault.Server, 50 << fault.Draw.Below(DegreeKey.Degree, 4), 0);
+        if (fault.World.IsUp(fault.Server))
         {
-            strike.Fired();
+            fault.CountEffect();
         }
     }
 
-    private static void JumpClock(FaultStrike strike)
+    private static void JumpClock(FaultContext fault)
     {
-        int server = strike.LeaderOrServer;
+        int server = fault.LeaderOrServer;
         Duration hours = Duration.Seconds(6 * 3600);
-        if (strike.World.IsUp(server))
+        if (fault.World.IsUp(server))
         {
             // In half of the cases the server keeps running, as when a wrong clock is corrected.
-            strike.World.Clocks.JumpWallClock(server, strike.Draw.Between(JumpKey.Jump, hours * -1, hours));
-            if (strike.Draw.PerMille(JumpKey.HasRestart, 500))
+            fault.World.Clocks.JumpWallClock(server, fault.Draw.Between(JumpKey.Jump, hours * -1, hours));
+            if (fault.Draw.PerMille(JumpKey.HasRestart, 500))
             {
-                strike.KillAndRestart(server, Duration.Milliseconds(100));
+                fault.KillAndRestart(server, Duration.Milliseconds(100));
             }
 
-            strike.Fired();
+            fault.CountEffect();
         }
     }
 
-    private static void Upgrade(FaultStrike strike)
+    private static void Upgrade(FaultContext fault)
     {
-        SimWorld world = strike.World;
-        string version = $"1.{strike.Draw.Below(UpgradeKey.Minor, 20)}.{strike.Draw.Below(UpgradeKey.Patch, 10)}";
+        SimWorld world = fault.World;
+        string version = $"1.{fault.Draw.Below(UpgradeKey.Minor, 20)}.{fault.Draw.Below(UpgradeKey.Patch, 10)}";
 
         // In half of the upgrades the first or second server reboots for so long that it is removed, and the
         // operator waits for it.
-        bool hasReboot = strike.Draw.PerMille(UpgradeKey.HasReboot, 500);
-        Duration reboot = Duration.Seconds(15) + strike.Draw.Around(UpgradeKey.Reboot, Duration.Seconds(5));
-        Duration step = strike.Draw.Between(UpgradeKey.Step, Duration.Milliseconds(200), Duration.Seconds(4));
+        bool hasReboot = fault.Draw.PerMille(UpgradeKey.HasReboot, 500);
+        Duration reboot = Duration.Seconds(15) + fault.Draw.Around(UpgradeKey.Reboot, Duration.Seconds(5));
+        Duration step = fault.Draw.Between(UpgradeKey.Step, Duration.Milliseconds(200), Duration.Seconds(4));
         Duration at = Duration.Zero;
-        int[] servers = strike.Shuffled();
+        int[] servers = fault.Shuffled();
         for (int i = 0; i < servers.Length; i++)
         {
             int server = servers[i];
-            Duration down = hasReboot && i == strike.Draw.Below(UpgradeKey.Rebooted, 2) ? reboot : Duration.Milliseconds(500);
-            strike.Later(at, () => UpgradeOne(server, down));
+            Duration down = hasReboot && i == fault.Draw.Below(UpgradeKey.Rebooted, 2) ? reboot : Duration.Milliseconds(500);
+            fault.Later(at, () => UpgradeOne(server, down));
             at += step + (down > step ? down : Duration.Zero);
         }
 
@@ -154,49 +155,49 @@ internal static class OperatorFaults
             SimServer upgraded = world.Servers[server];
             upgraded.Options = upgraded.Options with { Version = version };
             world.Versions.IsUpgraded = true;
-            strike.OnEffect();
-            strike.StopAndRestart(server, down);
+            fault.OnEffect();
+            fault.StopAndRestart(server, down);
         }
     }
 
     // Draw keys for new settings.
-    private abstract class ConfigureKey : StrikeKey
+    private abstract class ConfigureKey : InjectionKey
     {
         public const ushort RemovesDead = 4;
         public const ushort LastContact = 5;
         public const ushort TrailingLogs = 6;
         public const ushort MinQuorum = 7;
         public const ushort Stabilization = 8;
-        public const ushort IsChecked = 9;
+        public const ushort UsesCas = 9;
         public const ushort HasZones = 11;
         public const ushort HasCustomUpgrades = 12;
-        public const ushort MigratesNothing = 13;
+        public const ushort DisablesMigration = 13;
     }
 
     // Draw keys for removed servers.
-    private abstract class RemoveKey : StrikeKey
+    private abstract class RemoveKey : InjectionKey
     {
         public const ushort Count = 5;
-        public const ushort IsRepeated = 6;
+        public const ushort IsRetried = 6;
         public const ushort IsById = 5;
     }
 
     // Draw keys for a transfer of leadership.
-    private abstract class TransferKey : StrikeKey
+    private abstract class TransferKey : InjectionKey
     {
         public const ushort HasNoTarget = 5;
         public const ushort IsById = 6;
     }
 
     // Draw keys for a jumping clock.
-    private abstract class JumpKey : StrikeKey
+    private abstract class JumpKey : InjectionKey
     {
         public const ushort Jump = 5;
         public const ushort HasRestart = 6;
     }
 
     // Draw keys for an upgrade.
-    private abstract class UpgradeKey : StrikeKey
+    private abstract class UpgradeKey : InjectionKey
     {
         public const ushort Minor = 5;
         public const ushort Step = 6;

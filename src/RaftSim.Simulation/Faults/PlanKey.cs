@@ -8,7 +8,7 @@ internal static class PlanKey
     public const ushort Gap = 3;
     public const ushort Density = 4;
     public const ushort SpanMean = 6;
-    public const ushort IsReckless = 7;
-    public const ushort Companions = 20;
+    public const ushort IgnoresSuspects = 7;
+    public const ushort ExtraKinds = 20;
     public const ushort Rank = 21;
 }

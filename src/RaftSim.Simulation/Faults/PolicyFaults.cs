@@ -10,7 +10,7 @@ internal static class PolicyFaults
 
     // Autopilot deals with a dead server within this time, or never: it needs the failure timeout, a state update that shows the
     // failure, and the next reconciliation round.
-    private static readonly Duration _dealtWithin = Duration.Seconds(20);
+    private static readonly Duration _reactionMax = Duration.Seconds(20);
     private static readonly Duration _longOutage = Duration.Seconds(10);
 
     public static FaultCatalogue.Entry[] All =>
@@ -22,45 +22,45 @@ internal static class PolicyFaults
         new(FaultKind.SettingsRace, 20, Race),
     ];
 
-    private static void LoseZone(FaultStrike strike)
+    private static void LoseZone(FaultContext fault)
     {
-        Duration down = SpanOf(strike);
-        int[] servers = [.. ZoneToStrike(strike).Where(strike.World.IsUp)];
+        Duration down = SpanOf(fault);
+        int[] servers = [.. TargetZone(fault).Where(fault.World.IsUp)];
         foreach (int server in servers)
         {
-            Duration late = strike.Draw.At(server).Around(StrikePartKey.Late, Duration.Milliseconds(200));
-            strike.CrashAndRestart(server, down + late);
+            Duration late = fault.Draw.At(server).Around(FaultPartKey.Late, Duration.Milliseconds(200));
+            fault.CrashAndRestart(server, down + late);
         }
 
         if (servers.Length > 0)
         {
-            strike.Fired();
+            fault.CountEffect();
         }
     }
 
-    private static void CutZone(FaultStrike strike)
+    private static void CutZone(FaultContext fault)
     {
-        SimWorld world = strike.World;
-        int[] zone = ZoneToStrike(strike);
+        SimWorld world = fault.World;
+        int[] zone = TargetZone(fault);
         if (zone.Length > 0 && zone.Length < world.ServerCount)
         {
-            int split = world.Links.Split(zone, strike.OnEffect);
-            strike.Impairs(zone, () => world.Links.Rejoin(split), SpanOf(strike), isCut: true);
+            int split = world.Links.StartPartition(zone, fault.OnEffect);
+            fault.Impair(zone, () => world.Links.EndPartition(split), SpanOf(fault), isCut: true);
         }
     }
 
-    private static void Cascade(FaultStrike strike)
+    private static void Cascade(FaultContext fault)
     {
-        if (strike.IsAboutPolicy)
+        if (fault.AllowsPolicyFaults)
         {
-            Fall(strike, strike.Shuffled(), CascadeMin + strike.Draw.Below(DegreeKey.Degree, 3));
+            CrashNextVoter(fault, fault.Shuffled(), CascadeMin + fault.Draw.Below(DegreeKey.Degree, 3));
         }
     }
 
     // Crashes the next voter that is up. The one after it follows only when this one is no longer a voter.
-    private static void Fall(FaultStrike strike, ReadOnlySpan<int> order, int count)
+    private static void CrashNextVoter(FaultContext fault, ReadOnlySpan<int> order, int count)
     {
-        SimWorld world = strike.World;
+        SimWorld world = fault.World;
         for (int i = 0; i < order.Length && count > 0; i++)
         {
             int server = order[i];
@@ -71,9 +71,9 @@ internal static class PolicyFaults
             }
 
             int[] others = order[(i + 1)..].ToArray();
-            strike.CrashAndRestart(server, _dealtWithin + strike.Draw.At(count).Around(StrikePartKey.Down, _longOutage));
-            strike.Fired();
-            strike.When(() => HasLostVote(world, id), _dealtWithin, () => Fall(strike, others, count - 1));
+            fault.CrashAndRestart(server, _reactionMax + fault.Draw.At(count).Around(FaultPartKey.Down, _longOutage));
+            fault.CountEffect();
+            fault.When(() => HasLostVote(world, id), _reactionMax, () => CrashNextVoter(fault, others, count - 1));
             return;
         }
     }
@@ -85,16 +85,16 @@ internal static class PolicyFaults
 
     // In half of the cases injects only during promotions, demotions or the leadership transfer; otherwise also while the upgrade
     // awaits new voters.
-    private static void TransferInUpgrade(FaultStrike strike)
+    private static void TransferInUpgrade(FaultContext fault)
     {
-        if (!strike.IsAboutPolicy)
+        if (!fault.AllowsPolicyFaults)
         {
             return;
         }
 
-        SimWorld world = strike.World;
-        bool isPatient = strike.Draw.PerMille(MidUpgradeKey.IsPatient, 500) && !strike.IsOverdue;
-        strike.When(() => IsUnderWay(world, isPatient), _dealtWithin, () =>
+        SimWorld world = fault.World;
+        bool awaitsMove = fault.Draw.PerMille(MidUpgradeKey.IsPatient, 500) && !fault.IsOverdue;
+        fault.When(() => IsUpgrading(world, awaitsMove), _reactionMax, () =>
         {
             int leader = world.Leader!.Value;
             int[] voters =
@@ -104,14 +104,14 @@ internal static class PolicyFaults
             ];
             if (voters.Length > 0)
             {
-                string target = world.AddressOf(voters[strike.Draw.Below(MidUpgradeKey.Target, voters.Length)]).Value;
-                strike.Ask(leader, new TransferLeadershipRequest(null, target));
-                strike.Fired();
+                string target = world.AddressOf(voters[fault.Draw.Below(MidUpgradeKey.Target, voters.Length)]).Value;
+                fault.Send(leader, new TransferLeadershipRequest(null, target));
+                fault.CountEffect();
             }
         });
     }
 
-    private static bool IsUnderWay(SimWorld world, bool isMoving) => world.Leader is int leader
+    private static bool IsUpgrading(SimWorld world, bool isMoving) => world.Leader is int leader
         && world.Node(leader).AutopilotState?.Upgrade is { } upgrade
         && upgrade.Status switch
         {
@@ -121,81 +121,81 @@ internal static class PolicyFaults
         };
 
     // Kills a server, and changes the settings when the server counts as failed and is about to be removed or demoted.
-    private static void Race(FaultStrike strike)
+    private static void Race(FaultContext fault)
     {
-        SimWorld world = strike.World;
-        int victim = strike.Server == world.Leader && world.ServerCount > 1 ? strike.Other(strike.Server) : strike.Server;
-        bool isAnyDown = Enumerable.Range(0, world.ServerCount).Any(server => world.IsHere(server) && !world.IsUp(server));
-        if (!strike.IsAboutPolicy || !world.IsUp(victim) || (isAnyDown && strike.IsOverdue))
+        SimWorld world = fault.World;
+        int victim = fault.Server == world.Leader && world.ServerCount > 1 ? fault.Other(fault.Server) : fault.Server;
+        bool isAnyDown = Enumerable.Range(0, world.ServerCount).Any(server => world.IsPresent(server) && !world.IsUp(server));
+        if (!fault.AllowsPolicyFaults || !world.IsUp(victim) || (isAnyDown && fault.IsOverdue))
         {
             return;
         }
 
-        strike.KillAndRestart(victim, _dealtWithin + strike.Draw.Around(StrikeKey.Span, _longOutage));
-        strike.Later(
-            world.Servers[victim].Options.FailureTimeout + strike.Draw.Around(RaceKey.Late, Duration.Seconds(1)),
-            () => strike.When(() => world.Leader is not null, _dealtWithin, () => ChangeSettings(strike)));
+        fault.KillAndRestart(victim, _reactionMax + fault.Draw.Around(InjectionKey.Span, _longOutage));
+        fault.Later(
+            world.Servers[victim].Options.FailureTimeout + fault.Draw.Around(RaceKey.Late, Duration.Seconds(1)),
+            () => fault.When(() => world.Leader is not null, _reactionMax, () => ChangeSettings(fault)));
     }
 
-    private static void ChangeSettings(FaultStrike strike)
+    private static void ChangeSettings(FaultContext fault)
     {
-        Draw draw = strike.Draw;
-        if (strike.World.Leader is int leader && strike.World.Node(leader).State.Autopilot is { } settings)
+        Draw draw = fault.Draw;
+        if (fault.World.Leader is int leader && fault.World.Node(leader).State.Autopilot is { } settings)
         {
-            AutopilotConfig own = strike.World.Servers[leader].Options.InitialAutopilot;
-            strike.Ask(leader, new SetAutopilotConfigRequest(
+            AutopilotConfig initial = fault.World.Servers[leader].Options.InitialAutopilot;
+            fault.Send(leader, new SetAutopilotConfigRequest(
                 settings with
                 {
                     CleanupDeadServers = draw.PerMille(RaceKey.RemovesDead, 500),
                     MinQuorum = draw.Below(RaceKey.MinQuorum, 5UL),
-                    DisableUpgradeMigration = draw.PerMille(RaceKey.MigratesNothing, 300),
-                    EnableRedundancyZones = own.EnableRedundancyZones && draw.PerMille(RaceKey.HasZones, 800),
-                    EnableCustomUpgrades = own.EnableCustomUpgrades && draw.PerMille(RaceKey.HasCustomUpgrades, 800),
+                    DisableUpgradeMigration = draw.PerMille(RaceKey.DisablesMigration, 300),
+                    EnableRedundancyZones = initial.EnableRedundancyZones && draw.PerMille(RaceKey.HasZones, 800),
+                    EnableCustomUpgrades = initial.EnableCustomUpgrades && draw.PerMille(RaceKey.HasCustomUpgrades, 800),
                 },
                 null));
-            strike.Fired();
+            fault.CountEffect();
         }
     }
 
     // Returns how long servers are unavailable. In half of all cases that is long enough for autopilot to react.
-    private static Duration SpanOf(FaultStrike strike) => strike.Draw.PerMille(ZoneKey.IsLong, 500)
-        ? _longOutage + strike.Draw.Around(ZoneKey.LongSpan, _longOutage)
-        : strike.Span;
+    private static Duration SpanOf(FaultContext fault) => fault.Draw.PerMille(ZoneKey.IsLong, 500)
+        ? _longOutage + fault.Draw.Around(ZoneKey.LongSpan, _longOutage)
+        : fault.Span;
 
     // Returns the servers in the zone of the leader or, in the other half of the cases, of any server. A server without a zone
     // counts as a separate zone, unless the fault was requested by name and still waits for a real one.
-    private static int[] ZoneToStrike(FaultStrike strike)
+    private static int[] TargetZone(FaultContext fault)
     {
-        SimWorld world = strike.World;
-        string zone = world.Membership.ZoneTagOf(strike.LeaderOrServer);
-        int[] alone = strike.IsAboutPolicy && !strike.IsOverdue ? [strike.LeaderOrServer] : [];
+        SimWorld world = fault.World;
+        string zone = world.Membership.ZoneTagOf(fault.LeaderOrServer);
+        int[] alone = fault.AllowsPolicyFaults && !fault.IsOverdue ? [fault.LeaderOrServer] : [];
         return zone.Length == 0
-            ? Array.FindAll(alone, world.IsHere)
-            : [.. Enumerable.Range(0, world.ServerCount).Where(server => world.IsHere(server)
+            ? Array.FindAll(alone, world.IsPresent)
+            : [.. Enumerable.Range(0, world.ServerCount).Where(server => world.IsPresent(server)
                 && string.Equals(world.Membership.ZoneTagOf(server), zone, StringComparison.Ordinal))];
     }
 
     // Draw keys for a lost zone.
-    private abstract class ZoneKey : StrikeKey
+    private abstract class ZoneKey : InjectionKey
     {
         public const ushort IsLong = 6;
         public const ushort LongSpan = 7;
     }
 
     // Draw keys for a transfer of leadership during an upgrade.
-    private abstract class MidUpgradeKey : StrikeKey
+    private abstract class MidUpgradeKey : InjectionKey
     {
         public const ushort IsPatient = 5;
         public const ushort Target = 6;
     }
 
     // Draw keys for settings that change while a server fails.
-    private abstract class RaceKey : StrikeKey
+    private abstract class RaceKey : InjectionKey
     {
         public const ushort Late = 6;
         public const ushort RemovesDead = 7;
         public const ushort MinQuorum = 8;
-        public const ushort MigratesNothing = 9;
+        public const ushort DisablesMigration = 9;
         public const ushort HasZones = 11;
         public const ushort HasCustomUpgrades = 12;
     }

@@ -5,7 +5,7 @@ internal static class ProcessFaults
 {
     public static FaultCatalogue.Entry[] All =>
     [
-        new(FaultKind.Crash, 8, strike => strike.CrashAndRestart(strike.LeaderOrServer, strike.Span)),
+        new(FaultKind.Crash, 8, fault => fault.CrashAndRestart(fault.LeaderOrServer, fault.Span)),
         new(FaultKind.Kill, 10, Kill),
         new(FaultKind.CrashAtIo, 8, CrashAtIo),
         new(FaultKind.PowerLoss, 40, PowerLoss),
@@ -15,145 +15,145 @@ internal static class ProcessFaults
         new(FaultKind.RollingRestart, 30, RollingRestart),
         new(FaultKind.Pause, 8, Pause),
         new(FaultKind.Freeze, 20, Freeze),
-        new(FaultKind.Ambush, 12, strike => strike.Set(new Ambush(strike)), PerMille: 400),
+        new(FaultKind.Ambush, 12, fault => fault.AddTrigger(new EventTriggeredFault(fault)), PerMille: 400),
         new(FaultKind.SlowServer, 15, SlowServer),
         new(FaultKind.SlowApply, 15, SlowApply),
     ];
 
     // Restarts one server after the other, each after the previous one has been back for a while.
-    internal static void OneByOne(FaultStrike strike, Action<int> restart)
+    internal static void OneByOne(FaultContext fault, Action<int> restart)
     {
-        Duration step = strike.Draw.Between(OneByOneKey.Step, Duration.Milliseconds(200), Duration.Seconds(4));
-        int[] servers = strike.Shuffled();
+        Duration step = fault.Draw.Between(OneByOneKey.Step, Duration.Milliseconds(200), Duration.Seconds(4));
+        int[] servers = fault.Shuffled();
         for (int i = 0; i < servers.Length; i++)
         {
             int server = servers[i];
-            strike.Later(step * i, () => restart(server));
+            fault.Later(step * i, () => restart(server));
         }
     }
 
-    private static void Kill(FaultStrike strike)
+    private static void Kill(FaultContext fault)
     {
-        int server = strike.LeaderOrServer;
-        if (strike.World.IsUp(server))
+        int server = fault.LeaderOrServer;
+        if (fault.World.IsUp(server))
         {
-            strike.KillAndRestart(server, strike.Span);
+            fault.KillAndRestart(server, fault.Span);
         }
     }
 
-    private static void CrashAtIo(FaultStrike strike)
+    private static void CrashAtIo(FaultContext fault)
     {
-        int server = strike.LeaderOrServer;
-        if (strike.World.IsUp(server))
+        int server = fault.LeaderOrServer;
+        if (fault.World.IsUp(server))
         {
-            strike.World.Disks.CrashAtIo(server, 1 + strike.Draw.Below(DegreeKey.Degree, 64));
+            fault.World.Disks.CrashAtIo(server, 1 + fault.Draw.Below(DegreeKey.Degree, 64));
         }
     }
 
-    private static void PowerLoss(FaultStrike strike)
+    private static void PowerLoss(FaultContext fault)
     {
-        for (int i = 0; i < strike.World.ServerCount; i++)
+        for (int i = 0; i < fault.World.ServerCount; i++)
         {
-            Crash(strike, i, strike.Draw.At(i).Around(StrikePartKey.Down, Duration.Seconds(1)));
+            Crash(fault, i, fault.Draw.At(i).Around(FaultPartKey.Down, Duration.Seconds(1)));
         }
     }
 
     // Crashes a server. This counts as an injection only if the server was up.
-    private static void Crash(FaultStrike strike, int server, Duration down)
+    private static void Crash(FaultContext fault, int server, Duration down)
     {
-        if (strike.CrashAndRestart(server, down))
+        if (fault.CrashAndRestart(server, down))
         {
-            strike.OnEffect();
+            fault.OnEffect();
         }
     }
 
-    private static void QuorumLoss(FaultStrike strike)
+    private static void QuorumLoss(FaultContext fault)
     {
-        int[] servers = strike.Shuffled();
+        int[] servers = fault.Shuffled();
         foreach (int server in servers[..((servers.Length + 1) / 2)])
         {
-            Crash(strike, server, strike.Draw.At(server).Around(StrikePartKey.Down, Duration.Seconds(2)));
+            Crash(fault, server, fault.Draw.At(server).Around(FaultPartKey.Down, Duration.Seconds(2)));
         }
     }
 
-    private static void RestartLoop(FaultStrike strike)
+    private static void RestartLoop(FaultContext fault)
     {
-        int server = strike.Server;
+        int server = fault.Server;
         Duration at = Duration.Zero;
-        for (int i = 0; i < 2 + strike.Draw.Below(DegreeKey.Degree, 5); i++)
+        for (int i = 0; i < 2 + fault.Draw.Below(DegreeKey.Degree, 5); i++)
         {
-            at += strike.Draw.At(i).Around(StrikePartKey.Down, Duration.Milliseconds(300));
-            Duration down = strike.Draw.At(i).Around(StrikePartKey.LoopDown, Duration.Milliseconds(20));
-            strike.Later(at, () => Crash(strike, server, down));
+            at += fault.Draw.At(i).Around(FaultPartKey.Down, Duration.Milliseconds(300));
+            Duration down = fault.Draw.At(i).Around(FaultPartKey.LoopDown, Duration.Milliseconds(20));
+            fault.Later(at, () => Crash(fault, server, down));
         }
     }
 
-    private static void LongOutage(FaultStrike strike)
+    private static void LongOutage(FaultContext fault)
     {
-        int server = strike.LeaderOrServer;
-        if (strike.World.IsUp(server))
+        int server = fault.LeaderOrServer;
+        if (fault.World.IsUp(server))
         {
-            strike.CrashAndRestart(server, Duration.Seconds(10) + strike.Draw.Around(DegreeKey.Degree, Duration.Seconds(10)));
-            strike.Fired();
+            fault.CrashAndRestart(server, Duration.Seconds(10) + fault.Draw.Around(DegreeKey.Degree, Duration.Seconds(10)));
+            fault.CountEffect();
         }
     }
 
-    private static void RollingRestart(FaultStrike strike) =>
-        OneByOne(strike, server =>
+    private static void RollingRestart(FaultContext fault) =>
+        OneByOne(fault, server =>
         {
-            if (strike.StopAndRestart(server, Duration.Milliseconds(100)))
+            if (fault.StopAndRestart(server, Duration.Milliseconds(100)))
             {
-                strike.OnEffect();
+                fault.OnEffect();
             }
         });
 
-    private static void Pause(FaultStrike strike)
+    private static void Pause(FaultContext fault)
     {
-        int server = strike.LeaderOrServer;
-        strike.World.Pause(server, strike.Draw.Around(StrikeKey.Span, Duration.Seconds(1)));
+        int server = fault.LeaderOrServer;
+        fault.World.Pause(server, fault.Draw.Around(InjectionKey.Span, Duration.Seconds(1)));
     }
 
     // Pauses all servers. Their deadlines pass meanwhile, and they act on that at almost the same moment.
-    private static void Freeze(FaultStrike strike)
+    private static void Freeze(FaultContext fault)
     {
-        Duration span = strike.Draw.Around(StrikeKey.Span, Duration.Seconds(2));
-        for (int i = 0; i < strike.World.ServerCount; i++)
+        Duration span = fault.Draw.Around(InjectionKey.Span, Duration.Seconds(2));
+        for (int i = 0; i < fault.World.ServerCount; i++)
         {
-            Duration more = strike.Draw.At(i).Around(StrikePartKey.Down, Duration.Microseconds(200));
-            strike.World.Processes.Pause(i, span + more, strike.OnEffect);
+            Duration more = fault.Draw.At(i).Around(FaultPartKey.Down, Duration.Microseconds(200));
+            fault.World.Processes.Pause(i, span + more, fault.OnEffect);
         }
     }
 
-    private static void SlowServer(FaultStrike strike)
+    private static void SlowServer(FaultContext fault)
     {
-        SimServer server = strike.World.Servers[strike.LeaderOrServer];
-        server.SlowStepEffect.Set(strike.OnEffect);
-        server.StepMean = Duration.Milliseconds(1L << strike.Draw.Below(DegreeKey.Degree, 7));
-        strike.World.Say($"s{server.Number} takes {server.StepMean.Rounded()} per step");
-        strike.Impairs([server.Number], () =>
+        SimServer server = fault.World.Servers[fault.LeaderOrServer];
+        server.SlowStepEffect.Set(fault.OnEffect);
+        server.StepMean = Duration.Milliseconds(1L << fault.Draw.Below(DegreeKey.Degree, 7));
+        fault.World.Log($"s{server.Number} takes {server.StepMean.Rounded()} per step");
+        fault.Impair([server.Number], () =>
         {
             server.StepMean = Duration.Zero;
             server.SlowStepEffect.Set(null);
-            strike.World.Say($"s{server.Number} runs at normal speed again");
+            fault.World.Log($"s{server.Number} runs at normal speed again");
         });
     }
 
-    private static void SlowApply(FaultStrike strike)
+    private static void SlowApply(FaultContext fault)
     {
-        SimServer server = strike.World.Servers[strike.LeaderOrServer];
-        server.SlowApplyEffect.Set(strike.OnEffect);
-        server.ApplyMean = Duration.Milliseconds(1L << strike.Draw.Below(DegreeKey.Degree, 10));
-        strike.World.Say($"s{server.Number} takes {server.ApplyMean.Rounded()} to apply a batch");
-        strike.Impairs([server.Number], () =>
+        SimServer server = fault.World.Servers[fault.LeaderOrServer];
+        server.SlowApplyEffect.Set(fault.OnEffect);
+        server.ApplyMean = Duration.Milliseconds(1L << fault.Draw.Below(DegreeKey.Degree, 10));
+        fault.World.Log($"s{server.Number} takes {server.ApplyMean.Rounded()} to apply a batch");
+        fault.Impair([server.Number], () =>
         {
             server.ApplyMean = Duration.Zero;
             server.SlowApplyEffect.Set(null);
-            strike.World.Say($"s{server.Number} applies batches at normal speed again");
+            fault.World.Log($"s{server.Number} applies batches at normal speed again");
         });
     }
 
     /// <summary>Draw keys for a fault that restarts one server after the other.</summary>
-    internal abstract class OneByOneKey : StrikeKey
+    internal abstract class OneByOneKey : InjectionKey
     {
         public const ushort Step = 6;
     }

@@ -11,45 +11,45 @@ internal static class RecoveryFaults
     // Each recovery reads the whole history of the log, so very long runs have them only at their beginning.
     private const ulong EntriesMax = 20_000;
 
-    public static FaultCatalogue.Entry[] All => [new(FaultKind.Recovery, 50, Strike, PerMille: 300)];
+    public static FaultCatalogue.Entry[] All => [new(FaultKind.Recovery, 50, Inject, PerMille: 300)];
 
-    private static void Strike(FaultStrike strike)
+    private static void Inject(FaultContext fault)
     {
         // The state of a user's state machine cannot be compared, nor its files be moved to another world.
-        if (strike.World.HasUserMachine || strike.World.Checkers.Checksums is { IsPlanted: true }
-            || strike.World.Committed.Value > EntriesMax)
+        if (fault.World.HasUserMachine || fault.World.Checkers.Checksums is { HasDivergence: true }
+            || fault.World.Committed.Value > EntriesMax)
         {
             return;
         }
 
-        if (strike.IsOverdue || strike.Draw.PerMille(RecoveryKey.IsAtOnce, 400))
+        if (fault.IsOverdue || fault.Draw.PerMille(RecoveryKey.IsImmediate, 400))
         {
-            Recover(strike, strike.LeaderOrServer);
+            Recover(fault, fault.LeaderOrServer);
         }
         else
         {
-            strike.Set(new Lookout(strike));
+            fault.AddTrigger(new RecoveryTrigger(fault));
         }
     }
 
-    private static void Recover(FaultStrike strike, int survivor)
+    private static void Recover(FaultContext fault, int survivor)
     {
-        int others = strike.Draw.Below(RecoveryKey.Others, strike.World.ServerCount);
-        int[] survivors = [survivor, .. strike.Shuffled().Where(server => server != survivor).Take(others)];
-        if (new RecoveryRun(strike.World, strike.Draw.At(survivor)).TryRun(survivors))
+        int others = fault.Draw.Below(RecoveryKey.Others, fault.World.ServerCount);
+        int[] survivors = [survivor, .. fault.Shuffled().Where(server => server != survivor).Take(others)];
+        if (new RecoveryRun(fault.World, fault.Draw.At(survivor)).TryRun(survivors))
         {
-            strike.Fired();
+            fault.CountEffect();
         }
     }
 
     // Waits until a server has stored a fetched snapshot that its log does not continue yet, or gets a new configuration.
-    private sealed class Lookout(FaultStrike strike) : ILookout
+    private sealed class RecoveryTrigger(FaultContext fault) : IFaultTrigger
     {
         private bool _isOver;
 
         public void End() => _isOver = true;
 
-        public void Notice(in ServerObservation seen)
+        public void Observe(in ServerObservation seen)
         {
             if (_isOver || seen.Before.Self.IsNone)
             {
@@ -60,21 +60,21 @@ internal static class RecoveryFaults
             if (seen.Now.LogStart.Index > seen.Before.LastIndex)
             {
                 _isOver = true;
-                Recover(strike, server);
+                Recover(fault, server);
             }
             else if ((seen.Changes & RaftChanges.Configuration) != RaftChanges.None
-                && strike.Draw.At(seen.Now.ConfigurationIndex.Value).PerMille(Draw.OnlyValue, 250))
+                && fault.Draw.At(seen.Now.ConfigurationIndex.Value).PerMille(Draw.OnlyValue, 250))
             {
                 _isOver = true;
-                strike.Later(strike.World.Options.Disk.SyncMax, () => Recover(strike, server));
+                fault.Later(fault.World.Options.Disk.SyncMax, () => Recover(fault, server));
             }
         }
     }
 
     // Draw keys for a recovery.
-    private abstract class RecoveryKey : LookoutKey
+    private abstract class RecoveryKey : TriggerKey
     {
-        public const ushort IsAtOnce = 6;
+        public const ushort IsImmediate = 6;
         public const ushort Others = 7;
     }
 }

@@ -6,9 +6,9 @@ namespace RaftSim.Simulation.Faults;
 // Clients request features that the old release lacks from upgraded servers. StateMachineUpgrade installs the newest one.
 internal static class ReleaseFaults
 {
-    private static readonly Duration _patience = Duration.Seconds(15);
+    private static readonly Duration _timeout = Duration.Seconds(15);
 
-    public static FaultCatalogue.Entry[] All => [new(FaultKind.OldRelease, 2, Strike, PerMille: 300)];
+    public static FaultCatalogue.Entry[] All => [new(FaultKind.OldRelease, 2, Inject, PerMille: 300)];
 
     /// <summary>Returns a command that only the upgraded state machine knows.</summary>
     public static ProposeRequest NewCommand(ulong number) =>
@@ -18,60 +18,60 @@ internal static class ReleaseFaults
     public static RestoreSnapshotRequest BeginRestore(long bytes) =>
         new(new(RestoreVerb.Begin) { Bytes = bytes }, Encoding.UTF8.GetBytes(nameof(TallyMachine)));
 
-    private static void Strike(FaultStrike strike)
+    private static void Inject(FaultContext fault)
     {
-        SimWorld world = strike.World;
+        SimWorld world = fault.World;
         int[] old = [.. Enumerable.Range(0, world.ServerCount).Where(server => !world.At(server).Code.RunsNew)];
         if (world.Options.OldRelease is not { } release || old.Length == 0)
         {
             return;
         }
 
-        strike.OnEffect();
-        if (old is [int last] && last == release.Straggler && strike.Draw.PerMille(ReleaseKey.IsAway, 250))
+        fault.OnEffect();
+        if (old is [int last] && last == release.Straggler && fault.Draw.PerMille(ReleaseKey.IsCrashed, 250))
         {
-            TakeAway(strike, last);
+            CrashUntilRemoved(fault, last);
         }
 
-        foreach (int server in strike.Shuffled().Except(old).Take(1))
+        foreach (int server in fault.Shuffled().Except(old).Take(1))
         {
-            Ask(strike, server);
+            UseNewFeature(fault, server);
         }
     }
 
     // If autopilot removes the server, the others use a new command, and it returns to a cluster that has done so.
-    private static void TakeAway(FaultStrike strike, int server)
+    private static void CrashUntilRemoved(FaultContext fault, int server)
     {
-        ServerOptions options = strike.World.At(server).Options;
+        ServerOptions options = fault.World.At(server).Options;
         Duration removed = (options.FailureTimeout * 2) + options.AutopilotReconcileInterval;
-        if (strike.CrashAndRestart(server, removed + Duration.Seconds(1)))
+        if (fault.CrashAndRestart(server, removed + Duration.Seconds(1)))
         {
-            strike.Later(removed, () => strike.Ask(strike.World.Leader ?? 0, NewCommand(~strike.Draw.Key)));
+            fault.Later(removed, () => fault.Send(fault.World.Leader ?? 0, NewCommand(~fault.Draw.Key)));
         }
     }
 
-    private static void Ask(FaultStrike strike, int server)
+    private static void UseNewFeature(FaultContext fault, int server)
     {
-        if (strike.Draw.PerMille(ReleaseKey.IsCommand, 600))
+        if (fault.Draw.PerMille(ReleaseKey.IsCommand, 600))
         {
-            strike.Ask(server, NewCommand(strike.Draw.Key));
+            fault.Send(server, NewCommand(fault.Draw.Key));
         }
-        else if (strike.Ask(server, BeginRestore(Limits.RestoreBytesMax + strike.Draw.Below(ReleaseKey.Excess, 2))) is { } asked)
+        else if (fault.Send(server, BeginRestore(Limits.RestoreBytesMax + fault.Draw.Below(ReleaseKey.Excess, 2))) is { } sent)
         {
-            strike.When(() => asked.IsOver, _patience, () =>
+            fault.When(() => sent.IsOver, _timeout, () =>
             {
-                if (asked.Reply is CommandReply begun)
+                if (sent.Reply is CommandReply begun)
                 {
-                    strike.Ask(server, new RestoreSnapshotRequest(new(RestoreVerb.Abandon, begun.Index)));
+                    fault.Send(server, new RestoreSnapshotRequest(new(RestoreVerb.Abandon, begun.Index)));
                 }
             });
         }
     }
 
     // Draw keys for a request in a cluster with an old release.
-    private abstract class ReleaseKey : StrikeKey
+    private abstract class ReleaseKey : InjectionKey
     {
-        public const ushort IsAway = 6;
+        public const ushort IsCrashed = 6;
         public const ushort IsCommand = 7;
         public const ushort Excess = 8;
     }

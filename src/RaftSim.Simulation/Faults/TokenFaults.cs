@@ -8,18 +8,18 @@ namespace RaftSim.Simulation.Faults;
 // names, so that their writes conflict. After each write, a client uses the token on another server.
 internal static class TokenFaults
 {
-    private const int CrowdPart = 0;
+    private const int GroupPart = 0;
     private const int Names = 6;
     private const int ValueBytesMax = 40;
     private const int FilledBytesMax = 4_096;
-    private const string Tokens = TokenGate.Prefix + "token/";
-    private const string Policies = TokenGate.Prefix + "policy/";
+    private const string Tokens = SimAccessControl.Prefix + "token/";
+    private const string Policies = SimAccessControl.Prefix + "policy/";
 
-    private static readonly string[] _prefixes = ["", TokenGate.Prefix, Tokens, Policies, Tokens + "0", "token/"];
+    private static readonly string[] _prefixes = ["", SimAccessControl.Prefix, Tokens, Policies, Tokens + "0", "token/"];
 
-    public static FaultCatalogue.Entry[] All => [new(FaultKind.Tokens, 4, Strike, PerMille: 300)];
+    public static FaultCatalogue.Entry[] All => [new(FaultKind.Tokens, 4, Inject, PerMille: 300)];
 
-    private enum Deed
+    private enum Operation
     {
         Bootstrap,
         Create,
@@ -33,26 +33,26 @@ internal static class TokenFaults
     }
 
     /// <summary>Lets one to five operators act at about the same time.</summary>
-    /// <param name="strike">The fault injection.</param>
+    /// <param name="fault">The fault injection.</param>
     /// <param name="draw">Decides what they do.</param>
     /// <param name="written">Called after each write that was applied.</param>
-    public static void Manage(FaultStrike strike, Draw draw, Action written)
+    public static void Manage(FaultContext fault, Draw draw, Action written)
     {
-        int first = draw.Below(CrowdKey.Name, Names);
-        Duration spread = Duration.Microseconds(100L << draw.Below(CrowdKey.Spread, 12));
-        for (int i = draw.Below(CrowdKey.Size, 5); i >= 0; i--)
+        int first = draw.Below(GroupKey.Name, Names);
+        Duration spread = Duration.Microseconds(100L << draw.Below(GroupKey.Spread, 12));
+        for (int i = draw.Below(GroupKey.Size, 5); i >= 0; i--)
         {
             Draw own = draw.At(i);
-            int name = own.PerMille(OperatorKey.IsRival, 600) ? first : own.Below(OperatorKey.Name, Names);
-            strike.Later(own.Around(OperatorKey.Delay, spread), new Operator(strike, own, name, written).Begin);
+            int name = own.PerMille(OperatorKey.SharesName, 600) ? first : own.Below(OperatorKey.Name, Names);
+            fault.Later(own.Around(OperatorKey.Delay, spread), new Operator(fault, own, name, written).Begin);
         }
     }
 
-    private static void Strike(FaultStrike strike) => Manage(strike, strike.Draw.At(CrowdPart), strike.OnEffect);
+    private static void Inject(FaultContext fault) => Manage(fault, fault.Draw.At(GroupPart), fault.OnEffect);
 
-    private sealed class Operator(FaultStrike strike, Draw draw, int name, Action written)
+    private sealed class Operator(FaultContext fault, Draw draw, int name, Action written)
     {
-        private readonly int _server = draw.Below(OperatorKey.Server, strike.World.ServerCount);
+        private readonly int _server = draw.Below(OperatorKey.Server, fault.World.ServerCount);
         private readonly string _token = $"{Tokens}{name}";
 
         // Sizes count in UTF-8.
@@ -60,43 +60,44 @@ internal static class TokenFaults
 
         public void Begin()
         {
-            Deed deed = (Deed)draw.Below(OperatorKey.Deed, (int)Deed.Use + 1);
-            if (strike.GateOf(_server) is { } gate)
+            Operation operation = (Operation)draw.Below(OperatorKey.Operation, (int)Operation.Use + 1);
+            if (fault.AccessControlOf(_server) is { } access)
             {
-                gate.Check(strike, _token, isChange: deed < Deed.Read, () => Do(deed, gate));
+                access.Check(fault, _token, isChange: operation < Operation.Read, () => Execute(operation, access));
             }
         }
 
-        private static RecordWrite Marker(string kind) => new($"{TokenGate.Prefix}deleted/{kind}", ReadOnlyMemory<byte>.Empty);
+        private static RecordWrite Marker(string kind) =>
+            new($"{SimAccessControl.Prefix}deleted/{kind}", ReadOnlyMemory<byte>.Empty);
 
-        private void Do(Deed deed, TokenGate gate)
+        private void Execute(Operation operation, SimAccessControl access)
         {
-            switch (deed)
+            switch (operation)
             {
-                case Deed.Bootstrap:
+                case Operation.Bootstrap:
                     Write(Put(ClusterRecord.FirstToken) with { Cas = 0 }, Put(_token));
                     break;
-                case Deed.Change or Deed.Delete when gate.Copy.Known.Records.ContainsKey(_token):
-                    gate.Update(strike, isStale: false, _ => Write(
-                        deed == Deed.Change && gate.Copy.Known.Records.TryGetValue(_token, out ClusterRecord? known)
+                case Operation.Change or Operation.Delete when access.Copy.Known.Records.ContainsKey(_token):
+                    access.Update(fault, isStale: false, _ => Write(
+                        operation == Operation.Change && access.Copy.Known.Records.TryGetValue(_token, out ClusterRecord? known)
                             ? [Put(_token) with { Cas = known.ModifyIndex.Value }]
                             : [new(_token, null), Marker("token")]));
                     break;
-                case Deed.Create or Deed.Change or Deed.Delete:
+                case Operation.Create or Operation.Change or Operation.Delete:
                     // Creating a token deletes the expired ones.
                     RecordWrite[] expired = [new($"{Tokens}{(name + 1) % Names}", null)];
                     Write([Put(_token) with { Cas = 0 }, .. draw.PerMille(OperatorKey.HasExpired, 300) ? expired : []]);
                     break;
-                case Deed.PutPolicy:
+                case Operation.PutPolicy:
                     Write(Put(_policy));
                     break;
-                case Deed.DeletePolicy:
+                case Operation.DeletePolicy:
                     Write(new(_policy, null), Marker("policy"));
                     break;
-                case Deed.Fill:
+                case Operation.Fill:
                     Fill();
                     break;
-                case Deed.Read:
+                case Operation.Read:
                     Read(_server);
                     break;
             }
@@ -105,44 +106,45 @@ internal static class TokenFaults
         // Writes a policy that just fits, or is one byte too large, and then makes room again.
         private void Fill()
         {
-            SimServer asked = strike.World.At(_server);
-            long free = asked.Options.StateLimits.RecordBytes - Encoding.UTF8.GetByteCount(_policy) - RecordModel.SizeOf(
-                asked.Node!.State.Records.All.Where(record => !string.Equals(record.Name, _policy, StringComparison.Ordinal)));
+            SimServer server = fault.World.At(_server);
+            long free = server.Options.StateLimits.RecordBytes - Encoding.UTF8.GetByteCount(_policy) - RecordModel.SizeOf(
+                server.Node!.State.Records.All.Where(record => !string.Equals(record.Name, _policy, StringComparison.Ordinal)));
             if (free is >= 0 and <= FilledBytesMax)
             {
                 Write(new RecordWrite(_policy, new byte[free + draw.Below(OperatorKey.Excess, 2)]));
-                strike.Later(draw.Around(OperatorKey.FullSpan, Duration.Seconds(1)), () => Write(Put(_policy)));
+                fault.Later(draw.Around(OperatorKey.FullSpan, Duration.Seconds(1)), () => Write(Put(_policy)));
             }
         }
 
         // The client may have its records from another server, which is ahead or behind.
-        private void Read(int server) => strike.Ask(
+        private void Read(int server) => fault.Send(
             server,
             new GetRecordsRequest(
                 _prefixes[draw.Below(OperatorKey.Prefix, _prefixes.Length)], draw.PerMille(OperatorKey.IsStale, 500))
             {
-                Known = strike.GateOf(draw.Below(OperatorKey.Source, strike.World.ServerCount))?.Copy.Index ?? LogIndex.Zero,
+                Known =
+                    fault.AccessControlOf(draw.Below(OperatorKey.Source, fault.World.ServerCount))?.Copy.Index ?? LogIndex.Zero,
                 OnlyChanges = draw.PerMille(OperatorKey.OnlyChanges, 600),
             });
 
         private RecordWrite Put(string record) => new(
             record, Encoding.UTF8.GetBytes($"{draw.Key:x40}"[^draw.Below(OperatorKey.Length, ValueBytesMax + 1)..]));
 
-        private void Write(params RecordWrite[] writes) => strike.Ask(_server, new WriteRecordsRequest(writes), reply =>
+        private void Write(params RecordWrite[] writes) => fault.Send(_server, new WriteRecordsRequest(writes), reply =>
         {
             if (reply is WriteRecordsReply { Applied: true })
             {
                 written();
             }
 
-            int other = draw.Below(OperatorKey.User, strike.World.ServerCount);
-            strike.GateOf(other)?.Check(strike, _token, draw.PerMille(OperatorKey.UserChanges, 500), static () => { });
+            int other = draw.Below(OperatorKey.User, fault.World.ServerCount);
+            fault.AccessControlOf(other)?.Check(fault, _token, draw.PerMille(OperatorKey.UserChanges, 500), static () => { });
             Read(other);
         });
     }
 
     // Draw keys for operators that act concurrently.
-    private static class CrowdKey
+    private static class GroupKey
     {
         public const ushort Size = 1;
         public const ushort Name = 2;
@@ -153,10 +155,10 @@ internal static class TokenFaults
     private static class OperatorKey
     {
         public const ushort Server = 1;
-        public const ushort IsRival = 2;
+        public const ushort SharesName = 2;
         public const ushort Name = 3;
         public const ushort Delay = 4;
-        public const ushort Deed = 5;
+        public const ushort Operation = 5;
         public const ushort HasExpired = 6;
         public const ushort Excess = 7;
         public const ushort FullSpan = 8;

@@ -6,13 +6,13 @@ namespace RaftSim.Simulation;
 /// <summary>Manages server addresses, the peer lists that operators configure, and restarts at new addresses.</summary>
 internal sealed class Addresses(SimWorld world)
 {
-    private static readonly Duration _removalPatience = Duration.Seconds(30);
-    private static readonly Duration _leaderPatience = Duration.Seconds(5);
+    private static readonly Duration _removalTimeout = Duration.Seconds(30);
+    private static readonly Duration _leaderTimeout = Duration.Seconds(5);
 
-    private int _addresses;
+    private int _addressCount;
     private bool _hasMoved;
     private long _removeAt;
-    private long _takeOffAt;
+    private long _unlistAt;
 
     /// <summary>The current address of each server. Copy-on-write, because running servers hold older arrays.</summary>
     public ListedPeer[] Peers { get; private set; } =
@@ -48,12 +48,12 @@ internal sealed class Addresses(SimWorld world)
     public void UpdatePeers(int server)
     {
         world.Kill(server);
-        Enlist(server);
+        RefreshPeers(server);
         world.Restart(server);
     }
 
     /// <summary>Returns an address that no server has had.</summary>
-    public ServerAddress NewAddress() => new($"moved{++_addresses}:4647");
+    public ServerAddress NewAddress() => new($"moved{++_addressCount}:4647");
 
     /// <summary>Assigns new addresses to stopped servers, and an up-to-date peer list for their next start.</summary>
     public void Move(ReadOnlySpan<int> servers, ReadOnlySpan<ServerAddress> addresses)
@@ -66,13 +66,13 @@ internal sealed class Addresses(SimWorld world)
             world.Network.Move(moved.Number, moved.Options.Address, addresses[i]);
             moved.Options = moved.Options with { Address = addresses[i] };
             peers[moved.Number] = peers[moved.Number] with { Address = addresses[i] };
-            world.Say(moved, $"moves to {addresses[i]}");
+            world.Log(moved, $"moves to {addresses[i]}");
         }
 
         Peers = peers;
         foreach (int server in servers)
         {
-            Enlist(server);
+            RefreshPeers(server);
         }
 
         world.Faults.Fired(FaultKind.NewAddress);
@@ -82,39 +82,39 @@ internal sealed class Addresses(SimWorld world)
     /// Gives a server an up-to-date peer list for its next start, with either the peers that it already has or all servers. A
     /// server that joins by request gets a join address instead.
     /// </summary>
-    public void Enlist(int server, bool isWhole = false)
+    public void RefreshPeers(int server, bool includeAll = false)
     {
-        SimServer listing = world.At(server);
+        SimServer target = world.At(server);
         if (world.IsCopy(server))
         {
             return;
         }
 
-        if (isWhole && world.Options.NewcomersJoin)
+        if (includeAll && world.Options.NewcomersJoin)
         {
-            listing.Options = listing.Options with { Peers = Peers, Join = [] };
+            target.Options = target.Options with { Peers = Peers, Join = [] };
         }
-        else if (listing.Options.Join.Count > 0)
+        else if (target.Options.Join.Count > 0)
         {
-            world.Membership.LetJoin(listing);
+            world.Membership.PrepareJoin(target);
         }
         else if (_hasMoved)
         {
-            listing.Options = listing.Options with { Peers = Peers[..listing.Options.Peers.Count] };
+            target.Options = target.Options with { Peers = Peers[..target.Options.Peers.Count] };
         }
     }
 
     /// <summary>Returns whether a server would find fewer than half of the others at the addresses in its peer list.</summary>
-    public bool IsListUseless(int server)
+    public bool IsPeerListUnusable(int server)
     {
-        IReadOnlyList<ListedPeer> listed = world.Servers[server].Options.Peers;
+        IReadOnlyList<ListedPeer> configured = world.Servers[server].Options.Peers;
         int found = 0;
-        for (int i = 0; i < listed.Count; i++)
+        for (int i = 0; i < configured.Count; i++)
         {
-            found += i != server && listed[i] == Peers[i] ? 1 : 0;
+            found += i != server && configured[i] == Peers[i] ? 1 : 0;
         }
 
-        return 2 * found < listed.Count - 1;
+        return 2 * found < configured.Count - 1;
     }
 
     /// <summary>
@@ -123,64 +123,64 @@ internal sealed class Addresses(SimWorld world)
     /// has also lost its disk has a new identity, and the others may not remove the stale member, so the operator requests that
     /// removal.
     /// </summary>
-    public void MendLists()
+    public void RepairPeerLists()
     {
         if (world.Leader is not int leader)
         {
-            UnlistGoneServers();
+            UnlistRetiredServers();
             return;
         }
 
-        _takeOffAt = 0;
+        _unlistAt = 0;
         world.Membership.Readmit(leader);
-        if (!_hasMoved && world.Copies.Made.Count == 0)
+        if (!_hasMoved && world.Copies.All.Count == 0)
         {
             return;
         }
 
-        RemoveFormerSelf(leader);
-        if (!Array.Exists(world.Servers, IsShutOut))
+        RemoveStaleMember(leader);
+        if (!Array.Exists(world.Servers, IsLockedOut))
         {
             return;
         }
 
         UpdateAllPeers();
 
-        bool IsShutOut(SimServer server) => world.IsHere(server.Number)
+        bool IsLockedOut(SimServer server) => world.IsPresent(server.Number)
             && !(world.Status(leader).Configuration.TryFind(server.Status.Self, out ConfiguredServer member)
                 && member.Disk == server.DiskId)
-            && !(IsListRight(leader) && IsListRight(server.Number));
+            && !(HasCurrentPeers(leader) && HasCurrentPeers(server.Number));
     }
 
     // Removes permanently stopped servers from the peer lists if there is no leader for a while. Another server may previously
     // have had such a server's address, and the others cannot tell which of the two the list refers to.
-    private void UnlistGoneServers()
+    private void UnlistRetiredServers()
     {
-        if (!_hasMoved || !Array.Exists(world.Servers, IsListedThoughGone))
+        if (!_hasMoved || !Array.Exists(world.Servers, IsRetiredPeer))
         {
             return;
         }
 
-        _takeOffAt = _takeOffAt == 0 ? world.Timeline.Now + _leaderPatience.Nanos : _takeOffAt;
-        if (world.Timeline.Now < _takeOffAt)
+        _unlistAt = _unlistAt == 0 ? world.Timeline.Now + _leaderTimeout.Nanos : _unlistAt;
+        if (world.Timeline.Now < _unlistAt)
         {
             return;
         }
 
         // Peer lists are indexed by server number, so the entry stays, with an unused address.
         Peers =
-            [.. Peers.Select((peer, i) => IsListedThoughGone(world.Servers[i]) ? peer with { Address = NewAddress() } : peer)];
+            [.. Peers.Select((peer, i) => IsRetiredPeer(world.Servers[i]) ? peer with { Address = NewAddress() } : peer)];
         UpdateAllPeers();
 
-        bool IsListedThoughGone(SimServer server) =>
-            server.Presence == Presence.Gone && Peers[server.Number].Address == server.Options.Address;
+        bool IsRetiredPeer(SimServer server) =>
+            server.Presence == Presence.Removed && Peers[server.Number].Address == server.Options.Address;
     }
 
     private void UpdateAllPeers()
     {
         for (int i = 0; i < world.ServerCount; i++)
         {
-            if (world.IsHere(i) && !IsListRight(i))
+            if (world.IsPresent(i) && !HasCurrentPeers(i))
             {
                 UpdatePeers(i);
             }
@@ -188,28 +188,28 @@ internal sealed class Addresses(SimWorld world)
     }
 
     // Removes a member if no server runs with its disk any more. Waits first, so that autopilot can do it.
-    private void RemoveFormerSelf(int leader)
+    private void RemoveStaleMember(int leader)
     {
-        ServerId gone = default;
+        ServerId stale = default;
         foreach (ConfiguredServer member in world.Status(leader).Configuration.Servers)
         {
-            gone = Array.Exists(world.Servers, server => server.DiskId == member.Disk) ? gone : member.Id;
+            stale = Array.Exists(world.Servers, server => server.DiskId == member.Disk) ? stale : member.Id;
         }
 
-        if (gone.IsNone || _removeAt == 0)
+        if (stale.IsNone || _removeAt == 0)
         {
-            _removeAt = gone.IsNone ? 0 : world.Timeline.Now + _removalPatience.Nanos;
+            _removeAt = stale.IsNone ? 0 : world.Timeline.Now + _removalTimeout.Nanos;
         }
         else if (world.Timeline.Now >= _removeAt)
         {
             _removeAt = 0;
-            world.Request(leader, new RemoveServerRequest(gone.Value, null));
+            world.Request(leader, new RemoveServerRequest(stale.Value, null));
         }
     }
 
-    private bool IsListRight(int server)
+    private bool HasCurrentPeers(int server)
     {
-        IReadOnlyList<ListedPeer> listed = world.Servers[server].Options.Peers;
-        return world.Servers[server].Options.Join.Count > 0 || listed.SequenceEqual(Peers.Take(listed.Count));
+        IReadOnlyList<ListedPeer> configured = world.Servers[server].Options.Peers;
+        return world.Servers[server].Options.Join.Count > 0 || configured.SequenceEqual(Peers.Take(configured.Count));
     }
 }

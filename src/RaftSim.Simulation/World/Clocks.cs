@@ -9,7 +9,7 @@ internal sealed class Clocks(SimWorld world)
     /// <summary>Gives a new incarnation of a server its clock.</summary>
     public void StartClock(SimServer server)
     {
-        Draw clock = Draw.Of(world.Seed, Concern.Clock).At(server.Number).At(server.Incarnation);
+        Draw clock = Draw.Of(world.Seed, RandomStream.Clock).At(server.Number).At(server.Incarnation);
         int drift = DriftOf(server, clock);
         if (drift != 0)
         {
@@ -27,31 +27,31 @@ internal sealed class Clocks(SimWorld world)
         }
 
         world.Faults.Fired(FaultKind.Skew);
-        return Draw.Of(world.Seed, Concern.Clock).At(server).Between(
+        return Draw.Of(world.Seed, RandomStream.Clock).At(server).Between(
             ClockKey.Skew, world.Options.WallSkewMax * -1, world.Options.WallSkewMax);
     }
 
     /// <summary>Makes a server's wall clock jump. A running server sees the jump immediately, as in the runtime.</summary>
     public void JumpWallClock(int server, Duration by)
     {
-        SimServer corrected = world.Servers[server];
-        corrected.WallSkew += by;
-        world.Say(corrected, $"has a wall clock that jumps by {by.Rounded()}");
-        if (corrected.Node is { } node)
+        SimServer target = world.Servers[server];
+        target.WallSkew += by;
+        world.Log(target, $"has a wall clock that jumps by {by.Rounded()}");
+        if (target.Node is { } node)
         {
-            corrected.WallClockOrigin += by;
-            EventLoop.Guard(corrected, () => node.SetWallClock(corrected.WallClockOrigin));
-            world.Watched(() => world.Checkers.Health?.Corrected(server, by));
+            target.WallClockOrigin += by;
+            EventLoop.Guard(target, () => node.SetWallClock(target.WallClockOrigin));
+            world.RunChecked(() => world.Checkers.Health?.OnClockJump(server, by));
         }
     }
 
     /// <summary>
     /// Freezes servers, clients and the network for a time, with their clocks stopped. Only the script continues.
     /// </summary>
-    public void Sleep(Duration span)
+    public void Freeze(Duration span)
     {
         world.Timeline.Postpone(span.Nanos, except: SimEventKind.FaultEnd);
-        world.Callers.Slept += span;
+        world.Callers.SuspendedTime += span;
         foreach (SimServer server in world.Servers)
         {
             server.Clock = server.Clock with { StartedAt = server.Clock.StartedAt + span.Nanos };
@@ -63,7 +63,7 @@ internal sealed class Clocks(SimWorld world)
     private int DriftOf(SimServer server, Draw clock)
     {
         int max = world.Options.DriftPpmMax;
-        Draw all = Draw.Of(world.Seed, Concern.Clock);
+        Draw all = Draw.Of(world.Seed, RandomStream.Clock);
         if (server.Options.ReadLease && all.PerMille(ClockKey.HasOneSlow, 500))
         {
             // Leases depend on the clocks. The worst case for them is a slow clock among fast ones.

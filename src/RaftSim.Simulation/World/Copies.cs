@@ -16,7 +16,7 @@ internal sealed class Copies(SimWorld world)
     private readonly List<SimServer> _copies = [];
 
     /// <summary>All copies, including those that were stopped.</summary>
-    public IReadOnlyList<SimServer> Made => _copies;
+    public IReadOnlyList<SimServer> All => _copies;
 
     /// <inheritdoc cref="SimWorld.CopyDisk"/>
     public int CopyDisk(int server, bool isInPlace = false)
@@ -28,26 +28,26 @@ internal sealed class Copies(SimWorld world)
         }
 
         SimServer original = world.Servers[server];
-        int number = world.PlaceCount;
+        int number = world.SlotCount;
         ServerAddress address = new($"copy{_copies.Count + 1}:4647");
-        ListedPeer own = new($"s{number}", address);
+        ListedPeer self = new($"s{number}", address);
         ServerOptions options = original.Options with
         {
             Address = address,
             Peers = isInPlace || original.Options.Join.Count > 0
-                ? [.. original.Options.Peers.Select(peer => peer.Address == original.Options.Address ? own : peer)]
-                : [.. original.Options.Peers, own],
+                ? [.. original.Options.Peers.Select(peer => peer.Address == original.Options.Address ? self : peer)]
+                : [.. original.Options.Peers, self],
         };
         SimServer copy = world.Processes.NewServer(number, options);
         copy.Code.IsNewInstalled = original.Code.RunsNew;
         _copies.Add(copy);
         world.Network.Connect(address);
-        world.Record?.Joined(number);
-        Draw draw = Draw.Of(world.Seed, Concern.Disk).At(server).At(Disks.DiskKey.Copy).At(number);
+        world.Record?.AddClone(number);
+        Draw draw = Draw.Of(world.Seed, RandomStream.Disk).At(server).At(Disks.DiskKey.Copy).At(number);
         copy.Disk.CopyFrom(original.Disk, draw.Stream());
-        world.StateFolders.CopyStateFolder(original, copy);
+        world.StateDirectories.CopyStateDirectory(original, copy);
         world.Faults.Fired(FaultKind.CopiedDisk);
-        world.Say(copy, $"is a copy of s{server} at {address}");
+        world.Log(copy, $"is a copy of s{server} at {address}");
         world.Restart(number);
         return number;
     }
@@ -60,7 +60,7 @@ internal sealed class Copies(SimWorld world)
             throw new ArgumentException($"server {copy} is not a copy", nameof(copy));
         }
 
-        if (world.IsHere(copy))
+        if (world.IsPresent(copy))
         {
             world.Membership.Retire(copy);
         }
@@ -80,9 +80,9 @@ internal sealed class Copies(SimWorld world)
     /// in place of its original, could not be distinguished from a server that has moved.
     /// </summary>
     public bool MayCopy(int server, bool isInPlace) => _copies.Count < CopiesMax
-        && world.IsHere(server)
-        && world.Servers[server].Doom == PendingDiskLoss.None
-        && world.Servers[server].StateFolder is not { CanBeCopied: false }
+        && world.IsPresent(server)
+        && world.Servers[server].PendingLoss == PendingDiskLoss.None
+        && world.Servers[server].StateDirectory is not { CanBeCopied: false }
         && world.Servers[server].Status.Configuration.VoterCount > (isInPlace ? 2 : 1);
 
     public bool IsCopyAt(ServerAddress address)
@@ -100,14 +100,14 @@ internal sealed class Copies(SimWorld world)
 
     // Ends a copy when a configuration contains its address. Otherwise the copy would become the server, and the
     // original its copy.
-    public void EndAdopted(in ServerObservation seen)
+    public void EndCopiesInConfiguration(in ServerObservation observation)
     {
-        if (_copies.Count == 0 || (seen.Changes & RaftChanges.Configuration) == RaftChanges.None)
+        if (_copies.Count == 0 || (observation.Changes & RaftChanges.Configuration) == RaftChanges.None)
         {
             return;
         }
 
-        foreach (ConfiguredServer member in seen.Now.Configuration.Servers)
+        foreach (ConfiguredServer member in observation.Now.Configuration.Servers)
         {
             foreach (SimServer copy in _copies)
             {

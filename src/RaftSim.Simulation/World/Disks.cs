@@ -33,13 +33,13 @@ internal sealed class Disks(SimWorld world)
     public void CrashBeforeSync(int server, SimDiskCrash loss, Action onEffect)
     {
         world.Servers[server].CrashBeforeSync = (loss, onEffect);
-        world.Say(world.Servers[server], "will crash before the next sync of its disk");
+        world.Log(world.Servers[server], "will crash before the next sync of its disk");
     }
 
     public void CompleteDisk(SimServer server, in SimEvent next)
     {
-        ulong wake = (ulong)next.Slot;
-        if (!server.Disk.TryPeek(wake, out DiskOp op))
+        ulong wakeUp = (ulong)next.Slot;
+        if (!server.Disk.TryPeek(wakeUp, out DiskOp op))
         {
             return;
         }
@@ -54,7 +54,7 @@ internal sealed class Disks(SimWorld world)
         CrashPoint? point = server.CrashPoint is { } set && set.Operation == server.DiskOperations ? set : null;
         if (point is { Moment: CrashMoment.Before } before)
         {
-            world.Loop.Note(next, Describe(op, default));
+            world.Loop.Record(next, HashOf(op, default));
             CrashNow(server, before);
             return;
         }
@@ -67,11 +67,11 @@ internal sealed class Disks(SimWorld world)
         }
 
         bool hadUnsynced = DiskSteps is not null && server.Disk.HasUnsynced;
-        server.Disk.TryComplete(wake, out DiskCompletion completion);
-        world.Loop.Note(next, Describe(op, completion));
+        server.Disk.TryComplete(wakeUp, out DiskCompletion completion);
+        world.Loop.Record(next, HashOf(op, completion));
         if (!world.IsCopy(server.Number))
         {
-            world.Checkers.States.Operated(server.Number, op.Kind, op.File);
+            world.Checkers.States.OnDiskOperation(server.Number, op.Kind, op.File);
         }
 
         DiskSteps?.Invoke(new(server.Number, server.DiskOperations, op, hadUnsynced, server.Disk.HasUnsynced));
@@ -81,7 +81,7 @@ internal sealed class Disks(SimWorld world)
             return;
         }
 
-        TakeDisk(server, completion);
+        DeliverCompletion(server, completion);
     }
 
     /// <summary>
@@ -92,13 +92,13 @@ internal sealed class Disks(SimWorld world)
     {
         world.At(server).CrashAtIo = operations;
         world.At(server).CrashAtIoEffect.Set(onEffect);
-        world.Say(world.At(server), $"will crash after {operations} more operations of its disk");
+        world.Log(world.At(server), $"will crash after {operations} more operations of its disk");
     }
 
-    public void ScheduleDisk(SimServer server, ulong wake, Duration delay)
+    public void ScheduleDisk(SimServer server, ulong wakeUp, Duration delay)
     {
-        server.DiskWake = checked((int)wake);
-        Duration span = (delay * server.DiskSlowness) + server.DiskStall;
+        server.DiskOperationId = checked((int)wakeUp);
+        Duration span = (delay * server.DiskSlowdown) + server.DiskStall;
         server.SlowDiskEffect.Fire();
         if (server.DiskStall > Duration.Zero)
         {
@@ -107,24 +107,24 @@ internal sealed class Disks(SimWorld world)
             server.DiskStall = Duration.Zero;
         }
 
-        world.Timeline.Schedule(world.Timeline.Now + span.Nanos, SimEventKind.Disk, server.Number, 0, server.DiskWake);
+        world.Timeline.Schedule(world.Timeline.Now + span.Nanos, SimEventKind.Disk, server.Number, 0, server.DiskOperationId);
     }
 
     /// <inheritdoc cref="SimWorld.SlowDisk"/>
     public void SlowDisk(int server, int times)
     {
         SimServer slow = world.ServerOf(server);
-        RequireTimes(times);
-        slow.DiskSlowness = times;
-        slow.SlowDiskEffect.Set(times > 1 ? world.Once(FaultKind.SlowDisk) : null);
-        world.Processes.Disturb(slow);
+        RequireSlowdown(times);
+        slow.DiskSlowdown = times;
+        slow.SlowDiskEffect.Set(times > 1 ? world.CountOnce(FaultKind.SlowDisk) : null);
+        world.Processes.MarkDisturbed(slow);
         if (times == 1)
         {
             // Completes an operation that began while the disk was slow. Its original completion event becomes a no-op.
-            world.Timeline.Schedule(world.Timeline.Now, SimEventKind.Disk, server, 0, slow.DiskWake);
+            world.Timeline.Schedule(world.Timeline.Now, SimEventKind.Disk, server, 0, slow.DiskOperationId);
         }
 
-        world.Say(slow, $"has a disk that takes {times} times as long");
+        world.Log(slow, $"has a disk that takes {times} times as long");
     }
 
     /// <inheritdoc cref="SimWorld.FillDisk"/>
@@ -132,9 +132,9 @@ internal sealed class Disks(SimWorld world)
     {
         SimServer full = world.ServerOf(server);
         full.Disk.IsFull = isFull;
-        full.FullDiskEffect.Set(isFull ? world.Once(FaultKind.FullDisk) : null);
-        world.Processes.Disturb(full);
-        world.Say(full, isFull ? "has a full disk" : "has free disk space again");
+        full.FullDiskEffect.Set(isFull ? world.CountOnce(FaultKind.FullDisk) : null);
+        world.Processes.MarkDisturbed(full);
+        world.Log(full, isFull ? "has a full disk" : "has free disk space again");
     }
 
     /// <inheritdoc cref="SimWorld.StallDisk"/>
@@ -143,9 +143,9 @@ internal sealed class Disks(SimWorld world)
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(span.Nanos, 0, nameof(span));
         SimServer stalled = world.ServerOf(server);
         stalled.DiskStall = span;
-        stalled.StalledDiskEffect.Set(world.Once(FaultKind.StalledDisk));
-        world.Say(stalled, $"has a disk that stalls for {span.Rounded()}");
-        world.Processes.Disturb(stalled);
+        stalled.StalledDiskEffect.Set(world.CountOnce(FaultKind.StalledDisk));
+        world.Log(stalled, $"has a disk that stalls for {span.Rounded()}");
+        world.Processes.MarkDisturbed(stalled);
     }
 
     /// <inheritdoc cref="SimWorld.FailNext"/>
@@ -158,48 +158,48 @@ internal sealed class Disks(SimWorld world)
         }
 
         SimServer failing = world.ServerOf(server);
-        if (failing.IsUp && failing.Doom == PendingDiskLoss.None)
+        if (failing.IsUp && failing.PendingLoss == PendingDiskLoss.None)
         {
             failing.Disk.FailNext(fault);
-            world.Say(failing, $"will have the fault {fault} in its next disk operation");
+            world.Log(failing, $"will have the fault {fault} in its next disk operation");
             bool isLost = fault is SimDiskFault.SyncLie or SimDiskFault.Misdirected;
-            failing.Doom = isLost ? PendingDiskLoss.Lost : PendingDiskLoss.None;
+            failing.PendingLoss = isLost ? PendingDiskLoss.Lost : PendingDiskLoss.None;
         }
     }
 
     /// <inheritdoc cref="SimWorld.Rot"/>
     public void Rot(int server) => Rot(
-        server, Draw.Of(world.Seed, Concern.Disk).At(server).At(DiskKey.Rot).At((ulong)DiskOperations(server)).Stream());
+        server, Draw.Of(world.Seed, RandomStream.Disk).At(server).At(DiskKey.Rot).At((ulong)DiskOperations(server)).Stream());
 
     public void Rot(int server, Prng prng)
     {
-        SimServer rotten = world.Servers[server];
-        if (rotten.Doom == PendingDiskLoss.None && rotten.Disk.Rot(prng))
+        SimServer target = world.Servers[server];
+        if (target.PendingLoss == PendingDiskLoss.None && target.Disk.InjectBitRot(prng))
         {
-            rotten.Doom = PendingDiskLoss.Rotten;
-            rotten.RottenSince = rotten.Incarnation;
+            target.PendingLoss = PendingDiskLoss.BitRot;
+            target.BitRotIncarnation = target.Incarnation;
             world.Faults.Fired(FaultKind.BitRot);
-            world.Say(rotten, "has bit rot on its disk");
+            world.Log(target, "has bit rot on its disk");
         }
     }
 
     /// <summary>
     /// Disarms a latent fault that has not fired yet. Returns whether the disk still has a latent fault and must be discarded.
     /// </summary>
-    public bool EndDoom(int server)
+    public bool ResolveLatentFault(int server)
     {
-        SimServer doomed = world.Servers[server];
-        if (doomed.Doom == PendingDiskLoss.Lost && doomed.Disk.IsArmed)
+        SimServer target = world.Servers[server];
+        if (target.PendingLoss == PendingDiskLoss.Lost && target.Disk.IsArmed)
         {
-            doomed.Disk.FailNext(null);
-            doomed.Doom = PendingDiskLoss.None;
+            target.Disk.FailNext(null);
+            target.PendingLoss = PendingDiskLoss.None;
         }
 
-        return doomed.Doom != PendingDiskLoss.None;
+        return target.PendingLoss != PendingDiskLoss.None;
     }
 
     /// <summary>Ends all faults of a disk, including those that have not fired yet.</summary>
-    public void Mend(SimServer server)
+    public void Heal(SimServer server)
     {
         SlowDisk(server.Number, 1);
         FillDisk(server.Number, isFull: false);
@@ -207,20 +207,20 @@ internal sealed class Disks(SimWorld world)
         server.CrashBeforeSync = null;
         server.DiskStall = Duration.Zero;
         server.StalledDiskEffect.Set(null);
-        server.Disk.Calm();
+        server.Disk.DisableFaults();
     }
 
     public void ReplaceDisk(SimServer server)
     {
         server.Disk.Wipe();
-        world.StateFolders.WipeStateFolder(server);
+        world.StateDirectories.WipeStateDirectory(server);
         server.DiskId = default;
-        world.Addresses.Enlist(server.Number);
-        server.Doom = PendingDiskLoss.None;
-        world.Say(server, "is wiped");
+        world.Addresses.RefreshPeers(server.Number);
+        server.PendingLoss = PendingDiskLoss.None;
+        world.Log(server, "is wiped");
     }
 
-    public void NoteDisk(SimServer server, SimDiskFault fault)
+    public void RecordFault(SimServer server, SimDiskFault fault)
     {
         FaultKind? kind = fault switch
         {
@@ -243,19 +243,19 @@ internal sealed class Disks(SimWorld world)
         }
     }
 
-    public static void RequireTimes(int times)
+    public static void RequireSlowdown(int times)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(times, 1);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(times, Links.TimesMax);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(times, Links.SlowdownMax);
     }
 
     // Includes the written bytes, so that a run that writes something else has another hash.
-    private ulong Describe(in DiskOp op, in DiskCompletion completion)
+    private ulong HashOf(in DiskOp op, in DiskCompletion completion)
     {
-        ulong gist = Prng.Hash(op.Ticket, ((ulong)op.Kind << 8) | (ulong)completion.Status);
-        gist = Prng.Hash(gist, (ulong)(op.Offset ^ (op.Length << 32)));
-        gist = Prng.Hash(gist, (ulong)completion.Length);
-        return op.Kind == DiskOpKind.Write && world.Has(Profile.Checked) ? TraceHash.Of(op.Data.Span, gist) : gist;
+        ulong hash = Prng.Hash(op.Ticket, ((ulong)op.Kind << 8) | (ulong)completion.Status);
+        hash = Prng.Hash(hash, (ulong)(op.Offset ^ (op.Length << 32)));
+        hash = Prng.Hash(hash, (ulong)completion.Length);
+        return op.Kind == DiskOpKind.Write && world.Has(Profile.Checked) ? TraceHash.Of(op.Data.Span, hash) : hash;
     }
 
     private void CrashNow(SimServer server, CrashPoint point)
@@ -266,10 +266,10 @@ internal sealed class Disks(SimWorld world)
             world.Processes.Stop(server, $"crashes; unsynced data: {point.Loss}");
         }
 
-        Draw draw = Draw.Of(world.Seed, Concern.Disk).At(server.Number).At(server.Incarnation).At(DiskKey.CrashAtPoint);
-        server.Disk.CrashAtOnce(draw.At((ulong)point.Operation).Stream(), point.Loss);
+        Draw draw = Draw.Of(world.Seed, RandomStream.Disk).At(server.Number).At(server.Incarnation).At(DiskKey.CrashAtPoint);
+        server.Disk.CrashImmediately(draw.At((ulong)point.Operation).Stream(), point.Loss);
         world.Faults.Fired(FaultKind.CrashAtIo);
-        if (server.Doom == PendingDiskLoss.Lost)
+        if (server.PendingLoss == PendingDiskLoss.Lost)
         {
             ReplaceDisk(server);
         }
@@ -277,9 +277,9 @@ internal sealed class Disks(SimWorld world)
         world.Processes.RestartLater(server);
     }
 
-    private void TakeDisk(SimServer server, in DiskCompletion completion)
+    private void DeliverCompletion(SimServer server, in DiskCompletion completion)
     {
-        if (server.CrashAtIo == 1 || server.Disk.IsTearing)
+        if (server.CrashAtIo == 1 || server.Disk.IsTornWritePending)
         {
             // The operation was executed, but the server never sees the completion.
             if (server.CrashAtIo == 1)
@@ -288,7 +288,7 @@ internal sealed class Disks(SimWorld world)
                 server.CrashAtIoEffect.Fire();
             }
 
-            world.Crash(server.Number, server.Disk.IsTearing ? SimDiskCrash.Tear : SimDiskCrash.Any);
+            world.Crash(server.Number, server.Disk.IsTornWritePending ? SimDiskCrash.Tear : SimDiskCrash.Any);
             world.Processes.RestartLater(server);
             return;
         }
@@ -296,7 +296,7 @@ internal sealed class Disks(SimWorld world)
         // A server cannot start up on a full disk. It reports the error a little later, when there may be space again.
         server.HasDiskFailed |= completion.Status == DiskStatus.Full && !server.IsObserved;
         server.CrashAtIo -= server.CrashAtIo > 0 ? 1 : 0;
-        world.Loop.Take(server, Server.ServerInput.DiskCompleted(completion));
+        world.Loop.Submit(server, Server.ServerInput.DiskCompleted(completion));
     }
 
     // The draw keys for a disk. The first three are per incarnation of its server. The others have the same values as the fourth

@@ -7,10 +7,10 @@ namespace RaftSim.Simulation;
 internal sealed class EventLoop(SimWorld world)
 {
     // Even hundreds of simultaneous requests cause only a few thousand events.
-    private const int EventsOfMomentMax = 100_000;
+    private const int EventsPerInstantMax = 100_000;
 
-    private long _moment;
-    private int _eventsOfMoment;
+    private long _instant;
+    private int _eventsAtInstant;
     private long _events;
 
     /// <inheritdoc cref="SimWorld.Events"/>
@@ -27,8 +27,8 @@ internal sealed class EventLoop(SimWorld world)
     {
         Rule.RequireNotNegative(span, nameof(span));
         long until = checked(world.Timeline.Now + span.Nanos);
-        RequireIntact();
-        Watched(() =>
+        ThrowIfViolated();
+        RunChecked(() =>
         {
             while (TryAdvance(until, out SimEvent next))
             {
@@ -43,9 +43,9 @@ internal sealed class EventLoop(SimWorld world)
         ArgumentNullException.ThrowIfNull(condition);
         Rule.RequireNotNegative(limit, nameof(limit));
         long until = checked(world.Timeline.Now + limit.Nanos);
-        RequireIntact();
+        ThrowIfViolated();
         bool holds = condition();
-        Watched(() =>
+        RunChecked(() =>
         {
             while (!holds && TryAdvance(until, out SimEvent next))
             {
@@ -57,21 +57,21 @@ internal sealed class EventLoop(SimWorld world)
     }
 
     // Mixes an event into the trace hash: its time, kind, server and summary.
-    public void Note(in SimEvent happened, ulong gist)
+    public void Record(in SimEvent simEvent, ulong summary)
     {
         _events++;
         if (world.Has(Profile.Checked))
         {
-            world.Tracer.Mix(happened.Time);
-            world.Tracer.Mix(((ulong)happened.Kind << 32) | (uint)happened.Server);
-            world.Tracer.Mix(gist);
+            world.Tracer.Mix(simEvent.Time);
+            world.Tracer.Mix(((ulong)simEvent.Kind << 32) | (uint)simEvent.Server);
+            world.Tracer.Mix(summary);
         }
     }
 
-    public void Take(SimServer server, in ServerInput input) => Take(server, new ReadOnlySpan<ServerInput>(in input));
+    public void Submit(SimServer server, in ServerInput input) => Submit(server, new ReadOnlySpan<ServerInput>(in input));
 
     /// <summary>Passes inputs to a server for one step, now or when it is no longer busy.</summary>
-    public void Take(SimServer server, ReadOnlySpan<ServerInput> inputs)
+    public void Submit(SimServer server, ReadOnlySpan<ServerInput> inputs)
     {
         if (!server.IsUp)
         {
@@ -94,7 +94,7 @@ internal sealed class EventLoop(SimWorld world)
 
     public void ScheduleResume(SimServer server)
     {
-        server.Hold(world.Timeline.Now);
+        server.RecordDelayedInput(world.Timeline.Now);
         if (!server.IsResumeScheduled)
         {
             server.IsResumeScheduled = true;
@@ -105,20 +105,20 @@ internal sealed class EventLoop(SimWorld world)
     public void Step(SimServer server, ReadOnlySpan<ServerInput> inputs)
     {
         server.Steps++;
-        world.Observer.NoteContacts(server, inputs);
+        world.Observer.ObserveInputs(server, inputs);
         try
         {
             server.Node!.Handle(inputs, server.TimeAt(world.Timeline.Now));
         }
         catch (Exception exception) when (exception is not (ViolationException or SimulationFailedException))
         {
-            throw Thrown(server, exception);
+            throw ToViolation(server, exception);
         }
 
         Duration busy = server.StepTime(world.Options.StepMean);
         if (busy > Duration.Zero)
         {
-            Draw draw = Draw.Of(world.Seed, Concern.Pace).At(server.Number).At(server.Incarnation);
+            Draw draw = Draw.Of(world.Seed, RandomStream.StepTime).At(server.Number).At(server.Incarnation);
             Duration spent = draw.At(server.Steps).Around(Draw.OnlyValue, busy);
             server.BusyUntil = Math.Max(server.BusyUntil, world.Timeline.Now + spent.Nanos);
         }
@@ -126,21 +126,21 @@ internal sealed class EventLoop(SimWorld world)
         if (server.Failure is { } failure)
         {
             server.Failure = null;
-            world.Processes.Fall(server, failure);
+            world.Processes.HandleFatalError(server, failure);
             return;
         }
 
-        world.Checkers.Replies?.Stepped(server);
+        world.Checkers.Replies?.AfterStep(server);
 
         // The autopilot state may have changed even if the Raft state has not.
         if (!world.Observer.TryObserve(server) && server.IsObserved)
         {
-            world.Checkers.Health?.Look(server.Number, server.Status, server.Log);
+            world.Checkers.Health?.CheckLeader(server.Number, server.Status, server.Log);
         }
 
         if (server.IsObserved)
         {
-            world.Record?.Stepped(server);
+            world.Record?.RecordStep(server);
             world.Checkers.Jobs?.Stepped(server);
         }
 
@@ -154,7 +154,7 @@ internal sealed class EventLoop(SimWorld world)
     }
 
     // Runs an action and reports a violation that occurs in it. The world must not be used after that.
-    public void Watched(Action action)
+    public void RunChecked(Action action)
     {
         try
         {
@@ -177,7 +177,7 @@ internal sealed class EventLoop(SimWorld world)
         }
         catch (Exception exception) when (exception is not ViolationException)
         {
-            throw Thrown(server, exception);
+            throw ToViolation(server, exception);
         }
     }
 
@@ -193,9 +193,9 @@ internal sealed class EventLoop(SimWorld world)
 
     private void Dispatch(in SimEvent next)
     {
-        RequireThatTimePasses(next.Time);
-        world.Course.UnderFaults?.Look(next.Time);
-        world.Checkers.Reconnections?.Look(next.Time);
+        RequireTimeAdvances(next.Time);
+        world.Runner.UnderFaults?.Poll(next.Time);
+        world.Checkers.Reconnections?.Poll(next.Time);
         SimServer server = world.At(next.Server);
         bool isCurrent = server.IsUp && server.Incarnation == next.Incarnation;
         switch (next.Kind)
@@ -210,37 +210,37 @@ internal sealed class EventLoop(SimWorld world)
                 world.Restart(server.Number);
                 break;
             case SimEventKind.Applied when isCurrent:
-                Note(next, 0);
-                IReadOnlyList<ServerInput> reports = CarryOut(server, next.Slot);
+                Record(next, 0);
+                IReadOnlyList<ServerInput> reports = ExecuteApply(server, next.Slot);
                 for (int i = 0; i < reports.Count; i++)
                 {
-                    Take(server, reports[i]);
+                    Submit(server, reports[i]);
                 }
 
                 break;
             case SimEventKind.Deadline when isCurrent:
-                MeetDeadline(server, next);
+                HandleDeadline(server, next);
                 break;
             case SimEventKind.Resume when isCurrent:
                 Resume(server, next);
                 break;
             case SimEventKind.Refused when isCurrent:
-                world.Processes.Refuse(server, next);
+                world.Processes.RefuseConnection(server, next);
                 break;
             case SimEventKind.Workload:
-                SimCallers.Guard(world.Course.Driver!.Next);
+                SimClients.Guard(world.Runner.Driver!.Next);
                 break;
-            case SimEventKind.Caller:
+            case SimEventKind.ClientTimer:
                 world.Callers.Run(next.Slot);
                 break;
             case SimEventKind.Job:
                 world.Checkers.Jobs!.Next();
                 break;
             case SimEventKind.Fault:
-                world.Course.Injector!.Strike(next.Slot);
+                world.Runner.Injector!.Inject(next.Slot);
                 break;
             case SimEventKind.FaultEnd:
-                world.Course.Injector!.Due(next.Slot);
+                world.Runner.Injector!.RunScheduled(next.Slot);
                 break;
         }
     }
@@ -248,27 +248,27 @@ internal sealed class EventLoop(SimWorld world)
     private void Deliver(SimServer server, in SimEvent next)
     {
         if (world.Network.TryReceive(next.Slot, out int from, out Envelope envelope) && server.IsUp
-            && world.Versions.ReleaseOf(server)?.TryReduce(ref envelope) != false)
+            && world.Versions.ReleaseOf(server)?.TryDowngrade(ref envelope) != false)
         {
-            Note(next, ((ulong)from << 32) | (uint)next.Slot);
-            world.Tracer.TellMessage(server, from, envelope);
-            Take(server, ServerInput.Received(envelope));
+            Record(next, ((ulong)from << 32) | (uint)next.Slot);
+            world.Tracer.LogMessage(server, from, envelope);
+            Submit(server, ServerInput.Received(envelope));
         }
     }
 
     // Detects livelock: a server that keeps scheduling work at the same instant would stop virtual time forever.
-    private void RequireThatTimePasses(long time)
+    private void RequireTimeAdvances(long time)
     {
-        _eventsOfMoment = time == _moment ? _eventsOfMoment + 1 : 0;
-        _moment = time;
-        if (_eventsOfMoment > EventsOfMomentMax)
+        _eventsAtInstant = time == _instant ? _eventsAtInstant + 1 : 0;
+        _instant = time;
+        if (_eventsAtInstant > EventsPerInstantMax)
         {
             throw new ViolationException(
-                "time-passes", $"more than {EventsOfMomentMax} events at one instant: virtual time does not advance");
+                "time-passes", $"more than {EventsPerInstantMax} events at one instant: virtual time does not advance");
         }
     }
 
-    private IReadOnlyList<ServerInput> CarryOut(SimServer server, int slot)
+    private IReadOnlyList<ServerInput> ExecuteApply(SimServer server, int slot)
     {
         try
         {
@@ -278,16 +278,16 @@ internal sealed class EventLoop(SimWorld world)
             }
 
             return server.Apply!.Machine is IDiskStateMachine machine
-                ? world.StateFolders.CarryOutOnDisk(server, machine)
-                : server.Apply.CarryOut();
+                ? world.StateDirectories.ExecuteOnDisk(server, machine)
+                : server.Apply.Execute();
         }
         catch (Exception exception) when (exception is not ViolationException)
         {
-            throw Thrown(server, exception);
+            throw ToViolation(server, exception);
         }
     }
 
-    private static ViolationException Thrown(SimServer server, Exception exception) =>
+    private static ViolationException ToViolation(SimServer server, Exception exception) =>
         new("no-exceptions", $"server {server.Number} threw {exception}");
 
     private void Resume(SimServer server, in SimEvent next)
@@ -299,12 +299,12 @@ internal sealed class EventLoop(SimWorld world)
             return;
         }
 
-        Note(next, (ulong)server.InboxCount);
+        Record(next, (ulong)server.InboxCount);
         Step(server, server.Inbox);
         server.ClearInbox();
     }
 
-    private void MeetDeadline(SimServer server, in SimEvent next)
+    private void HandleDeadline(SimServer server, in SimEvent next)
     {
         if (server.DeadlineAt != next.Time)
         {
@@ -323,7 +323,7 @@ internal sealed class EventLoop(SimWorld world)
         }
         else
         {
-            Note(next, 0);
+            Record(next, 0);
             Step(server, []);
         }
     }
@@ -331,7 +331,7 @@ internal sealed class EventLoop(SimWorld world)
     // A deadline is usually postponed before it fires, so only one that moves earlier needs a new event.
     private void ScheduleDeadline(SimServer server)
     {
-        long due = server.Clock.WhenShows(server.Node!.NextDeadline);
+        long due = server.Clock.WorldTimeOf(server.Node!.NextDeadline);
         due = Math.Max(due, world.Timeline.Now);
         if (due < server.DeadlineAt && due != long.MaxValue)
         {
@@ -340,7 +340,7 @@ internal sealed class EventLoop(SimWorld world)
         }
     }
 
-    private void RequireIntact()
+    private void ThrowIfViolated()
     {
         if (Violation is not null)
         {

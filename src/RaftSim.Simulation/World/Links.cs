@@ -3,68 +3,69 @@ namespace RaftSim.Simulation;
 /// <summary>Injects network faults: partitions, cut links and slow links.</summary>
 internal sealed class Links(SimWorld world)
 {
-    private int _splits;
+    private int _partitionCount;
 
-    public const int TimesMax = 1_000_000;
+    public const int SlowdownMax = 1_000_000;
 
     public const int BytesPerSecondMin = 100;
 
-    private readonly SortedSet<(FaultKind Kind, int From, int To)> _handicaps = [];
+    private readonly SortedSet<(FaultKind Kind, int From, int To)> _degradations = [];
 
     /// <inheritdoc cref="SimWorld.SlowLink"/>
     public void SlowLink(int from, int to, int times)
     {
         RequireLink(from, to);
-        Disks.RequireTimes(times);
-        world.Network.Slow(from, to, times, times > 1 ? world.Once(FaultKind.SlowLink) : null);
-        Handicap(FaultKind.SlowLink, from, to, times > 1, $"takes {times} times as long");
+        Disks.RequireSlowdown(times);
+        world.Network.SetSlowdown(from, to, times, times > 1 ? world.CountOnce(FaultKind.SlowLink) : null);
+        SetDegraded(FaultKind.SlowLink, from, to, times > 1, $"takes {times} times as long");
     }
 
     /// <inheritdoc cref="SimWorld.LimitLink"/>
     public void LimitLink(int from, int to, int? bytesPerSecond)
     {
         RequireLink(from, to);
-        int least = bytesPerSecond ?? BytesPerSecondMin;
-        ArgumentOutOfRangeException.ThrowIfLessThan(least, BytesPerSecondMin, nameof(bytesPerSecond));
-        world.Network.Limit(from, to, bytesPerSecond, bytesPerSecond is null ? null : world.Once(FaultKind.Bandwidth));
-        Handicap(FaultKind.Bandwidth, from, to, bytesPerSecond is not null, $"carries {bytesPerSecond} bytes per second");
+        int limit = bytesPerSecond ?? BytesPerSecondMin;
+        ArgumentOutOfRangeException.ThrowIfLessThan(limit, BytesPerSecondMin, nameof(bytesPerSecond));
+        world.Network.LimitBandwidth(
+            from, to, bytesPerSecond, bytesPerSecond is null ? null : world.CountOnce(FaultKind.Bandwidth));
+        SetDegraded(FaultKind.Bandwidth, from, to, bytesPerSecond is not null, $"carries {bytesPerSecond} bytes per second");
     }
 
     /// <inheritdoc cref="SimWorld.StallBulk"/>
     public void StallBulk(int from, int to, bool isStalled)
     {
         RequireLink(from, to);
-        world.Network.StallBulk(from, to, isStalled, isStalled ? world.Once(FaultKind.BulkStall) : null);
-        Handicap(FaultKind.BulkStall, from, to, isStalled, "blocks bulk traffic");
+        world.Network.StallBulk(from, to, isStalled, isStalled ? world.CountOnce(FaultKind.BulkStall) : null);
+        SetDegraded(FaultKind.BulkStall, from, to, isStalled, "blocks bulk traffic");
     }
 
     /// <inheritdoc cref="SimWorld.CutLink"/>
     public void CutLink(int one, int other)
     {
         RequireLink(one, other);
-        Action onEffect = world.Once(FaultKind.CutLink);
+        Action onEffect = world.CountOnce(FaultKind.CutLink);
         world.Network.Block(one, other, onEffect);
         world.Network.Block(other, one, onEffect);
-        world.Say($"s{one} and s{other} cannot reach each other");
+        world.Log($"s{one} and s{other} cannot reach each other");
     }
 
     /// <inheritdoc cref="SimWorld.MendLink"/>
-    public void MendLink(int one, int other)
+    public void HealLink(int one, int other)
     {
         RequireLink(one, other);
         world.Network.Unblock(one, other);
         world.Network.Unblock(other, one);
-        world.Processes.Disturb(world.At(one));
-        world.Processes.Disturb(world.At(other));
-        world.Say($"s{one} and s{other} can reach each other again");
+        world.Processes.MarkDisturbed(world.At(one));
+        world.Processes.MarkDisturbed(world.At(other));
+        world.Log($"s{one} and s{other} can reach each other again");
     }
 
     /// <inheritdoc cref="SimWorld.ResetLink"/>
     public void ResetLink(int one, int other)
     {
         RequireLink(one, other);
-        world.Network.Reset(one, other, world.Once(FaultKind.ConnectionReset));
-        world.Say($"connection between s{one} and s{other} breaks");
+        world.Network.Reset(one, other, world.CountOnce(FaultKind.ConnectionReset));
+        world.Log($"connection between s{one} and s{other} breaks");
     }
 
     /// <summary>Adds latency to every message between two servers, in both directions. Zero removes it.</summary>
@@ -73,7 +74,7 @@ internal sealed class Links(SimWorld world)
         foreach ((int from, int to) in (ReadOnlySpan<(int, int)>)[(one, other), (other, one)])
         {
             world.Network.Delay(from, to, oneWay);
-            Handicap(FaultKind.Delay, from, to, oneWay > Duration.Zero, $"takes {oneWay} longer");
+            SetDegraded(FaultKind.Delay, from, to, oneWay > Duration.Zero, $"takes {oneWay} longer");
         }
     }
 
@@ -85,52 +86,52 @@ internal sealed class Links(SimWorld world)
             world.ServerOf(server, nameof(side));
         }
 
-        Split(side, world.Once(FaultKind.Partition));
+        StartPartition(side, world.CountOnce(FaultKind.Partition));
     }
 
     /// <inheritdoc cref="SimWorld.Block"/>
     public void Block(int from, int to)
     {
         world.Network.Block(
-            world.ServerOf(from, nameof(from)).Number, world.ServerOf(to, nameof(to)).Number, world.Once(FaultKind.OneWay));
-        world.Say($"nothing from s{from} reaches s{to}");
+            world.ServerOf(from, nameof(from)).Number, world.ServerOf(to, nameof(to)).Number, world.CountOnce(FaultKind.OneWay));
+        world.Log($"nothing from s{from} reaches s{to}");
     }
 
     /// <inheritdoc cref="SimWorld.Isolate"/>
     public void Isolate(int server)
     {
-        world.Network.Split([world.ServerOf(server).Number], world.Once(FaultKind.Isolate));
-        world.Say($"s{server} is cut off");
+        world.Network.Split([world.ServerOf(server).Number], world.CountOnce(FaultKind.Isolate));
+        world.Log($"s{server} is cut off");
     }
 
     /// <inheritdoc cref="SimWorld.Heal"/>
     public void Heal()
     {
         world.Network.Heal();
-        EndHandicaps();
-        world.Processes.NoteDisturbed();
-        world.Say("network heals");
+        ClearDegradations();
+        world.Processes.MarkAllDisturbed();
+        world.Log("network heals");
     }
 
     /// <summary>
     /// Partitions the network, and returns the partition's number, which is needed to end it. <paramref name="onEffect"/> is
     /// called when the partition first blocks a message.
     /// </summary>
-    public int Split(ReadOnlySpan<int> side, Action onEffect)
+    public int StartPartition(ReadOnlySpan<int> side, Action onEffect)
     {
         world.Network.Split(side, onEffect);
-        world.Say($"network splits: {string.Join(' ', side.ToArray().Select(server => $"s{server}"))} on one side");
-        return ++_splits;
+        world.Log($"network splits: {string.Join(' ', side.ToArray().Select(server => $"s{server}"))} on one side");
+        return ++_partitionCount;
     }
 
     /// <summary>Ends a partition, unless a later one has replaced it.</summary>
-    public void Rejoin(int split)
+    public void EndPartition(int partition)
     {
-        if (split == _splits)
+        if (partition == _partitionCount)
         {
             world.Network.Join();
-            world.Processes.NoteDisturbed();
-            world.Say("network partition ends");
+            world.Processes.MarkAllDisturbed();
+            world.Log("network partition ends");
         }
     }
 
@@ -149,33 +150,33 @@ internal sealed class Links(SimWorld world)
         {
             world.At(server).Impairments--;
             world.At(server).HiddenImpairments -= isCut ? 0 : 1;
-            world.Processes.Disturb(world.At(server));
+            world.Processes.MarkDisturbed(world.At(server));
         }
     }
 
     // Records faults that are not visible as cut links, for the checkers that evaluate whether any server is impaired.
-    private void Handicap(FaultKind kind, int from, int to, bool isOn, string what)
+    private void SetDegraded(FaultKind kind, int from, int to, bool isOn, string description)
     {
-        if (isOn && _handicaps.Add((kind, from, to)))
+        if (isOn && _degradations.Add((kind, from, to)))
         {
             Impair([from, to], isCut: false);
         }
-        else if (!isOn && _handicaps.Remove((kind, from, to)))
+        else if (!isOn && _degradations.Remove((kind, from, to)))
         {
             Recover([from, to], isCut: false);
         }
 
-        world.Say($"link s{from}>s{to} {(isOn ? what : "is back to normal")}");
+        world.Log($"link s{from}>s{to} {(isOn ? description : "is back to normal")}");
     }
 
-    private void EndHandicaps()
+    private void ClearDegradations()
     {
-        foreach ((_, int from, int to) in _handicaps)
+        foreach ((_, int from, int to) in _degradations)
         {
             Recover([from, to], isCut: false);
         }
 
-        _handicaps.Clear();
+        _degradations.Clear();
     }
 
     private void RequireLink(int from, int to)

@@ -8,38 +8,38 @@ namespace RaftSim.Simulation;
 /// <summary>Manages servers that start later, join by request, leave permanently or rejoin.</summary>
 internal sealed class Membership(SimWorld world)
 {
-    private int _fewestVoters;
-    private bool _isMixed;
-    private bool _hasLeavers;
+    private int _minVoters;
+    private bool _hasMixedVersions;
+    private bool _hasAnyLeft;
     private ulong _joins;
 
     /// <summary>Whether servers have zones or other tags, start with several versions, or join later.</summary>
-    public bool IsShaped => world.Options.Newcomers > 0 || _isMixed
+    public bool IsHeterogeneous => world.Options.Newcomers > 0 || _hasMixedVersions
         || Array.Exists(world.Servers, server => server.Options.Meta.Count > 0);
 
     /// <summary>The smallest number of voters that autopilot may leave because of zones and upgrades.</summary>
-    public int FewestVoters => _fewestVoters;
+    public int MinVoters => _minVoters;
 
     /// <summary>Creates all servers, and starts the initial ones.</summary>
-    public void Found()
+    public void CreateServers()
     {
-        int founders = world.ServerCount - world.Options.Newcomers;
+        int initialCount = world.ServerCount - world.Options.Newcomers;
         for (int i = 0; i < world.ServerCount; i++)
         {
             world.Servers[i] =
-                world.Processes.NewServer(i, i < founders ? world.Addresses.Peers[..founders] : world.Addresses.Peers);
-            world.Servers[i].Presence = i < founders ? Presence.Here : Presence.Coming;
+                world.Processes.NewServer(i, i < initialCount ? world.Addresses.Peers[..initialCount] : world.Addresses.Peers);
+            world.Servers[i].Presence = i < initialCount ? Presence.Present : Presence.NotYetAdded;
         }
 
-        _fewestVoters = CountFewestVoters();
-        world.Watched(() => Array.ForEach(world.Servers[..founders], world.Processes.Start));
+        _minVoters = ComputeMinVoters();
+        world.RunChecked(() => Array.ForEach(world.Servers[..initialCount], world.Processes.Start));
     }
 
     /// <summary>Returns the zone in a server's tags; empty if it has none.</summary>
     public string ZoneTagOf(int server) => world.Servers[server].Options.Meta.GetValueOrDefault(ServerTraits.ZoneTag, "");
 
     /// <summary>Returns the actual properties of a server, independent of what the others have heard.</summary>
-    public TrueServer WhatIs(int server) =>
+    public ServerMetadata GroundTruthOf(int server) =>
         new(server, world.Servers[server].Options.Version, world.Servers[server].Options.Meta);
 
     /// <inheritdoc cref="SimWorld.Admit"/>
@@ -47,7 +47,7 @@ internal sealed class Membership(SimWorld world)
     {
         for (int i = 0; i < world.ServerCount; i++)
         {
-            if (Relist(i))
+            if (ExtendPeerList(i))
             {
                 world.Restart(i);
             }
@@ -64,9 +64,9 @@ internal sealed class Membership(SimWorld world)
     /// </summary>
     public void Admit(int server)
     {
-        if (world.Servers[server].Presence == Presence.Coming)
+        if (world.Servers[server].Presence == Presence.NotYetAdded)
         {
-            Arrive(world.Servers[server]);
+            MarkPresent(world.Servers[server]);
             world.Restart(server);
         }
     }
@@ -74,16 +74,16 @@ internal sealed class Membership(SimWorld world)
     /// <summary>
     /// Adds the joining servers to a server's peer list for its next start; returns true if the server was killed for that.
     /// </summary>
-    public bool Relist(int server)
+    public bool ExtendPeerList(int server)
     {
-        SimServer listing = world.Servers[server];
-        if (world.Options.NewcomersJoin || listing.Options.Peers.Count == world.Addresses.Peers.Length)
+        SimServer target = world.Servers[server];
+        if (world.Options.NewcomersJoin || target.Options.Peers.Count == world.Addresses.Peers.Length)
         {
             return false;
         }
 
-        listing.Options = listing.Options with { Peers = world.Addresses.Peers };
-        bool isUp = listing.IsUp;
+        target.Options = target.Options with { Peers = world.Addresses.Peers };
+        bool isUp = target.IsUp;
         world.Kill(server);
         return isUp;
     }
@@ -92,20 +92,20 @@ internal sealed class Membership(SimWorld world)
     public void Retire(int server)
     {
         world.Kill(server);
-        world.At(server).Presence = Presence.Gone;
-        world.Record?.Became(server, LaneState.Gone);
-        world.Say(world.At(server), "is shut down permanently");
+        world.At(server).Presence = Presence.Removed;
+        world.Record?.RecordState(server, LaneState.Removed);
+        world.Log(world.At(server), "is shut down permanently");
     }
 
     // Completes the server additions that operators have begun.
-    public void FinishHandover()
+    public void FinishPendingJoins()
     {
         foreach (SimServer server in world.Servers)
         {
-            Relist(server.Number);
-            if (server.Presence == Presence.Coming)
+            ExtendPeerList(server.Number);
+            if (server.Presence == Presence.NotYetAdded)
             {
-                Arrive(server);
+                MarkPresent(server);
             }
         }
     }
@@ -114,27 +114,27 @@ internal sealed class Membership(SimWorld world)
     /// Records that a server has left permanently. From its next start on, it sends a join request to any member, because it may
     /// be missing from their peer lists.
     /// </summary>
-    public void HasLeft(int server)
+    public void RecordLeave(int server)
     {
-        _hasLeavers = true;
-        world.Say(world.At(server), "has left permanently");
+        _hasAnyLeft = true;
+        world.Log(world.At(server), "has left permanently");
     }
 
     /// <summary>Simulates an operator who makes removed servers rejoin through a member.</summary>
     /// <param name="leader">The leader.</param>
     public void Readmit(int leader)
     {
-        if (!world.Options.NewcomersJoin && !_hasLeavers)
+        if (!world.Options.NewcomersJoin && !_hasAnyLeft)
         {
             return;
         }
 
         foreach (SimServer server in world.Servers)
         {
-            bool isOut = server.Node is { IsStarted: true } && world.IsHere(server.Number)
+            bool isRemoved = server.Node is { IsStarted: true } && world.IsPresent(server.Number)
                 && !world.Status(leader).Configuration.Contains(server.Node!.Id)
-                && !server.Open.Exists(static request => request.Request is JoinRequest);
-            if (isOut && AnyMember(server.Number) is { IsNone: false } member)
+                && !server.PendingRequests.Exists(static request => request.Request is JoinRequest);
+            if (isRemoved && AnyMember(server.Number) is { IsNone: false } member)
             {
                 world.Request(server.Number, new JoinRequest([member]));
             }
@@ -142,11 +142,11 @@ internal sealed class Membership(SimWorld world)
     }
 
     /// <summary>Clears a server's join addresses, effective from its next start.</summary>
-    public void ForgetJoin(int server) => world.At(server).Options = world.At(server).Options with { Join = [] };
+    public void ClearJoin(int server) => world.At(server).Options = world.At(server).Options with { Join = [] };
 
     // Prepares a server to join. Its peer list has only itself, and it contacts one member, which need not be the leader or be
     // up.
-    public void LetJoin(SimServer server)
+    public void PrepareJoin(SimServer server)
     {
         ServerAddress member = server.Options.WaitToJoin ? default : AnyMember(server.Number);
         server.Options =
@@ -161,40 +161,40 @@ internal sealed class Membership(SimWorld world)
     public void AddServer(int server, ServerAddress[] members)
     {
         SimServer added = world.Servers[server];
-        if (added.Presence != Presence.Coming)
+        if (added.Presence != Presence.NotYetAdded)
         {
             return;
         }
 
-        added.Presence = Presence.Here;
+        added.Presence = Presence.Present;
         added.Options =
             added.Options with { Peers = [world.Addresses.Peers[server]], Join = members, WaitToJoin = members.Length == 0 };
         world.Restart(server);
     }
 
-    private void Arrive(SimServer server)
+    private void MarkPresent(SimServer server)
     {
-        server.Presence = Presence.Here;
+        server.Presence = Presence.Present;
         if (world.Options.NewcomersJoin)
         {
-            LetJoin(server);
+            PrepareJoin(server);
         }
         else
         {
-            world.Addresses.Enlist(server.Number);
+            world.Addresses.RefreshPeers(server.Number);
         }
     }
 
-    private int CountFewestVoters()
+    private int ComputeMinVoters()
     {
-        _isMixed = world.Servers.Select(server => server.Options.Version).Distinct(StringComparer.Ordinal).Count() > 1;
-        if (!IsShaped)
+        _hasMixedVersions = world.Servers.Select(server => server.Options.Version).Distinct(StringComparer.Ordinal).Count() > 1;
+        if (!IsHeterogeneous)
         {
             return int.MaxValue;
         }
 
         SortedSet<string> zones = new(StringComparer.Ordinal);
-        int alone = 0;
+        int unzoned = 0;
 
         // Zones that only joining servers have add no voters until those servers join.
         foreach (SimServer server in world.Servers.AsSpan(0, world.ServerCount - world.Options.Newcomers))
@@ -205,21 +205,21 @@ internal sealed class Membership(SimWorld world)
             }
             else
             {
-                alone++;
+                unzoned++;
             }
         }
 
-        int newcomers = world.Options.Newcomers == 0
+        int upgradeBound = world.Options.Newcomers == 0
             ? world.ServerCount
             : Math.Min(world.ServerCount - world.Options.Newcomers, world.Options.Newcomers);
-        return zones.Count == 0 ? newcomers : Math.Min(newcomers, zones.Count + (alone > 0 ? 1 : 0));
+        return zones.Count == 0 ? upgradeBound : Math.Min(upgradeBound, zones.Count + (unzoned > 0 ? 1 : 0));
     }
 
     private ServerAddress AnyMember(int joining)
     {
-        SimServer[] members = [.. world.Servers.Where(server => server.Number != joining && world.IsHere(server.Number))];
+        SimServer[] members = [.. world.Servers.Where(server => server.Number != joining && world.IsPresent(server.Number))];
         return members.Length == 0
             ? default
-            : members[Draw.Of(world.Seed, Concern.Join).At(++_joins).Below(Draw.OnlyValue, members.Length)].Options.Address;
+            : members[Draw.Of(world.Seed, RandomStream.Join).At(++_joins).Below(Draw.OnlyValue, members.Length)].Options.Address;
     }
 }

@@ -12,7 +12,7 @@ internal sealed class Observer(SimWorld world)
     /// <summary>Whether two servers were at the same index when their states were compared.</summary>
     public bool HasComparedStates { get; private set; }
 
-    public KnownPrefixes Prefixes { get; } = new();
+    public PrefixHashCache Prefixes { get; } = new();
 
     public void Observe(SimServer server, in AppliedEntry entry, ReadOnlyMemory<byte> result)
     {
@@ -47,14 +47,14 @@ internal sealed class Observer(SimWorld world)
             check(from, envelope);
         }
 
-        world.Course.Injector?.Sent(from, envelope);
+        world.Runner.Injector?.Sent(from, envelope);
     }
 
-    public void NoteContacts(SimServer server, ReadOnlySpan<ServerInput> inputs)
+    public void ObserveInputs(SimServer server, ReadOnlySpan<ServerInput> inputs)
     {
         foreach (ref readonly ServerInput input in inputs)
         {
-            world.Checkers.Replies?.Handles(server, input);
+            world.Checkers.Replies?.OnInput(server, input);
             if (input.Kind != ServerInputKind.Received)
             {
                 continue;
@@ -77,7 +77,7 @@ internal sealed class Observer(SimWorld world)
     public bool TryObserve(SimServer server)
     {
         if (server.Node is not { IsStarted: true, Raft: { } raft } node
-            || (server.IsObserved && !raft.HasMovedSince(server.Status)))
+            || (server.IsObserved && !raft.HasChangedSince(server.Status)))
         {
             return false;
         }
@@ -87,19 +87,20 @@ internal sealed class Observer(SimWorld world)
     }
 
     // Records a server's actual stats at the time it reports them, regardless of the reported values.
-    public void NoteReport(SimServer server)
+    public void RecordStats(SimServer server)
     {
         RaftStatus status = server.Node!.Raft!.Status;
-        Duration contact = status.LeaderContact is { } heard ? server.TimeAt(world.Timeline.Now) - heard : new Duration(-1);
+        Duration contact =
+            status.LeaderContact is { } lastContact ? server.TimeAt(world.Timeline.Now) - lastContact : new Duration(-1);
         contact = status.Role == RaftRole.Leader ? Duration.Zero : contact;
-        world.Checkers.Health!.Reported(
+        world.Checkers.Health!.RecordStats(
             status.Self,
             new ServerStats(contact, status.LastTerm, status.LastIndex),
             world.IsCopy(server.Number) ? server.Options.Address : default);
     }
 
     /// <inheritdoc cref="SimWorld.RequireLogs"/>
-    public void RequireLogs() => world.Watched(() =>
+    public void RequireLogs() => world.RunChecked(() =>
     {
         foreach (SimServer server in world.Servers)
         {
@@ -122,33 +123,33 @@ internal sealed class Observer(SimWorld world)
     [MethodImpl(MethodImplOptions.NoInlining)]
     private void Observe(SimServer server, ServerNode node, RaftNode raft)
     {
-        KeptStatus last = server.IsObserved ? server.Kept : KeptStatus.Unknown;
-        KeptStatus kept = new(raft.Status);
+        SharedStatus last = server.IsObserved ? server.LastStatus : SharedStatus.Unknown;
+        SharedStatus current = new(raft.Status);
         ref readonly RaftStatus before = ref last.Value;
-        ref readonly RaftStatus now = ref kept.Value;
+        ref readonly RaftStatus now = ref current.Value;
         RaftChanges changes = Compare(before, now);
         LogIndex changedFrom = (changes & (RaftChanges.Appended | RaftChanges.Truncated)) == RaftChanges.None
             && before.LogStart == now.LogStart
             ? now.LastIndex.Next
-            : server.Log.Follow(raft, now, world.Checkers.History);
-        if (!server.IsObserved && server.Doom == PendingDiskLoss.Rotten && server.RottenSince < server.Incarnation)
+            : server.Log.SyncFrom(raft, now, world.Checkers.History);
+        if (!server.IsObserved && server.PendingLoss == PendingDiskLoss.BitRot && server.BitRotIncarnation < server.Incarnation)
         {
             // The server has read the whole disk and found nothing wrong.
-            server.Doom = PendingDiskLoss.None;
+            server.PendingLoss = PendingDiskLoss.None;
         }
 
         world.Tracer.Mix(server.Log.HashAt(now.LastIndex));
         ServerObservation observation = new(
-            server.Number, server.Incarnation, node.Disk, last, kept, changes, server.Log, changedFrom);
+            server.Number, server.Incarnation, node.Disk, last, current, changes, server.Log, changedFrom);
         server.IsObserved = true;
-        server.Kept = kept;
+        server.LastStatus = current;
         server.DiskId = node.Disk;
         if (observation.BecameLeader)
         {
             Audit(server);
         }
 
-        world.Tracer.TellChange(server, observation);
+        world.Tracer.LogChange(server, observation);
         foreach (Listeners.Handler<ServerObservation> check in world.Checkers.ListenersTo(server).Observe)
         {
             check(observation);
@@ -156,9 +157,9 @@ internal sealed class Observer(SimWorld world)
 
         if (!world.IsCopy(server.Number))
         {
-            world.Course.UnderFaults?.Observe(observation);
-            world.Course.Injector?.Noticed(observation);
-            world.Copies.EndAdopted(observation);
+            world.Runner.UnderFaults?.Observe(observation);
+            world.Runner.Injector?.Observe(observation);
+            world.Copies.EndCopiesInConfiguration(observation);
         }
     }
 
@@ -182,11 +183,11 @@ internal sealed class Observer(SimWorld world)
     // Checks the whole log, entry by entry, because observations track only what changed at its end.
     private static void Audit(SimServer server)
     {
-        LogIndex differs = server.Log.Audit(server.Node!.Raft!, server.Status);
-        if (differs <= server.Status.LastIndex)
+        LogIndex mismatch = server.Log.Audit(server.Node!.Raft!, server.Status);
+        if (mismatch <= server.Status.LastIndex)
         {
             throw new ViolationException(
-                "log-matching", $"server {server.Number} changed index {differs} in the middle of its log");
+                "log-matching", $"server {server.Number} changed index {mismatch} in the middle of its log");
         }
     }
 
@@ -202,22 +203,22 @@ internal sealed class Observer(SimWorld world)
                 continue;
             }
 
-            LogIndex handedOut = node.Raft!.Status.HandedOut;
+            LogIndex emitted = node.Raft!.Status.HandedOut;
             string state = $"{node.State.Autopilot} of {node.State.CreateIndex} and {node.State.ModifyIndex} at "
                 + $"{node.State.SessionTime}";
-            if (states.TryAdd(handedOut, (server.Number, state)))
+            if (states.TryAdd(emitted, (server.Number, state)))
             {
                 continue;
             }
 
             HasComparedStates = true;
-            if (string.Equals(states[handedOut].State, state, StringComparison.Ordinal))
+            if (string.Equals(states[emitted].State, state, StringComparison.Ordinal))
             {
                 continue;
             }
 
-            throw new ViolationException("same-state", $"servers {states[handedOut].Server} and {server.Number} know "
-                + $"everything up to {handedOut} to be committed, but have {states[handedOut].State}, and {state}");
+            throw new ViolationException("same-state", $"servers {states[emitted].Server} and {server.Number} know "
+                + $"everything up to {emitted} to be committed, but have {states[emitted].State}, and {state}");
         }
     }
 }

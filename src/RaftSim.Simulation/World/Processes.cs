@@ -10,10 +10,10 @@ internal sealed class Processes(SimWorld world)
     // 2024-01-01T00:00:00Z. Any time would do, but entries contain it, so it must be the same in every run.
     private const long WallClockStart = 1_704_067_200_000_000_000;
 
-    private const int ProcessesOnlyPerMille = 700;
+    private const int ProcessOnlyStopPerMille = 700;
 
-    private static readonly Duration _noticedMin = Duration.Microseconds(50);
-    private static readonly Duration _noticedMax = Duration.Milliseconds(30);
+    private static readonly Duration _refusalDelayMin = Duration.Microseconds(50);
+    private static readonly Duration _refusalDelayMax = Duration.Milliseconds(30);
     private static readonly Duration _skipDowntime = Duration.Milliseconds(300);
 
     public SimServer NewServer(int number, ListedPeer[] peers) => NewServer(number, world.Options.Configure(number, new()
@@ -33,10 +33,10 @@ internal sealed class Processes(SimWorld world)
 
     public SimServer NewServer(int number, ServerOptions options)
     {
-        Prng draws = Draw.Of(world.Seed, Concern.Disk).At(number).Stream();
+        Prng draws = Draw.Of(world.Seed, RandomStream.Disk).At(number).Stream();
         SimDisk disk = new(draws, world.Options.Disk, (wake, delay) => world.Disks.ScheduleDisk(world.At(number), wake, delay))
         {
-            Noted = fault => world.Disks.NoteDisk(world.At(number), fault),
+            OnFault = fault => world.Disks.RecordFault(world.At(number), fault),
         };
         return new SimServer(number, options, disk)
         {
@@ -50,16 +50,16 @@ internal sealed class Processes(SimWorld world)
         server.Incarnation++;
         world.Clocks.StartClock(server);
         IStateMachine machine = world.Versions.StartMachine(server);
-        world.StateFolders.GiveFolder(server, machine);
+        world.StateDirectories.AssignDirectory(server, machine);
         server.Apply = new SimApplyStage(
             world,
             server,
             new SessionMachine(machine),
-            Draw.Of(world.Seed, Concern.Apply).At(server.Number).At(server.Incarnation));
+            Draw.Of(world.Seed, RandomStream.Apply).At(server.Number).At(server.Incarnation));
         world.Callers.Hosts[server.Number] = new SimHost(world, server);
         server.Log = new ReplicaLog(world.Observer.Prefixes);
         server.IsObserved = false;
-        world.Record?.Became(server.Number, LaneState.Starting);
+        world.Record?.RecordState(server.Number, LaneState.Starting);
         server.Steps = 0;
         server.BusyUntil = world.Timeline.Now;
         server.DisturbedAt = world.Timeline.Now;
@@ -85,29 +85,29 @@ internal sealed class Processes(SimWorld world)
             world.Versions.ReleaseOf(server)?.Filter(transport) ?? transport,
             server.Disk,
             server.Apply,
-            new Calls.Listener(world, server),
-            Draw.Of(world.Seed, Concern.Server).At(server.Number).At(server.Incarnation).Stream(),
+            new RequestDispatcher.Listener(world, server),
+            Draw.Of(world.Seed, RandomStream.Server).At(server.Number).At(server.Incarnation).Stream(),
             now));
         if (!world.IsCopy(server.Number))
         {
-            world.Course.Injector?.Started(server.Number);
+            world.Runner.Injector?.Started(server.Number);
         }
 
         world.Loop.Step(server, []);
     }
 
     /// <inheritdoc cref="SimWorld.Crash"/>
-    public void Crash(int server, SimDiskCrash loss = SimDiskCrash.Any) => world.Watched(() =>
+    public void Crash(int server, SimDiskCrash loss = SimDiskCrash.Any) => world.RunChecked(() =>
     {
         SimServer crashed = world.ServerOf(server);
         crashed.RestartAt = long.MaxValue;
         if (crashed.IsUp)
         {
             Stop(crashed, loss == SimDiskCrash.Any ? "crashes" : $"crashes; unsynced data: {loss}");
-            Draw draw = Draw.Of(world.Seed, Concern.Disk).At(crashed.Number).At(crashed.Incarnation);
+            Draw draw = Draw.Of(world.Seed, RandomStream.Disk).At(crashed.Number).At(crashed.Incarnation);
             crashed.Disk.Crash(draw.At(Disks.DiskKey.Crash).Stream(), loss);
             world.Faults.Fired(FaultKind.Crash);
-            if (crashed.Doom == PendingDiskLoss.Lost)
+            if (crashed.PendingLoss == PendingDiskLoss.Lost)
             {
                 world.Disks.ReplaceDisk(crashed);
             }
@@ -115,12 +115,12 @@ internal sealed class Processes(SimWorld world)
     });
 
     /// <inheritdoc cref="SimWorld.Restart"/>
-    public void Restart(int server) => world.Watched(() =>
+    public void Restart(int server) => world.RunChecked(() =>
     {
         SimServer started = world.ServerOf(server);
-        if (!started.IsUp && world.IsHere(server))
+        if (!started.IsUp && world.IsPresent(server))
         {
-            world.Say(started, "starts");
+            world.Log(started, "starts");
             Start(started);
         }
     });
@@ -148,14 +148,15 @@ internal sealed class Processes(SimWorld world)
         SimServer paused = world.ServerOf(server);
         if (paused.IsUp)
         {
-            paused.Pause(world.Timeline.Now, checked(world.Timeline.Now + span.Nanos), world.Once(FaultKind.Pause) + onEffect);
-            world.Record?.Paused(server, paused.PausedUntil);
-            world.Say(paused, $"pauses for {span.Rounded()}");
+            paused.Pause(
+                world.Timeline.Now, checked(world.Timeline.Now + span.Nanos), world.CountOnce(FaultKind.Pause) + onEffect);
+            world.Record?.RecordPause(server, paused.PausedUntil);
+            world.Log(paused, $"pauses for {span.Rounded()}");
         }
     }
 
     /// <inheritdoc cref="SimWorld.Kill"/>
-    public void Kill(int server) => world.Watched(() =>
+    public void Kill(int server) => world.RunChecked(() =>
     {
         SimServer killed = world.ServerOf(server);
         if (!killed.IsUp)
@@ -163,7 +164,7 @@ internal sealed class Processes(SimWorld world)
             return;
         }
 
-        if (killed.Doom == PendingDiskLoss.Lost)
+        if (killed.PendingLoss == PendingDiskLoss.Lost)
         {
             // After a kill, the data of a sync that lied would still be there, but only until the machine stops. So the
             // server crashes instead.
@@ -172,7 +173,8 @@ internal sealed class Processes(SimWorld world)
         }
 
         Stop(killed, "is killed");
-        killed.Disk.Kill(Draw.Of(world.Seed, Concern.Disk).At(server).At(killed.Incarnation).At(Disks.DiskKey.Kill).Stream());
+        killed.Disk.Kill(
+            Draw.Of(world.Seed, RandomStream.Disk).At(server).At(killed.Incarnation).At(Disks.DiskKey.Kill).Stream());
         world.Faults.Fired(FaultKind.Kill);
     });
 
@@ -183,16 +185,16 @@ internal sealed class Processes(SimWorld world)
     /// Requests a graceful shutdown, and calls <paramref name="stopped"/> when it completes, unless something else stops the
     /// server first.
     /// </summary>
-    public void Shutdown(int server, Action? stopped) => world.Watched(() =>
+    public void Shutdown(int server, Action? stopped) => world.RunChecked(() =>
     {
-        SimServer asked = world.ServerOf(server);
-        if (asked.IsUp)
+        SimServer stopping = world.ServerOf(server);
+        if (stopping.IsUp)
         {
-            asked.IsStopping = true;
-            asked.ReturnsAfterStop = false;
-            asked.Stopped += stopped;
-            world.Say(asked, "is asked to stop");
-            world.Callers.Hosts[asked.Number].Post(ServerInput.StopRequested());
+            stopping.IsStopping = true;
+            stopping.RestartsAfterStop = false;
+            stopping.Stopped += stopped;
+            world.Log(stopping, "is asked to stop");
+            world.Callers.Hosts[stopping.Number].Post(ServerInput.StopRequested());
         }
     });
 
@@ -203,22 +205,22 @@ internal sealed class Processes(SimWorld world)
     public void Unpause(SimServer server)
     {
         server.BusyUntil = world.Timeline.Now;
-        world.Record?.Resumed(server.Number);
+        world.Record?.EndPauses(server.Number);
         if (server.IsUp)
         {
             server.IsResumeScheduled = false;
             world.Loop.ScheduleResume(server);
 
             // It may still be about to stop or to leave, and nothing else would start it again.
-            server.ReturnsAfterStop = true;
+            server.RestartsAfterStop = true;
         }
     }
 
     public void EndProcess(SimServer server)
     {
         Action? stopped = server.Stopped;
-        bool returns = server.ReturnsAfterStop;
-        if (server.Doom == PendingDiskLoss.Lost)
+        bool restarts = server.RestartsAfterStop;
+        if (server.PendingLoss == PendingDiskLoss.Lost)
         {
             Crash(server.Number);
         }
@@ -226,21 +228,21 @@ internal sealed class Processes(SimWorld world)
         {
             Stop(server, "stops");
             server.Disk.Kill(
-                Draw.Of(world.Seed, Concern.Disk).At(server.Number).At(server.Incarnation).At(Disks.DiskKey.Kill).Stream());
+                Draw.Of(world.Seed, RandomStream.Disk).At(server.Number).At(server.Incarnation).At(Disks.DiskKey.Kill).Stream());
         }
 
         stopped?.Invoke();
-        if (returns)
+        if (restarts)
         {
             Restart(server.Number);
         }
     }
 
-    public void Stop(SimServer server, string how)
+    public void Stop(SimServer server, string description)
     {
-        world.Say(server, how);
-        world.Record?.Became(server.Number, LaneState.Down);
-        world.StateFolders.EndStateMachine(server);
+        world.Log(server, description);
+        world.Record?.RecordState(server.Number, LaneState.Down);
+        world.StateDirectories.EndStateMachine(server);
         server.Node = null;
         server.Apply = null;
         server.ClearInbox();
@@ -250,16 +252,16 @@ internal sealed class Processes(SimWorld world)
         server.CrashAtIo = 0;
         server.CrashBeforeSync = null;
         server.IsStopping = false;
-        server.ReturnsAfterStop = false;
+        server.RestartsAfterStop = false;
         server.Stopped = null;
         server.PausedUntil = 0;
         server.DisturbedAt = world.Timeline.Now;
-        foreach (SimRequest request in server.Open)
+        foreach (SimRequest request in server.PendingRequests)
         {
             request.IsLost = true;
         }
 
-        server.Open.Clear();
+        server.PendingRequests.Clear();
         world.Callers.Hosts[server.Number].Close();
         ScheduleRefusals(server);
         foreach (IChecker checker in world.Checkers.ListenersTo(server).All)
@@ -269,21 +271,22 @@ internal sealed class Processes(SimWorld world)
     }
 
     // Handles a server's fatal error. If its disk has failed, the error is legitimate, and the server restarts as after a crash.
-    public void Fall(SimServer server, string reason)
+    public void HandleFatalError(SimServer server, string reason)
     {
-        if (world.Versions.TryStopOutdated(server, reason) || TryFollowError(server, reason))
+        if (world.Versions.TryStopOutdated(server, reason) || TryRestartWithSkip(server, reason))
         {
             return;
         }
 
         // The error is also legitimate on a full disk, where a server cannot start up.
-        bool mayFail = server.Disk.IsFull || server.HasDiskFailed || server.Doom != PendingDiskLoss.None || server.MustFail;
+        bool mayFail =
+            server.Disk.IsFull || server.HasDiskFailed || server.PendingLoss != PendingDiskLoss.None || server.MustFail;
         if (world.Options.Disk is { FailuresPerMillion: 0, SyncFailuresPerMillion: 0 } && !mayFail)
         {
             throw new ViolationException("no-fatal", $"server {server.Number} stopped with an error: {reason}");
         }
 
-        bool isRefused = server.Doom == PendingDiskLoss.Rotten && !server.IsObserved;
+        bool isRefused = server.PendingLoss == PendingDiskLoss.BitRot && !server.IsObserved;
         Crash(server.Number);
         if (isRefused)
         {
@@ -296,8 +299,8 @@ internal sealed class Processes(SimWorld world)
     // Schedules a restart. With a fault injector, its rules apply; in a script, the crash point's downtime, if it has one.
     public void RestartLater(SimServer server)
     {
-        world.Course.Injector?.RestartLater(server.Number);
-        if (world.Course.Injector is null && server.Downtime > Duration.Zero)
+        world.Runner.Injector?.RestartLater(server.Number);
+        if (world.Runner.Injector is null && server.Downtime > Duration.Zero)
         {
             server.RestartAt = checked(world.Timeline.Now + server.Downtime.Nanos);
             world.Timeline.Schedule(server.RestartAt, SimEventKind.Restart, server.Number, server.Incarnation);
@@ -305,23 +308,23 @@ internal sealed class Processes(SimWorld world)
     }
 
     // Records the end of a disturbance for all servers, because any of them may have seemed dead until now.
-    public void NoteDisturbed()
+    public void MarkAllDisturbed()
     {
         foreach (SimServer server in world.Servers)
         {
-            Disturb(server);
+            MarkDisturbed(server);
         }
     }
 
-    public void Disturb(SimServer server) => server.DisturbedAt = Math.Max(server.DisturbedAt, world.Timeline.Now);
+    public void MarkDisturbed(SimServer server) => server.DisturbedAt = Math.Max(server.DisturbedAt, world.Timeline.Now);
 
     /// <summary>
     /// Restarts a server with the SkipCommands setting that its error message names. Later starts lack the setting, as if the
     /// operator had removed it too early.
     /// </summary>
-    public void RestartPast(SimServer server, string setting)
+    public void RestartWithSkip(SimServer server, string setting)
     {
-        world.Say(server, $"fails at the fatal command, and is given SkipCommands={setting}");
+        world.Log(server, $"fails at the fatal command, and is given SkipCommands={setting}");
         Kill(server.Number);
         server.SkipCommands = setting;
         server.RestartAt = checked(world.Timeline.Now + _skipDowntime.Nanos);
@@ -331,40 +334,40 @@ internal sealed class Processes(SimWorld world)
     /// <summary>Stops a server whose state machine has failed, and reports the error as its host does.</summary>
     public void StopWith(SimServer server, string error)
     {
-        new Calls.Listener(world, server).Raised(
+        new RequestDispatcher.Listener(world, server).Raised(
             new(ServerEventKind.Fatal, error) { Code = new(EventAction.Stop, EventPhase.Issued) });
         server.Failure = null;
         Kill(server.Number);
     }
 
-    public void Refuse(SimServer server, in SimEvent next)
+    public void RefuseConnection(SimServer server, in SimEvent next)
     {
         int other = next.Slot;
         if (!world.Servers[other].IsUp && !world.Network.IsBlocked(server.Number, other)
             && !world.Network.IsBlocked(other, server.Number))
         {
-            world.Loop.Note(next, (ulong)other);
-            world.Loop.Take(server, ServerInput.Refused(world.AddressOf(other)));
+            world.Loop.Record(next, (ulong)other);
+            world.Loop.Submit(server, ServerInput.Refused(world.AddressOf(other)));
         }
     }
 
     // A server may reach the skip entry before its state machine has reached the fatal command. Its error then names the setting.
-    private bool TryFollowError(SimServer server, string reason)
+    private bool TryRestartWithSkip(SimServer server, string reason)
     {
         if (world.Options.FatalCommand is null || reason.Split($"{server.Options.SkipSetting}=") is not [_, string rest])
         {
             return false;
         }
 
-        RestartPast(server, rest.Split(", ")[0]);
+        RestartWithSkip(server, rest.Split(", ")[0]);
         return true;
     }
 
     // Sometimes the whole machine stops, and nothing refuses connections. No server connects to a copy.
     private void ScheduleRefusals(SimServer stopped)
     {
-        Draw draw = Draw.Of(world.Seed, Concern.Refusal).At(stopped.Number).At(stopped.Incarnation);
-        if (stopped.Number >= world.ServerCount || !draw.PerMille(Draw.OnlyValue, ProcessesOnlyPerMille))
+        Draw draw = Draw.Of(world.Seed, RandomStream.ConnectionRefusal).At(stopped.Number).At(stopped.Incarnation);
+        if (stopped.Number >= world.ServerCount || !draw.PerMille(Draw.OnlyValue, ProcessOnlyStopPerMille))
         {
             return;
         }
@@ -373,9 +376,9 @@ internal sealed class Processes(SimWorld world)
         {
             if (server != stopped && server.IsUp)
             {
-                Duration later = draw.At(server.Number).Between(Draw.OnlyValue, _noticedMin, _noticedMax);
+                Duration delay = draw.At(server.Number).Between(Draw.OnlyValue, _refusalDelayMin, _refusalDelayMax);
                 world.Timeline.Schedule(
-                    world.Timeline.Now + later.Nanos, SimEventKind.Refused, server.Number, server.Incarnation, stopped.Number);
+                    world.Timeline.Now + delay.Nanos, SimEventKind.Refused, server.Number, server.Incarnation, stopped.Number);
             }
         }
     }

@@ -7,10 +7,10 @@ namespace RaftSim.Simulation;
 internal enum Profile : byte
 {
     /// <summary>Nothing is checked, so the servers may form several clusters.</summary>
-    Bare,
+    Unchecked,
 
     /// <summary>Only commits, elections and times are recorded: for what-if, and for scripts with their own assertions.</summary>
-    Story,
+    RecordOnly,
 
     /// <summary>Checks what a state machine and its clients can observe. Used by <see cref="ServiceTest{TMachine}"/>.</summary>
     Service,
@@ -19,5 +19,5 @@ internal enum Profile : byte
     Checked,
 
     /// <summary>A swarm world, drawn from the seed. It also gets rare requests, and additional checks at the end.</summary>
-    Explored,
+    Swarm,
 }

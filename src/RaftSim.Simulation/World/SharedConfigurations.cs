@@ -10,10 +10,10 @@ namespace RaftSim.Simulation;
 /// </summary>
 internal sealed class SharedConfigurations
 {
-    private readonly Lookup<ReadOnlyMemory<byte>, Configuration> _decoded = new(new SameBytes());
+    private readonly Lookup<ReadOnlyMemory<byte>, Configuration> _decoded = new(new BytesComparer());
 
     // Interns the ID and address strings that servers hold, so that comparisons succeed on reference equality.
-    private readonly Lookup<string, string> _texts = new(StringComparer.Ordinal);
+    private readonly Lookup<string, string> _interned = new(StringComparer.Ordinal);
 
     public SharedConfigurations() => Codec = new(Encode, Decode);
 
@@ -24,8 +24,8 @@ internal sealed class SharedConfigurations
     {
         foreach (ref readonly ConfiguredServer server in configuration.Servers)
         {
-            _texts[server.Id.Value] = server.Id.Value;
-            _texts[server.Address.Value] = server.Address.Value;
+            _interned[server.Id.Value] = server.Id.Value;
+            _interned[server.Address.Value] = server.Address.Value;
         }
 
         return ConfigurationWire.Encode(configuration);
@@ -33,11 +33,11 @@ internal sealed class SharedConfigurations
 
     private Configuration Decode(ReadOnlyMemory<byte> bytes) => _decoded.TryFind(bytes, out Configuration known)
         ? known
-        : _decoded[bytes.ToArray()] = ConfigurationWire.Decode(bytes, Share);
+        : _decoded[bytes.ToArray()] = ConfigurationWire.Decode(bytes, Intern);
 
-    private string Share(string text) => _texts.TryFind(text, out string known) ? known : text;
+    private string Intern(string text) => _interned.TryFind(text, out string known) ? known : text;
 
-    private sealed class SameBytes : IEqualityComparer<ReadOnlyMemory<byte>>
+    private sealed class BytesComparer : IEqualityComparer<ReadOnlyMemory<byte>>
     {
         public bool Equals(ReadOnlyMemory<byte> x, ReadOnlyMemory<byte> y) => x.Span.SequenceEqual(y.Span);
 

@@ -13,7 +13,7 @@ internal enum PendingDiskLoss : byte
     None,
 
     /// <summary>The disk has bit rot. It is wiped if the server rejects it at its next start.</summary>
-    Rotten,
+    BitRot,
 
     /// <summary>The disk has lost acknowledged writes. It is wiped at the next crash.</summary>
     Lost,
@@ -23,13 +23,13 @@ internal enum PendingDiskLoss : byte
 internal enum Presence : byte
 {
     /// <summary>The server is part of the world, up or down.</summary>
-    Here,
+    Present,
 
     /// <summary>The server has not been added yet.</summary>
-    Coming,
+    NotYetAdded,
 
     /// <summary>The server was permanently removed.</summary>
-    Gone,
+    Removed,
 }
 
 /// <summary>A server slot in a world. Its disk persists across incarnations.</summary>
@@ -55,7 +55,7 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
 
     private FirstEffect _pauseEffect;
     private ServerInput[] _inbox = new ServerInput[16];
-    private (long World, MonoTime Shown) _read = (-1, default);
+    private (long World, MonoTime Shown) _cached = (-1, default);
 
     public int Number { get; } = number;
 
@@ -70,7 +70,7 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     public SimDisk Disk { get; } = disk;
 
     /// <summary>The state machine's directory; <see langword="null"/> until a state machine needs one.</summary>
-    public IStateFolder? StateFolder { get; set; }
+    public IStateDirectory? StateDirectory { get; set; }
 
     /// <summary>Whether the server is part of the world. If it is not, it never starts.</summary>
     public Presence Presence { get; set; }
@@ -84,7 +84,7 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     public SimClock Clock
     {
         get;
-        set => (field, _read.World) = (value, -1);
+        set => (field, _cached.World) = (value, -1);
     }
 
     public SimApplyStage? Apply { get; set; }
@@ -105,12 +105,12 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     public long DeadlineAt { get; set; } = long.MaxValue;
 
     /// <summary>The status at the last observation. It is retained while the server is down.</summary>
-    public ref readonly RaftStatus Status => ref Kept.Value;
+    public ref readonly RaftStatus Status => ref LastStatus.Value;
 
     /// <summary>The latest status of this incarnation; that of an empty server until it is observed.</summary>
-    public ref readonly RaftStatus Current => ref (IsObserved ? Kept : KeptStatus.Unknown).Value;
+    public ref readonly RaftStatus Current => ref (IsObserved ? LastStatus : SharedStatus.Unknown).Value;
 
-    public KeptStatus Kept { get; set; } = KeptStatus.Unknown;
+    public SharedStatus LastStatus { get; set; } = SharedStatus.Unknown;
 
     /// <summary>Whether this incarnation was observed yet.</summary>
     public bool IsObserved { get; set; }
@@ -125,7 +125,7 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     public long DisturbedAt { get; set; }
 
     /// <summary>The factor by which disk latency is multiplied.</summary>
-    public int DiskSlowness { get; set; } = 1;
+    public int DiskSlowdown { get; set; } = 1;
 
     /// <summary>The extra latency of the next disk operation.</summary>
     public Duration DiskStall { get; set; }
@@ -163,13 +163,13 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     public WallTime WallClockOrigin { get; set; }
 
     /// <summary>The latent fault of the disk, if any.</summary>
-    public PendingDiskLoss Doom { get; set; }
+    public PendingDiskLoss PendingLoss { get; set; }
 
     /// <summary>
-    /// With <see cref="PendingDiskLoss.Rotten"/>: the incarnation at the time of the corruption, which may have read the disk
+    /// With <see cref="PendingDiskLoss.BitRot"/>: the incarnation at the time of the corruption, which may have read the disk
     /// earlier.
     /// </summary>
-    public int RottenSince { get; set; }
+    public int BitRotIncarnation { get; set; }
 
     /// <summary>Whether the disk has reported a failure to this incarnation.</summary>
     public bool HasDiskFailed { get; set; }
@@ -181,13 +181,13 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     public int HiddenImpairments { get; set; }
 
     /// <summary>The number of the disk operation that began last.</summary>
-    public int DiskWake { get; set; }
+    public int DiskOperationId { get; set; }
 
     /// <summary>Whether a graceful shutdown was requested. A leader then transfers leadership.</summary>
     public bool IsStopping { get; set; }
 
     /// <summary>Whether the server is restarted after its process exits gracefully.</summary>
-    public bool ReturnsAfterStop { get; set; }
+    public bool RestartsAfterStop { get; set; }
 
     /// <summary>Called when the server has shut down gracefully.</summary>
     public Action? Stopped { get; set; }
@@ -199,7 +199,7 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     public string? Failure { get; set; }
 
     /// <summary>The requests that this incarnation has not replied to yet.</summary>
-    public List<SimRequest> Open { get; } = [];
+    public List<SimRequest> PendingRequests { get; } = [];
 
     public bool IsUp => Node is not null;
 
@@ -222,7 +222,7 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     }
 
     /// <summary>Records that an input is delayed, which fires the callback of an active pause.</summary>
-    public void Hold(long now)
+    public void RecordDelayedInput(long now)
     {
         if (PausedUntil > now)
         {
@@ -231,11 +231,11 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     }
 
     /// <summary>Returns how long the server is busy after a step, on average.</summary>
-    public Duration StepTime(Duration usual)
+    public Duration StepTime(Duration baseline)
     {
-        if (StepMean <= usual)
+        if (StepMean <= baseline)
         {
-            return usual;
+            return baseline;
         }
 
         SlowStepEffect.Fire();
@@ -243,11 +243,11 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     }
 
     /// <summary>Returns how long the state machine takes for a batch, on average.</summary>
-    public Duration ApplyTime(Duration usual)
+    public Duration ApplyTime(Duration baseline)
     {
-        if (ApplyMean <= usual)
+        if (ApplyMean <= baseline)
         {
-            return usual;
+            return baseline;
         }
 
         SlowApplyEffect.Fire();
@@ -257,7 +257,7 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     /// <summary>
     /// Returns the server's monotonic time. The last result is cached, because many checkers read it in the same step.
     /// </summary>
-    public MonoTime TimeAt(long world) => (_read.World == world ? _read : _read = (world, Clock.At(world))).Shown;
+    public MonoTime TimeAt(long world) => (_cached.World == world ? _cached : _cached = (world, Clock.At(world))).Shown;
 
     public void Enqueue(in ServerInput input)
     {

@@ -115,7 +115,7 @@ internal sealed class ConvergenceCheck(ScheduleRun run)
                 ResultOf(first, request.Payload), ResultOf(other, request.Payload), StringComparison.Ordinal)) is { } query)
             {
                 return $"s{members[0]} and s{server} have different results for the query "
-                    + $"{Readable.Of(query.Payload.Span)} {Cause}";
+                    + $"{ByteFormatter.Of(query.Payload.Span)} {Cause}";
             }
 
             if (first.GetStateChecksum() is { } checksum && checksum != (other.GetStateChecksum() ?? checksum))

@@ -25,13 +25,13 @@ internal sealed class ResultComparison
             _first.GetOrAdd(index, (witness, command.ToArray(), result.ToArray()));
         if (!command.Span.SequenceEqual(otherCommand))
         {
-            _violation ??= $"a write was lost: index {index} has the command {Readable.Of(otherCommand)} for {other}, "
-                + $"and {Readable.Of(command.Span)} for {witness}";
+            _violation ??= $"a write was lost: index {index} has the command {ByteFormatter.Of(otherCommand)} for {other}, "
+                + $"and {ByteFormatter.Of(command.Span)} for {witness}";
         }
         else if (!result.Span.SequenceEqual(otherResult))
         {
-            _violation ??= $"the command {Readable.Of(command.Span)} at index {index} has the result "
-                + $"{Readable.Of(otherResult)} for {other}, and {Readable.Of(result.Span)} for {witness}: "
+            _violation ??= $"the command {ByteFormatter.Of(command.Span)} at index {index} has the result "
+                + $"{ByteFormatter.Of(otherResult)} for {other}, and {ByteFormatter.Of(result.Span)} for {witness}: "
                 + "the state machine is not deterministic, or its snapshot lacks a part of the state";
         }
     }

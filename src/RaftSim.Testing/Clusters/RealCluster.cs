@@ -14,7 +14,7 @@ internal class RealCluster : ClusterDriver
     private readonly TransportFactory _transport;
     private readonly IRaftEngine? _engine;
     private readonly ServerAddress[] _addresses;
-    private readonly ScratchFolder _folder = new();
+    private readonly ScratchDirectory _folder = new();
     private readonly ConcurrentDictionary<string, IStateMachine> _machines = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<Term, ServerAddress> _leaders = new();
     private readonly ResultComparison _results = new();

@@ -36,7 +36,7 @@ internal class SimulatedCluster(ClusterSetup setup) : ClusterDriver(setup)
         World.Callers.After(Duration.Milliseconds(milliseconds), action);
 
     public override void Send(int server, ServerRequest request, Action<ServerReply> responded) =>
-        World.Calls.CallAsProgram(server, request, responded);
+        World.Calls.CallAsClient(server, request, responded);
 
     public override ServerAddress AddressOf(int server) => World.AddressOf(server);
 
@@ -85,7 +85,7 @@ internal class SimulatedCluster(ClusterSetup setup) : ClusterDriver(setup)
         World.Heal();
     }
 
-    public override void NoteLeft(int server) => World.Membership.HasLeft(server);
+    public override void NoteLeft(int server) => World.Membership.RecordLeave(server);
 
     public override ValueTask DisposeAsync()
     {

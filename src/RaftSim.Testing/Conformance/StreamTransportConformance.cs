@@ -13,18 +13,18 @@ public abstract class StreamTransportConformance : TransportConformance
     {
         TransportEndpoint a = await Harness.StartAsync();
         TransportEndpoint b = await Harness.StartAsync();
-        Task<Stream> taken = TakeOneAsync(b);
-        await using Stream near = await StreamsOf(a).OpenStreamAsync(b.Address).WaitAsync(TransportHarness.Limit);
-        await using Stream far = await taken.WaitAsync(TransportHarness.Limit);
-        byte[] there = Bytes(1, 700_000);
-        byte[] back = Bytes(2, 900_000);
+        Task<Stream> accepted = AcceptOneAsync(b);
+        await using Stream local = await StreamsOf(a).OpenStreamAsync(b.Address).WaitAsync(TransportHarness.Timeout);
+        await using Stream remote = await accepted.WaitAsync(TransportHarness.Timeout);
+        byte[] outbound = Bytes(1, 700_000);
+        byte[] inbound = Bytes(2, 900_000);
 
-        Task<byte[]> atFar = ReadAsync(far, there.Length);
-        Task<byte[]> atNear = ReadAsync(near, back.Length);
-        await Task.WhenAll(WriteAsync(near, there), WriteAsync(far, back)).WaitAsync(TransportHarness.Limit);
+        Task<byte[]> atRemote = ReadAsync(remote, outbound.Length);
+        Task<byte[]> atLocal = ReadAsync(local, inbound.Length);
+        await Task.WhenAll(WriteAsync(local, outbound), WriteAsync(remote, inbound)).WaitAsync(TransportHarness.Timeout);
 
-        Assert.Equal(there, await atFar.WaitAsync(TransportHarness.Limit));
-        Assert.Equal(back, await atNear.WaitAsync(TransportHarness.Limit));
+        Assert.Equal(outbound, await atRemote.WaitAsync(TransportHarness.Timeout));
+        Assert.Equal(inbound, await atLocal.WaitAsync(TransportHarness.Timeout));
     }
 
     [Fact]
@@ -34,11 +34,11 @@ public abstract class StreamTransportConformance : TransportConformance
         TransportEndpoint b = await Harness.StartAsync();
         for (int i = 1; i <= 3; i++)
         {
-            Task<Stream> taken = TakeOneAsync(b);
-            await using Stream near = await StreamsOf(a).OpenStreamAsync(b.Address).WaitAsync(TransportHarness.Limit);
-            await using Stream far = await taken.WaitAsync(TransportHarness.Limit);
-            await near.WriteAsync(Bytes(i, 100));
-            Assert.Equal(Bytes(i, 100), await ReadAsync(far, 100).WaitAsync(TransportHarness.Limit));
+            Task<Stream> accepted = AcceptOneAsync(b);
+            await using Stream local = await StreamsOf(a).OpenStreamAsync(b.Address).WaitAsync(TransportHarness.Timeout);
+            await using Stream remote = await accepted.WaitAsync(TransportHarness.Timeout);
+            await local.WriteAsync(Bytes(i, 100));
+            Assert.Equal(Bytes(i, 100), await ReadAsync(remote, 100).WaitAsync(TransportHarness.Timeout));
         }
     }
 
@@ -47,19 +47,19 @@ public abstract class StreamTransportConformance : TransportConformance
     {
         TransportEndpoint a = await Harness.StartAsync();
         TransportEndpoint b = await Harness.StartAsync();
-        await Assert.ThrowsAsync<IOException>(() => StreamsOf(a).OpenStreamAsync(b.Address).WaitAsync(TransportHarness.Limit));
+        await Assert.ThrowsAsync<IOException>(() => StreamsOf(a).OpenStreamAsync(b.Address).WaitAsync(TransportHarness.Timeout));
         StreamsOf(b).TakeStreams(static _ => { });
-        await using Stream stream = await StreamsOf(a).OpenStreamAsync(b.Address).WaitAsync(TransportHarness.Limit);
+        await using Stream stream = await StreamsOf(a).OpenStreamAsync(b.Address).WaitAsync(TransportHarness.Timeout);
         StreamsOf(b).TakeStreams(null);
-        await Assert.ThrowsAsync<IOException>(() => StreamsOf(a).OpenStreamAsync(b.Address).WaitAsync(TransportHarness.Limit));
+        await Assert.ThrowsAsync<IOException>(() => StreamsOf(a).OpenStreamAsync(b.Address).WaitAsync(TransportHarness.Timeout));
     }
 
     [Fact]
     public async Task Connecting_to_an_unused_address_is_an_error()
     {
         TransportEndpoint a = await Harness.StartAsync();
-        ServerAddress gone = NewAddress();
-        await Assert.ThrowsAsync<IOException>(() => StreamsOf(a).OpenStreamAsync(gone).WaitAsync(TransportHarness.Limit));
+        ServerAddress unused = NewAddress();
+        await Assert.ThrowsAsync<IOException>(() => StreamsOf(a).OpenStreamAsync(unused).WaitAsync(TransportHarness.Timeout));
     }
 
     [Theory]
@@ -69,13 +69,13 @@ public abstract class StreamTransportConformance : TransportConformance
     {
         TransportEndpoint a = await Harness.StartAsync();
         TransportEndpoint b = await Harness.StartAsync();
-        Task<Stream> taken = TakeOneAsync(b);
-        await using Stream near = await StreamsOf(a).OpenStreamAsync(b.Address).WaitAsync(TransportHarness.Limit);
-        Stream far = await taken.WaitAsync(TransportHarness.Limit);
-        Task<int> reading = near.ReadAsync(new byte[10]).AsTask();
+        Task<Stream> accepted = AcceptOneAsync(b);
+        await using Stream local = await StreamsOf(a).OpenStreamAsync(b.Address).WaitAsync(TransportHarness.Timeout);
+        Stream remote = await accepted.WaitAsync(TransportHarness.Timeout);
+        Task<int> reading = local.ReadAsync(new byte[10]).AsTask();
         if (!withTransport)
         {
-            await far.DisposeAsync();
+            await remote.DisposeAsync();
         }
         else
         {
@@ -83,7 +83,7 @@ public abstract class StreamTransportConformance : TransportConformance
         }
 
         int count = 0;
-        Exception? fault = await Record.ExceptionAsync(async () => count = await reading.WaitAsync(TransportHarness.Limit));
+        Exception? fault = await Record.ExceptionAsync(async () => count = await reading.WaitAsync(TransportHarness.Timeout));
         Assert.Equal(0, count);
         Assert.True(fault is null or IOException, $"{fault}");
     }
@@ -91,11 +91,11 @@ public abstract class StreamTransportConformance : TransportConformance
     private static IStreamTransport StreamsOf(TransportEndpoint endpoint) =>
         Assert.IsType<IStreamTransport>(endpoint.Transport, exactMatch: false);
 
-    private static Task<Stream> TakeOneAsync(TransportEndpoint server)
+    private static Task<Stream> AcceptOneAsync(TransportEndpoint server)
     {
-        TaskCompletionSource<Stream> taken = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        StreamsOf(server).TakeStreams(stream => taken.TrySetResult(stream));
-        return taken.Task;
+        TaskCompletionSource<Stream> accepted = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        StreamsOf(server).TakeStreams(stream => accepted.TrySetResult(stream));
+        return accepted.Task;
     }
 
     private static byte[] Bytes(int seed, int count) =>
@@ -103,11 +103,11 @@ public abstract class StreamTransportConformance : TransportConformance
 
     private static async Task WriteAsync(Stream stream, byte[] bytes)
     {
-        int piece = 1;
-        for (int at = 0; at < bytes.Length; at += piece)
+        int chunk = 1;
+        for (int at = 0; at < bytes.Length; at += chunk)
         {
-            piece = Math.Min((piece * 3) + 1, Math.Min(bytes.Length - at, 100_000));
-            await stream.WriteAsync(bytes.AsMemory(at, piece));
+            chunk = Math.Min((chunk * 3) + 1, Math.Min(bytes.Length - at, 100_000));
+            await stream.WriteAsync(bytes.AsMemory(at, chunk));
         }
     }
 

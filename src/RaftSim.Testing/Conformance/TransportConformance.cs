@@ -121,14 +121,14 @@ public abstract class TransportConformance : IAsyncLifetime
         (TransportEndpoint a, TransportEndpoint b) = (await Harness.StartAsync(), await Harness.StartAsync());
         if (RunsInRealTime)
         {
-            b.Hold(Lane.Bulk);
+            b.Block(Lane.Bulk);
         }
 
         ServerMessage large = Append(entries: 3, payloadBytes: Limits.CommandBytesMax);
         Assert.True(a.Send(b, Lane.Bulk, large));
         Assert.True(a.Send(b, Lane.Control, Ping(1)));
         Assert.True(await RunUntilAsync(() => b.Arrived.Any(envelope => envelope.Lane == Lane.Control)));
-        b.Release();
+        b.Unblock();
         Assert.True(await RunUntilAsync(() => b.Count == 2));
         Envelope arrived = b.Arrived.Single(envelope => envelope.Lane == Lane.Bulk);
         Assert.Equal(ValueText.Of(large), ValueText.Of(arrived.Message));
@@ -150,7 +150,7 @@ public abstract class TransportConformance : IAsyncLifetime
         Assert.True(await RunUntilAsync(() => b.Count == 1));
         if (stuck)
         {
-            b.Hold(Lane.Bulk);
+            b.Block(Lane.Bulk);
         }
         else
         {
@@ -160,7 +160,7 @@ public abstract class TransportConformance : IAsyncLifetime
         ServerMessage message = Append(entries: 1, payloadBytes: 64 << 10);
         if (Enumerable.Range(0, FloodMessages).All(_ => a.Send(b, Lane.Bulk, message)))
         {
-            b.Release();
+            b.Unblock();
             await (stuck ? Task.CompletedTask : Harness.OpenAsync(b));
             Assert.True(await RunUntilAsync(
                 () => b.Arrived.Count(static envelope => envelope.Message.Kind == ServerMessageKind.StatsRequest) > 1,

@@ -58,10 +58,10 @@ internal sealed class TransportEndpoint
     }
 
     /// <summary>Makes the server block at every message of this lane from now on.</summary>
-    public void Hold(Lane lane) => _open[(int)lane].Reset();
+    public void Block(Lane lane) => _open[(int)lane].Reset();
 
     /// <summary>Lets the server accept all messages again.</summary>
-    public void Release()
+    public void Unblock()
     {
         foreach (ManualResetEventSlim lane in _open)
         {

@@ -7,7 +7,7 @@ namespace RaftSim.Testing;
 internal class TransportHarness(Func<TransportEndpoint, ITransport> open) : IAsyncDisposable
 {
     /// <summary>Only keeps a broken transport from hanging the test.</summary>
-    public static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     private static readonly TimeSpan _retryInterval = TimeSpan.FromMilliseconds(10);
 
@@ -32,20 +32,20 @@ internal class TransportHarness(Func<TransportEndpoint, ITransport> open) : IAsy
         if (endpoint.Transport is { } transport)
         {
             endpoint.Transport = null;
-            endpoint.Release();
+            endpoint.Unblock();
             await TestTransports.DisposeAsync(transport);
         }
     }
 
-    /// <summary>Waits in real time until a condition holds; false if it does not within <see cref="Limit"/>.</summary>
+    /// <summary>Waits in real time until a condition holds; false if it does not within <see cref="Timeout"/>.</summary>
     /// <param name="condition">Checked after each arrival.</param>
     /// <param name="retry">Called repeatedly, as servers retransmit messages.</param>
     public async Task<bool> RunUntilAsync(Func<bool> condition, Action? retry = null)
     {
-        using CancellationTokenSource limit = new(Limit);
+        using CancellationTokenSource timeout = new(Timeout);
         while (!condition())
         {
-            if (limit.IsCancellationRequested)
+            if (timeout.IsCancellationRequested)
             {
                 return false;
             }

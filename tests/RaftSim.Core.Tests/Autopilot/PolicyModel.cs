@@ -141,7 +141,7 @@ internal sealed class PolicyModel
         {
             AutopilotInputs view = Inputs();
             AutopilotState before = Look(view);
-            if (ActionRecheck.WhyDropped(action, view, before, _policy).IsNone)
+            if (ActionRecheck.CheckAction(action, view, before, _policy).IsNone)
             {
                 // A leader records this with each change of the configuration.
                 Upgrade = Upgrade.Voters > 0 ? before.Upgrade!.Start : default;

@@ -301,7 +301,7 @@ public sealed class ConfigurationChangePropertyTests
                     break;
                 case EventKind.Forget:
                     _settled = Math.Min(_settled + amount, _last);
-                    _history.ForgetBefore(new LogIndex(_settled));
+                    _history.DiscardBefore(new LogIndex(_settled));
                     break;
                 case EventKind.AppendTooEarly:
                     ulong early = _all[^1].Index - Math.Min(amount, _all[^1].Index);

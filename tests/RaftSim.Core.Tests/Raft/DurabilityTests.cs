@@ -60,21 +60,23 @@ public sealed class DurabilityTests
     public void Messages_wait_for_the_batch_that_they_depend_on()
     {
         var durability = new Durability(new LogIndex(3));
-        Assert.Equal((0UL, 0UL), (durability.AfterHardState, durability.AfterEntries(new LogIndex(3))));
+        Assert.Equal((0UL, 0UL), (durability.HardStateBarrier, durability.EntriesBarrier(new LogIndex(3))));
 
         durability.HardStateChanged();
         Assert.Equal(
             (1UL, 1UL, 1UL),
-            (durability.AfterHardState, durability.AfterEntries(new LogIndex(3)), durability.AfterEntries(new LogIndex(4))));
+            (durability.HardStateBarrier, durability.EntriesBarrier(new LogIndex(3)),
+                durability.EntriesBarrier(new LogIndex(4))));
         Assert.False(durability.HardStateIsDurable);
 
         durability.Issue(new LogIndex(4));
         durability.Issue(new LogIndex(5));
         Assert.Equal(
             (1UL, 2UL, 3UL),
-            (durability.AfterHardState, durability.AfterEntries(new LogIndex(4)), durability.AfterEntries(new LogIndex(6))));
+            (durability.HardStateBarrier, durability.EntriesBarrier(new LogIndex(4)),
+                durability.EntriesBarrier(new LogIndex(6))));
         durability.HardStateChanged();
-        Assert.Equal((3UL, 3UL), (durability.AfterHardState, durability.AfterEntries(new LogIndex(4))));
+        Assert.Equal((3UL, 3UL), (durability.HardStateBarrier, durability.EntriesBarrier(new LogIndex(4))));
 
         durability.Issue(new LogIndex(5));
         durability.Complete(3);

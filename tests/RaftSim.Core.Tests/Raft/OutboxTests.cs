@@ -70,7 +70,7 @@ public sealed class OutboxTests
     {
         var outbox = new Outbox();
         outbox.Post(Lone.AppendReply(2, 1, 7), 1, 0);
-        outbox.DropHeld();
+        outbox.DropDeferred();
         outbox.Release(1);
         Assert.True(outbox.IsEmpty);
     }

@@ -194,7 +194,7 @@ public sealed class ProgressPropertyTests
             Progress p = Progress;
             Assert.Equal((_state, _match, _next, MaySend), (p.State, p.Match.Value, p.Next.Value, p.MaySend));
             Assert.Equal(
-                (_waits, _isPingDue, Told, _round), (p.IsProbeOut, p.IsPingDue, p.CommitSent.Value, p.HeardRound));
+                (_waits, _isPingDue, Told, _round), (p.IsProbeInFlight, p.IsPingDue, p.CommitSent.Value, p.AckedRound));
 
             // These conditions do not depend on the model, so they also catch mistakes that it shares with the code.
             Assert.True(p.Match < p.Next && p.Next.Value <= _last + 1, $"{p.Match} < {p.Next} <= {_last} + 1");
@@ -216,7 +216,7 @@ public sealed class ProgressPropertyTests
             for (int rounds = 0; p.Match < last || p.State != ProgressState.Replicate; rounds++)
             {
                 Assert.True(rounds < 10, $"{p.State} at {p.Match} of {last}, next {p.Next}");
-                p.HeartbeatAnswered(_round, last);
+                p.RecordHeartbeatReply(_round, last);
                 bool needsSnapshot = p.Next.Value <= _start;
                 if (p.State == ProgressState.Snapshot ? p.IsPingDue : needsSnapshot)
                 {
@@ -342,7 +342,7 @@ public sealed class ProgressPropertyTests
 
         private void Beat(ulong round)
         {
-            Progress.HeartbeatAnswered(round, new LogIndex(_last));
+            Progress.RecordHeartbeatReply(round, new LogIndex(_last));
             _round = Math.Max(_round, round);
             bool isStuck = _state switch
             {

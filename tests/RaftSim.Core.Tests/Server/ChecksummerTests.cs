@@ -50,10 +50,10 @@ public sealed partial class ChecksummerTests
     {
         SessionMachine machine = new(new Publisher(1));
         ChecksumSample own = SampleOf(machine);
-        Assert.False(Hear(SampleOf(new Publisher(2))).IsFound);
-        Assert.True(Hear(own).IsFound);
-        machine.Checksums.Replace(RunningChecksum.NotBegun(own.Index));
-        Assert.False(Hear(own).IsFound);
+        Assert.False(Hear(SampleOf(new Publisher(2))).IsDetected);
+        Assert.True(Hear(own).IsDetected);
+        machine.Checksums.Replace(RunningChecksum.NotStarted(own.Index));
+        Assert.False(Hear(own).IsDetected);
 
         Divergence Hear(ChecksumSample sample) =>
             machine.Checksums.Poll(new(new(sample, new(sample.Index, IsTie: false)), default, Duration.Seconds(1))).Divergence;

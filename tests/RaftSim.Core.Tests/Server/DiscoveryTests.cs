@@ -23,8 +23,8 @@ public sealed class DiscoveryTests
         PartsRig rig = new(nonVoters: [2]);
 
         Assert.Equal(AnnouncementOutcome.FromMember, rig.Hear(PartsRig.From(2, PartsRig.Cluster)));
-        Assert.Equal(AnnouncementOutcome.FromOutsider, rig.Hear(PartsRig.From(2, PartsRig.Cluster, address: "a9")));
-        Assert.Equal(AnnouncementOutcome.FromOutsider, rig.Hear(PartsRig.From(3)));
+        Assert.Equal(AnnouncementOutcome.FromNonMember, rig.Hear(PartsRig.From(2, PartsRig.Cluster, address: "a9")));
+        Assert.Equal(AnnouncementOutcome.FromNonMember, rig.Hear(PartsRig.From(3)));
         Assert.Equal(AnnouncementOutcome.None, rig.Hear(PartsRig.From(3, new ClusterId(8, 8))));
         Assert.Equal(ReasonCode.OtherCluster, Assert.Single(rig.Events).Code.Reason);
     }
@@ -35,7 +35,7 @@ public sealed class DiscoveryTests
     {
         PartsRig rig = new();
 
-        rig.Discovery.Strays.Handle(PartsRig.From(9, PartsRig.Cluster) with { To = new("former") }, rig.Now);
+        rig.Discovery.Misrouted.Handle(PartsRig.From(9, PartsRig.Cluster) with { To = new("former") }, rig.Now);
         rig.Discovery.Tick(rig.Now);
 
         Assert.False(rig.Discovery.Joining.MayForm);

@@ -15,13 +15,13 @@ public sealed class LeadershipTests
         rig.Elect();
 
         Assert.Equal([true, false], [leadership.TryChangeTerm(rig.Now), leadership.TryChangeTerm(rig.Now)]);
-        Assert.False(leadership.Act(rig.Now));
+        Assert.False(leadership.RunDueWork(rig.Now));
         Assert.Equal([true, false], [leadership.TryBecomeReady(rig.Now), leadership.TryBecomeReady(rig.Now)]);
-        Assert.Equal([true, false], [leadership.Act(rig.Now), leadership.Act(rig.Now)]);
+        Assert.Equal([true, false], [leadership.RunDueWork(rig.Now), leadership.RunDueWork(rig.Now)]);
         Assert.Equal(MonoTime.Never, leadership.NextDeadline);
 
         rig.Settle();
-        leadership.Act(rig.Now);
+        leadership.RunDueWork(rig.Now);
 
         Assert.Single(rig.Events, static happened => happened.Kind == ServerEventKind.AutopilotConfigChanged);
         Assert.True(leadership.Autopilot.Driver.IsRunning);
@@ -82,9 +82,9 @@ public sealed class LeadershipTests
         PartsRig rig = new(nonVoters);
         rig.Elect();
         Assert.True(rig.Leadership.TryChangeTerm(rig.Now) && rig.Leadership.TryBecomeReady(rig.Now));
-        rig.Leadership.Act(rig.Now);
+        rig.Leadership.RunDueWork(rig.Now);
         rig.Settle();
-        rig.Leadership.Act(rig.Now);
+        rig.Leadership.RunDueWork(rig.Now);
         Assert.True(rig.Leadership.Autopilot.Driver.IsRunning);
         return rig;
     }

@@ -106,7 +106,7 @@ public sealed class LogRestoreTests
         LogIndex restore = Begin();
         Write(restore, [0xff, 0xff, 0xff, 0xff, 1], 5);
         Assert.Equal(CommandEffect.RestoreRefused, Apply(Step(RestoreVerb.Verify, restore, 1)));
-        Assert.Equal("the snapshot's manifest cannot have -1 bytes", _state.Restoring!.Problem);
+        Assert.Equal("the snapshot's manifest cannot have -1 bytes", _state.Restoring!.Error);
     }
 
     private string Text => Encoding.ASCII.GetString(_machine.State);

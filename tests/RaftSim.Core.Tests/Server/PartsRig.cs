@@ -28,22 +28,22 @@ internal sealed class PartsRig : ITransport, IServerEvents, IDisk, IApplyStage
         };
         Self = new ThisServer(options, engine: null, Now);
         Reporter events = new(Self, this);
-        Identities identities = new(new Prng(1));
+        IdGenerator identities = new(new Prng(1));
         MemberDirectory members = new(Self, events, 0);
         ServerOutbox outbox = new(Self, members, this);
-        Departure departure = new(Self, events);
-        Callers callers = new(events, outbox, departure);
+        GracefulLeave departure = new(Self, events);
+        ClientRequests callers = new(events, outbox, departure);
         DurableLog log = new(Self, events, new Shutdown(Self, events, callers, departure), identities, this);
         Compatibility compatibility = new(Self, members, callers);
-        _applier = new Applier(Self, events, callers, new LostWrites(Self, callers.Pending), this);
+        _applier = new Applier(Self, events, callers, new InDoubtWrites(Self, callers.Pending), this);
         Discovery = new Discovery(Self, events, identities, members, outbox, log, departure, compatibility);
-        StatusReports reports = new(Self, members, outbox, log, new OwnChecksums(Self, events, this));
+        StatusReports reports = new(Self, members, outbox, log, new LocalChecksums(Self, events, this));
         Leadership = new Leadership(
             Self, events, identities, members, outbox, callers, reports, _applier, compatibility, Discovery);
         _changes = new StatusChanges(Self, events, members, Leadership.Autopilot);
 
         RecoveredState recovered = nonVoters is null ? RecoveredState.Empty : Formed(nonVoters);
-        Self.Identify(new("s1"), new(0, 1));
+        Self.SetIdentity(new("s1"), new(0, 1));
         Self.EnterCluster(recovered.Cluster, isSaved: true);
         Self.Start(new RaftNode(options.Raft with { Self = Self.Id }, recovered, new Prng(2), Now), Now);
         _changes.Start();
@@ -84,13 +84,14 @@ internal sealed class PartsRig : ITransport, IServerEvents, IDisk, IApplyStage
         }),
     };
 
-    public AnnouncementOutcome Hear(in Envelope envelope) => Discovery.Hear(envelope, (Announcement)envelope.Message.Body!, Now);
+    public AnnouncementOutcome Hear(in Envelope envelope) =>
+        Discovery.HandleAnnouncement(envelope, (Announcement)envelope.Message.Body!, Now);
 
     /// <summary>Passes an announcement to both parts, as the facade does for a server outside the configuration.</summary>
     public void Welcome(in Envelope envelope)
     {
-        Assert.Equal(AnnouncementOutcome.FromOutsider, Hear(envelope));
-        Leadership.Welcome(envelope, (Announcement)envelope.Message.Body!, Now);
+        Assert.Equal(AnnouncementOutcome.FromNonMember, Hear(envelope));
+        Leadership.HandleNonMember(envelope, (Announcement)envelope.Message.Body!, Now);
         Settle();
     }
 

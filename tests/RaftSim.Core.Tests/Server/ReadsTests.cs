@@ -20,10 +20,10 @@ public sealed class ReadsTests
         ServerOptions options = new() { Name = "s1", Address = own.Address, WallClockOrigin = default, Peers = [] };
         ThisServer self = new(options, engine: null, leader.Now);
         MemberDirectory members = new(self, new Reporter(self, new PartsRig()), 0);
-        self.Identify(own.Id, own.Disk);
+        self.SetIdentity(own.Id, own.Disk);
         self.Start(leader.Node, leader.Now);
         members.Start(leader.Now);
-        Identities identities = new(new Prng(1));
+        IdGenerator identities = new(new Prng(1));
         PendingRequest pending = new(identities.NextCommand(voter.Id), new ReadIndexRequest())
         {
             ForwardedBy = new(

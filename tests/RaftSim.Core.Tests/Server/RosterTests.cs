@@ -20,7 +20,7 @@ public sealed class RosterTests
             AgentMember[] members = [.. Enumerable.Range(100, 150).Select(number => Member(number, "a"))];
             Roster[] leaders = [new(1_000_000), new(2_000_000)];
             Roster leader = leaders[0], follower = new(3_000_000);
-            List<RosterPart> sent = [];
+            List<RosterDelta> sent = [];
             leader.BeginTerm();
             for (int round = 0; round < 30; round++)
             {
@@ -33,9 +33,9 @@ public sealed class RosterTests
                 }
 
                 leader.Update(members, default);
-                sent.Add(leader.PartFor(_id));
+                sent.Add(leader.DeltaFor(_id));
                 follower = prng.Below(10) == 0 ? new(3_000_000) : follower;
-                follower.Take(sent[prng.Below(3) == 0 ? (int)prng.Below((ulong)sent.Count) : sent.Count - 1], default);
+                follower.Apply(sent[prng.Below(3) == 0 ? (int)prng.Below((ulong)sent.Count) : sent.Count - 1], default);
                 if (prng.Below(4) > 0)
                 {
                     leader.Acknowledge(_id, follower.Version);
@@ -44,13 +44,13 @@ public sealed class RosterTests
 
             for (int round = 0; round < 5; round++)
             {
-                follower.Take(OverTheWire(leader.PartFor(_id)), default);
+                follower.Apply(OverTheWire(leader.DeltaFor(_id)), default);
                 leader.Acknowledge(_id, follower.Version);
             }
 
             Assert.Equal(members.Select(TextOf), follower.All.Select(entry => TextOf(entry.Member)));
             leader.Update([.. follower.All.Select(entry => entry.Member)], default);
-            Assert.Empty(leader.PartFor(_id).Members);
+            Assert.Empty(leader.DeltaFor(_id).Members);
         }
     }
 
@@ -59,10 +59,10 @@ public sealed class RosterTests
     public void A_leader_of_an_older_release_is_noticed()
     {
         Roster follower = new(1);
-        follower.Take(null, new MonoTime(5));
-        follower.Take(null, new MonoTime(9));
+        follower.Apply(null, new MonoTime(5));
+        follower.Apply(null, new MonoTime(9));
         Assert.Equal(new MonoTime(5), follower.MissingSince);
-        follower.Take(new RosterPart(0, 7, []), new MonoTime(10));
+        follower.Apply(new RosterDelta(0, 7, []), new MonoTime(10));
         Assert.Equal(MonoTime.Never, follower.MissingSince);
     }
 
@@ -77,7 +77,7 @@ public sealed class RosterTests
 
     private static string TextOf(AgentMember member) => $"{member with { Meta = SortedTags.Empty }} {member.Meta["zone"]}";
 
-    private static RosterPart? OverTheWire(RosterPart part)
+    private static RosterDelta? OverTheWire(RosterDelta part)
     {
         ArrayBufferWriter<byte> bytes = new();
         WireCodec.Encode(

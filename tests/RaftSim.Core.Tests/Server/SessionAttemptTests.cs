@@ -25,7 +25,7 @@ public sealed class SessionAttemptTests
         Assert.Equal(new(_id, 4, 3), NumberOf(4));
 
         Assert.Empty(_session.End(calls[3]).Concat(_session.End(calls[4])));
-        Assert.Equal(new KeepSessionRequest(_id) { OldestOpen = 5 }, _session.Attempt(_session.Keep(default), default));
+        Assert.Equal(new KeepSessionRequest(_id) { OldestOpen = 5 }, _session.Attempt(_session.Renew(default), default));
 
         SessionNumber NumberOf(int call) => ((ProposeRequest)_session.Attempt(calls[call], default)).Session!.Value;
     }
@@ -36,11 +36,13 @@ public sealed class SessionAttemptTests
         SessionCall call = Command();
         foreach ((int attempt, int pause) in ((int[])[20, 40, 80, 160, 320, 640, 1_000, 1_000]).Index())
         {
-            Assert.Equal((null, attempt % 3, Duration.Milliseconds(pause)), (Try(call, _noLeader, 59), call.Server, call.Pause));
+            Assert.Equal(
+                (null, attempt % 3, Duration.Milliseconds(pause)), (Try(call, _noLeader, 59), call.Server, call.Backoff));
         }
 
         Assert.Same(_noLeader, Try(call, _noLeader, 60));
-        Assert.Equal((Duration.Seconds(60), null), (_session.Patience, new SessionCalls(() => 1, default, default).Patience));
+        Assert.Equal(
+            (Duration.Seconds(60), null), (_session.QueueTimeout, new SessionCalls(() => 1, default, default).QueueTimeout));
     }
 
     [Fact]
@@ -50,7 +52,7 @@ public sealed class SessionAttemptTests
         _session.Attempt(slow, default);
         Try(quick, _noLeader);
         Try(quick, _noLeader);
-        _session.Answer(slow, _noLeader, default);
+        _session.HandleReply(slow, _noLeader, default);
         _session.Attempt(slow, default);
         Assert.Equal(2, slow.Server);
     }
@@ -84,9 +86,9 @@ public sealed class SessionAttemptTests
     {
         SessionCall call = Command();
         _session.Attempt(call, At(4));
-        _session.Answer(call, new DoneReply(), At(9));
+        _session.HandleReply(call, new DoneReply(), At(9));
         Try(Command(), _noLeader, 60);
-        Assert.Equal(At(14), _session.KeepAt);
+        Assert.Equal(At(14), _session.RenewAt);
     }
 
     private static MonoTime At(int seconds) => new(Duration.Seconds(seconds).Nanos);
@@ -96,6 +98,6 @@ public sealed class SessionAttemptTests
     private ServerReply? Try(SessionCall call, ServerReply reply, int seconds = 0)
     {
         _session.Attempt(call, At(seconds));
-        return _session.Answer(call, reply, At(seconds));
+        return _session.HandleReply(call, reply, At(seconds));
     }
 }

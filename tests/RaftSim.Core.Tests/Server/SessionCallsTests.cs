@@ -6,7 +6,7 @@ namespace RaftSim.Core.Tests.Server;
 /// <summary>Tests the decisions of a client session without a cluster.</summary>
 public sealed class SessionCallsTests
 {
-    private readonly SessionCalls _calls = new(() => 1, Duration.Milliseconds(900), repeatFor: Duration.Zero, window: 1);
+    private readonly SessionCalls _calls = new(() => 1, Duration.Milliseconds(900), retryFor: Duration.Zero, window: 1);
 
     [Fact]
     public void An_abandoned_command_is_released_at_once()
@@ -29,7 +29,7 @@ public sealed class SessionCallsTests
     public void Only_a_renewal_that_was_due_is_followed_by_a_pause(long failedAt, long next)
     {
         FailRenewal(ServerErrorKind.NoLeader, At(failedAt));
-        Assert.Equal(At(next), _calls.KeepAt);
+        Assert.Equal(At(next), _calls.RenewAt);
     }
 
     [Fact]
@@ -37,13 +37,13 @@ public sealed class SessionCallsTests
     {
         FailRenewal(ServerErrorKind.SessionGone, At(100));
         FailRenewal(ServerErrorKind.NoLeader, At(400));
-        Assert.Equal(MonoTime.Never, _calls.KeepAt);
+        Assert.Equal(MonoTime.Never, _calls.RenewAt);
     }
 
     private static MonoTime At(long milliseconds) => new(Duration.Milliseconds(milliseconds).Nanos);
 
     private void FailRenewal(ServerErrorKind kind, MonoTime now) =>
-        Assert.NotNull(_calls.Answer(_calls.Keep(now), new ErrorReply(kind, "failed"), now));
+        Assert.NotNull(_calls.HandleReply(_calls.Renew(now), new ErrorReply(kind, "failed"), now));
 
     // No local variable of the test may refer to the payload.
     [MethodImpl(MethodImplOptions.NoInlining)]

@@ -51,7 +51,7 @@ public sealed class SessionTableTests
         Assert.Equal(ApplyOutcome.Forgotten, Propose(8, 5, number: 1, oldest: 1)!.Value.Outcome);
         Assert.Equal(ApplyOutcome.Forgotten, Propose(9, 5, number: 2, oldest: 1)!.Value.Outcome);
         Assert.Equal(ApplyOutcome.Repeated, Propose(10, 5, number: 3, oldest: 1)!.Value.Outcome);
-        Assert.Single(_table.Capture()[0].Answers);
+        Assert.Single(_table.Capture()[0].Results);
     }
 
     [Fact]
@@ -94,7 +94,7 @@ public sealed class SessionTableTests
         Assert.Null(Propose(6, 5, number: 1));
         Answer(6, 5, 1, 1);
         _table.Apply(new(7), new SessionUse(SessionVerb.Keep, new(new(5), 0, 2), Duration.Zero, Duration.Zero));
-        Assert.Empty(_table.Capture()[0].Answers);
+        Assert.Empty(_table.Capture()[0].Results);
         Assert.Equal(ApplyOutcome.Forgotten, Propose(8, 5, number: 1)!.Value.Outcome);
     }
 
@@ -106,8 +106,8 @@ public sealed class SessionTableTests
         {
             Assert.Null(Propose(5 + number, 5, number, oldest: 1));
             int bytes = (Limits.SessionAnswerBytesMax / 2) + (number == 4 ? 1 << 21 : 0);
-            _table.Remember(new(5 + number), new(new(5), number, 1), new byte[bytes]);
-            Assert.Equal(Math.Min(number, number == 4 ? 1UL : 2UL), (ulong)_table.Capture()[0].Answers.Count);
+            _table.CacheResult(new(5 + number), new(new(5), number, 1), new byte[bytes]);
+            Assert.Equal(Math.Min(number, number == 4 ? 1UL : 2UL), (ulong)_table.Capture()[0].Results.Count);
         }
 
         Assert.Equal(ApplyOutcome.Forgotten, Propose(20, 5, number: 3, oldest: 1)!.Value.Outcome);
@@ -125,7 +125,7 @@ public sealed class SessionTableTests
         foreach (ulong number in (ulong[])[2, 3])
         {
             Assert.Null(Propose(5 + number, 5, number, oldest: 1));
-            _table.Remember(new(5 + number), new(new(5), number, 1), new byte[600_000], isOfOlderVersion);
+            _table.CacheResult(new(5 + number), new(new(5), number, 1), new byte[600_000], isOfOlderVersion);
         }
 
         _table.Restore([SessionMap.Decode(SessionMap.Encode(_table.Capture()[0]))]);
@@ -137,7 +137,7 @@ public sealed class SessionTableTests
     // A command that version 0.1.0 wrote, which has no field for the rule, keeps the rule of that version.
     [Fact]
     public void An_entry_without_the_rule_forgets_gaps() =>
-        Assert.True(SessionMap.From(new RaftSim.Wire.Proto.SessionCommand { Verb = (uint)SessionVerb.Propose }).ForgetsGaps);
+        Assert.True(SessionMap.From(new RaftSim.Wire.Proto.SessionCommand { Verb = (uint)SessionVerb.Propose }).EvictsGaps);
 
     [Fact]
     public void Too_many_sessions_are_refused()
@@ -180,7 +180,7 @@ public sealed class SessionTableTests
                 ApplyResult? result = table.Apply(new(index), use);
                 if (result is null)
                 {
-                    table.Remember(new(index), use.Target, default);
+                    table.CacheResult(new(index), use.Target, default);
                 }
 
                 past.Add((index, use));
@@ -274,5 +274,5 @@ public sealed class SessionTableTests
         _table.Apply(new(index), new SessionUse(verb, new(new(session), 0, 0), Duration.Zero, time));
 
     private void Answer(ulong index, ulong session, ulong number, byte result) =>
-        _table.Remember(new(index), new(new(session), number, number), new[] { result });
+        _table.CacheResult(new(index), new(new(session), number, number), new[] { result });
 }

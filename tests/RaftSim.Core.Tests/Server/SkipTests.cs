@@ -20,11 +20,11 @@ public sealed class SkipTests
     public void A_value_names_one_entry()
     {
         Skip skip = Skip.Of(_entry, null);
-        Assert.True(skip.Names(_entry));
-        Assert.False(skip.Names(_entry with { Term = new(4) }));
-        Assert.False(skip.Names(_entry with { Command = new(new("s1"), 12, 4) }));
-        Assert.False(skip.Names(_entry with { Command = new(new("s1"), 11, 5) }));
-        Assert.False((skip with { WakeAt = TimeSpan.Zero }).Names(_entry));
+        Assert.True(skip.Matches(_entry));
+        Assert.False(skip.Matches(_entry with { Term = new(4) }));
+        Assert.False(skip.Matches(_entry with { Command = new(new("s1"), 12, 4) }));
+        Assert.False(skip.Matches(_entry with { Command = new(new("s1"), 11, 5) }));
+        Assert.False((skip with { WakeAt = TimeSpan.Zero }).Matches(_entry));
     }
 
     // The check is stored in logs, so it never changes.

@@ -26,7 +26,7 @@ public sealed class SnapshotContentTests
                 byte[] state = [.. Enumerable.Range(0, length).Select(i => (byte)(i + configuration))];
                 byte[] prefix = SnapshotPrefix.Of(SnapshotMap.Encode(manifest));
 
-                List<byte[]> chunks = Take(manifest, state, out SnapshotTaking taking);
+                List<byte[]> chunks = Take(manifest, state, out SnapshotInProgress taking);
                 byte[] restored = Restore(chunks, taking.Stored, out SnapshotRestore restore);
 
                 string what = $"a manifest with {configuration} bytes, a state of {length}";
@@ -53,7 +53,7 @@ public sealed class SnapshotContentTests
         for (int length = 0; length < prefix.Length; length++)
         {
             SnapshotRestore restore = new(1, Stored);
-            Assert.True(restore.Take(prefix.AsMemory(0, length)).IsEmpty);
+            Assert.True(restore.Consume(prefix.AsMemory(0, length)).IsEmpty);
             Assert.Null(restore.Manifest);
         }
     }
@@ -66,10 +66,10 @@ public sealed class SnapshotContentTests
     {
         SnapshotRestore restore = new(1, Stored);
 
-        Assert.True(restore.Take(BitConverter.GetBytes(length)).IsEmpty);
-        Assert.True(restore.Take(new byte[100]).IsEmpty);
+        Assert.True(restore.Consume(BitConverter.GetBytes(length)).IsEmpty);
+        Assert.True(restore.Consume(new byte[100]).IsEmpty);
         Assert.Null(restore.Manifest);
-        Assert.Equal($"the snapshot's manifest cannot have {length} bytes", restore.Problem);
+        Assert.Equal($"the snapshot's manifest cannot have {length} bytes", restore.ManifestError);
     }
 
     [Fact]
@@ -78,7 +78,7 @@ public sealed class SnapshotContentTests
         SnapshotRestore restore = new(1, Stored);
 
         InvariantException fault = Assert.Throws<InvariantException>(
-            () => restore.Take(SnapshotPrefix.Of([0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff])));
+            () => restore.Consume(SnapshotPrefix.Of([0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff])));
         Assert.StartsWith("the beginning of a snapshot cannot be read: ", fault.Message, StringComparison.Ordinal);
     }
 
@@ -87,10 +87,10 @@ public sealed class SnapshotContentTests
     private static SnapshotManifest Manifest(int bytes) =>
         new(new(12), Enumerable.Range(0, bytes).Select(i => (byte)(i * 7)).ToArray(), null, new(3), new(9), Duration.Seconds(4));
 
-    private static List<byte[]> Take(SnapshotManifest manifest, byte[] state, out SnapshotTaking taking)
+    private static List<byte[]> Take(SnapshotManifest manifest, byte[] state, out SnapshotInProgress taking)
     {
         taking = new(1, new(Stored.Last, new(12), default, 0), Stored, manifest);
-        taking.NoteCaptured(manifest.Checksum);
+        taking.MarkCaptured(manifest.Checksum);
         List<byte[]> chunks = [];
         int read = 0;
         bool isLast;
@@ -116,7 +116,7 @@ public sealed class SnapshotContentTests
         List<byte> restored = [];
         foreach (byte[] chunk in chunks)
         {
-            restored.AddRange(restore.Take(chunk.AsMemory(SnapshotFormat.ChunkHeaderBytes)).Span);
+            restored.AddRange(restore.Consume(chunk.AsMemory(SnapshotFormat.ChunkHeaderBytes)).Span);
         }
 
         return [.. restored];

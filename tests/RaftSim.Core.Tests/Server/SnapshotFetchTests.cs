@@ -31,9 +31,9 @@ public sealed class SnapshotFetchTests
     {
         SnapshotFetch fetch = new(_leader, _last, Duration.Seconds(1), default);
 
-        Assert.True(fetch.TryNextToAsk(out ulong chunk));
+        Assert.True(fetch.TryNextToRequest(out ulong chunk));
         Assert.Equal(0UL, chunk);
-        Assert.False(fetch.TryNextToAsk(out _));
+        Assert.False(fetch.TryNextToRequest(out _));
         Assert.Null(fetch.Snapshot);
     }
 
@@ -47,12 +47,12 @@ public sealed class SnapshotFetchTests
     {
         StoredSnapshot snapshot = new(new(1, 2), new(7, 8), _last, chunkBytes);
         SnapshotFetch fetch = new(_leader, _last, Duration.Seconds(1), default);
-        Assert.True(fetch.TryNextToAsk(out _));
-        Assert.True(fetch.TryTake(new(snapshot, 0, Sealed(snapshot, 0, false), 1_000)));
+        Assert.True(fetch.TryNextToRequest(out _));
+        Assert.True(fetch.TryAccept(new(snapshot, 0, Sealed(snapshot, 0, false), 1_000)));
         Assert.True(fetch.TryNextToWrite(out _));
 
         int asked = 0;
-        while (fetch.TryNextToAsk(out ulong chunk))
+        while (fetch.TryNextToRequest(out ulong chunk))
         {
             Assert.Equal((ulong)++asked, chunk);
         }
@@ -73,25 +73,25 @@ public sealed class SnapshotFetchTests
         MonoTime now = default;
         int asked = 0;
         Ask();
-        while (fetch.Taken < Chunks)
+        while (fetch.AcceptedChunks < Chunks)
         {
             now += Duration.Milliseconds(chunkMilliseconds);
             while (fetch.RetryAt <= now)
             {
-                Assert.True(fetch.RetryAt < fetch.GiveUpAt, $"given up with {fetch.Taken} chunks");
-                fetch.AskAgain();
+                Assert.True(fetch.RetryAt < fetch.AbortAt, $"given up with {fetch.AcceptedChunks} chunks");
+                fetch.RewindRequests();
                 Ask(fetch.RetryAt);
             }
 
             ulong chunk = sent.Dequeue();
-            ulong taken = fetch.Taken;
-            Assert.True(fetch.TryTake(new(snapshot, chunk, Sealed(snapshot, chunk, chunk == Chunks - 1), Chunks)));
-            if (fetch.Taken > taken)
+            ulong taken = fetch.AcceptedChunks;
+            Assert.True(fetch.TryAccept(new(snapshot, chunk, Sealed(snapshot, chunk, chunk == Chunks - 1), Chunks)));
+            if (fetch.AcceptedChunks > taken)
             {
-                fetch.GoesOn(now, hasArrived: true);
+                fetch.RecordProgress(now, hasArrived: true);
                 while (fetch.TryNextToWrite(out _))
                 {
-                    fetch.Written();
+                    fetch.MarkWritten();
                 }
 
                 Ask();
@@ -102,8 +102,8 @@ public sealed class SnapshotFetchTests
 
         void Ask(MonoTime? at = null)
         {
-            fetch.HasAsked(at ?? now);
-            while (fetch.TryNextToAsk(out ulong chunk))
+            fetch.MarkRequested(at ?? now);
+            while (fetch.TryNextToRequest(out ulong chunk))
             {
                 sent.Enqueue(chunk);
                 asked++;
@@ -117,19 +117,19 @@ public sealed class SnapshotFetchTests
         StoredSnapshot snapshot = new(new(1, 2), new(7, 8), _last, 64);
         SnapshotFetch fetch = new(_leader, _last, Duration.Seconds(1), default);
         Assert.False(fetch.TryNextToWrite(out _));
-        fetch.TryNextToAsk(out _);
-        fetch.TryTake(new(snapshot, 0, Sealed(snapshot, 0, false), 2));
-        fetch.TryNextToAsk(out _);
-        fetch.TryTake(new(snapshot, 1, Sealed(snapshot, 1, true), 2));
+        fetch.TryNextToRequest(out _);
+        fetch.TryAccept(new(snapshot, 0, Sealed(snapshot, 0, false), 2));
+        fetch.TryNextToRequest(out _);
+        fetch.TryAccept(new(snapshot, 1, Sealed(snapshot, 1, true), 2));
 
         Assert.True(fetch.TryNextToWrite(out _));
         Assert.True(fetch.IsChunkBeingWritten);
         Assert.False(fetch.TryNextToWrite(out _));
-        fetch.Written();
+        fetch.MarkWritten();
         Assert.True(fetch.TryNextToWrite(out _));
-        fetch.Written();
+        fetch.MarkWritten();
         Assert.False(fetch.TryNextToWrite(out _));
-        Assert.False(fetch.TryNextToAsk(out _));
+        Assert.False(fetch.TryNextToRequest(out _));
     }
 
     [Fact]
@@ -149,19 +149,19 @@ public sealed class SnapshotFetchTests
         foreach (SnapshotChunk chunk in none)
         {
             SnapshotFetch fetch = new(_leader, _last, Duration.Seconds(1), default);
-            fetch.TryNextToAsk(out _);
-            Assert.False(fetch.TryTake(chunk));
+            fetch.TryNextToRequest(out _);
+            Assert.False(fetch.TryAccept(chunk));
             Assert.Null(fetch.Snapshot);
-            Assert.True(fetch.TryTake(new(snapshot, 0, good, 5)));
-            Assert.False(fetch.TryTake(chunk));
+            Assert.True(fetch.TryAccept(new(snapshot, 0, good, 5)));
+            Assert.False(fetch.TryAccept(chunk));
             Assert.Equal(snapshot, fetch.Snapshot);
         }
 
         SnapshotFetch other = new(_leader, _last, Duration.Seconds(1), default);
-        other.TryNextToAsk(out _);
-        other.TryTake(new(snapshot, 0, good, 5));
+        other.TryNextToRequest(out _);
+        other.TryAccept(new(snapshot, 0, good, 5));
         StoredSnapshot another = snapshot with { Id = new(3, 4) };
-        Assert.False(other.TryTake(new(another, 1, Sealed(another, 1, false), 5)));
+        Assert.False(other.TryAccept(new(another, 1, Sealed(another, 1, false), 5)));
     }
 
     internal static byte[] Sealed(in StoredSnapshot snapshot, ulong number, bool isLast)
@@ -221,7 +221,7 @@ public sealed class SnapshotFetchTests
                         Ask();
                         break;
                     case 3 or 4 when _isWriting:
-                        _fetch.Written();
+                        _fetch.MarkWritten();
                         _isWriting = false;
                         break;
                     case 5:
@@ -233,7 +233,7 @@ public sealed class SnapshotFetchTests
                 }
             }
 
-            Assert.False(_fetch.TryNextToAsk(out ulong more), $"{_hint}: chunk {more} was asked for at the end");
+            Assert.False(_fetch.TryNextToRequest(out ulong more), $"{_hint}: chunk {more} was asked for at the end");
             for (int i = 0; i < _chunks.Count; i++)
             {
                 Assert.True(_chunks[i].AsSpan().SequenceEqual(_written[i]), $"{_hint}: chunk {i} is another");
@@ -242,7 +242,7 @@ public sealed class SnapshotFetchTests
 
         private void Ask()
         {
-            while (_fetch.TryNextToAsk(out ulong chunk))
+            while (_fetch.TryNextToRequest(out ulong chunk))
             {
                 ulong window = _fetch.Snapshot is null ? 1 : _window;
                 Assert.True(chunk < (ulong)_chunks.Count, $"{_hint}: there is no chunk {chunk}");
@@ -265,7 +265,7 @@ public sealed class SnapshotFetchTests
         private void AskAgain()
         {
             _underWay.Clear();
-            _fetch.AskAgain();
+            _fetch.RewindRequests();
             Ask();
         }
 
@@ -297,7 +297,7 @@ public sealed class SnapshotFetchTests
             {
                 StoredSnapshot other = _snapshot with { Id = new(99, 99) };
                 SnapshotChunk foreign = new(other, number, Sealed(other, number, false), Count);
-                Assert.False(_fetch.TryTake(foreign), _hint);
+                Assert.False(_fetch.TryAccept(foreign), _hint);
                 return;
             }
 
@@ -305,19 +305,19 @@ public sealed class SnapshotFetchTests
             {
                 byte[] damaged = [.. bytes];
                 damaged[(int)_prng.Below((ulong)bytes.Length)] ^= (byte)(1 << (int)_prng.Below(8));
-                Assert.True(_fetch.TryTake(new(_snapshot, number, damaged, Count)), _hint);
+                Assert.True(_fetch.TryAccept(new(_snapshot, number, damaged, Count)), _hint);
                 return;
             }
 
             if (fate == 6)
             {
                 // The answer has the number of another chunk, or extra bytes at its end.
-                Assert.True(number + 1 >= Count || _fetch.TryTake(new(_snapshot, number + 1, bytes, Count)), _hint);
-                Assert.True(_fetch.TryTake(new(_snapshot, number, (byte[])[.. bytes, 0], Count)), _hint);
+                Assert.True(number + 1 >= Count || _fetch.TryAccept(new(_snapshot, number + 1, bytes, Count)), _hint);
+                Assert.True(_fetch.TryAccept(new(_snapshot, number, (byte[])[.. bytes, 0], Count)), _hint);
                 return;
             }
 
-            Assert.True(_fetch.TryTake(new(_snapshot, number, bytes, Count)), _hint);
+            Assert.True(_fetch.TryAccept(new(_snapshot, number, bytes, Count)), _hint);
             if (number >= (ulong)_written.Count)
             {
                 // The chunk was requested at some time; which of the requests this answers does not matter.

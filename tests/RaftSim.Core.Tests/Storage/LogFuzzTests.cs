@@ -17,7 +17,7 @@ public sealed class LogFuzzTests
     public void Any_segment_gives_a_log_or_a_one_line_error()
     {
         byte[] segment = Content(_log, _segment, 1_536);
-        new Fuzz(BytesPerByte: 20, FixedBytes: 512 << 10) { Count = 10_000, LineMax = 1_500 }
+        new Fuzz(BytesPerByte: 20, FixedBytes: 512 << 10) { Count = 10_000, ErrorLengthMax = 1_500 }
             .Bytes([segment], static bytes => Read((_segment, Sealed(bytes))));
     }
 
@@ -29,7 +29,8 @@ public sealed class LogFuzzTests
         byte[] chunk = [.. new byte[SnapshotFormat.ChunkHeaderBytes], .. SnapshotPrefix.Of("a manifest"u8), 0, 0, 0, 0];
         SnapshotFormat.SealChunk(chunk, snapshot.Id, 0, isLast: true);
         byte[] segment = Content(_log, _segment, 64 << 10);
-        new Fuzz(BytesPerByte: 20, FixedBytes: SnapshotFormat.ChunkBytesMax + (1 << 20)) { Count = 3_000, LineMax = 1_500 }.Bytes(
+        new Fuzz(BytesPerByte: 20, FixedBytes: SnapshotFormat.ChunkBytesMax + (1 << 20)) { Count = 3_000,
+            ErrorLengthMax = 1_500 }.Bytes(
             [[.. SnapshotFormat.WriteHeader(new(StoredLogs.S1, StoredLogs.D1, snapshot)), .. chunk]],
             damaged =>
             {

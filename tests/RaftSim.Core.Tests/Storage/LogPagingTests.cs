@@ -146,7 +146,7 @@ public sealed class LogPagingTests
         Assert.All(_model, entry => Assert.Equal(entry.Term, outline.TermAt(entry.Index)));
         Assert.Equal(
             _model.Where(entry => entry.Kind == EntryKind.Configuration).Select(Describe),
-            log.Landmarks.Where(entry => entry.Index > _start).Select(Describe));
+            log.AlwaysLoaded.Where(entry => entry.Index > _start).Select(Describe));
         return true;
     }
 

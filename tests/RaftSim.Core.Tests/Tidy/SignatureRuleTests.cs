@@ -10,7 +10,7 @@ public sealed class SignatureRuleTests
 
         string[] found =
         [
-            .. SignatureRules.Undetermined(types, mayUseFiles: false)
+            .. SignatureRules.Nondeterministic(types, mayUseFiles: false)
                 .Select(line => line[(line.LastIndexOf('.') + 1)..]).Where(line => !line.StartsWith('<')),
         ];
 
@@ -25,7 +25,7 @@ public sealed class SignatureRuleTests
     // Where files are allowed, so that traces can be written, the rule accepts them.
     [Fact]
     public void Files_are_detected_unless_they_are_allowed() => Assert.DoesNotContain(
-        SignatureRules.Undetermined([typeof(Undetermined)], mayUseFiles: true),
+        SignatureRules.Nondeterministic([typeof(Undetermined)], mayUseFiles: true),
         line => line.EndsWith("Stream", StringComparison.Ordinal));
 
     [Fact]
@@ -34,12 +34,12 @@ public sealed class SignatureRuleTests
             "Count can be assigned", "Names can be changed inside", "Order can be changed inside",
             "Shared can be changed inside", "View can be changed inside",
         ],
-        SignatureRules.ChangingStatics([typeof(Statics)]).Select(line => line[(line.LastIndexOf('.') + 1)..]));
+        SignatureRules.MutableStatics([typeof(Statics)]).Select(line => line[(line.LastIndexOf('.') + 1)..]));
 
     [Fact]
     public void An_open_class_is_detected() => Assert.Equal(
         [typeof(Open).FullName!, typeof(OpenAbstract).FullName!],
-        SignatureRules.OpenClasses([typeof(Open), typeof(OpenAbstract), typeof(Closed), typeof(Sealed), typeof(Helping)]));
+        SignatureRules.InheritableClasses([typeof(Open), typeof(OpenAbstract), typeof(Closed), typeof(Sealed), typeof(Helping)]));
 
     public class Open;
 

@@ -21,16 +21,16 @@ public sealed class TidySignatureTests
             "RaftSim.Duration.ReadFraction: Double", "RaftSim.Duration.ReadTerm: Double", "RaftSim.Duration.TryAdd: Double",
             "RaftSim.Lookup`2._values: Dictionary`2", "RaftSim.Raft.Configuration._positions: FrozenDictionary`2",
         ],
-        SignatureRules.Undetermined(SignatureRules.WithClosures(_core), mayUseFiles: false));
+        SignatureRules.Nondeterministic(SignatureRules.WithClosures(_core), mayUseFiles: false));
 
     // The same holds for simulated worlds, except that they may write traces.
     [Fact]
     public void Simulation_declares_nothing_that_is_not_deterministic() => Assert.Empty(
-        SignatureRules.Undetermined(SignatureRules.WithClosures(_simulation), mayUseFiles: true));
+        SignatureRules.Nondeterministic(SignatureRules.WithClosures(_simulation), mayUseFiles: true));
 
     // A world is one object graph. No static holds state that a second world in the same process could see.
     [Fact]
-    public void Core_and_Simulation_keep_no_state_in_statics() => Assert.Empty(SignatureRules.ChangingStatics(
+    public void Core_and_Simulation_keep_no_state_in_statics() => Assert.Empty(SignatureRules.MutableStatics(
         SignatureRules.HandWritten(_core).Concat(SignatureRules.HandWritten(_simulation))));
 
     // Classes are not made for inheritance: they are sealed, static, or abstract with constructors closed to
@@ -38,6 +38,6 @@ public sealed class TidySignatureTests
     [Fact]
     public void Public_classes_are_sealed_or_closed() => Assert.Equal(
         [typeof(RaftSerializer).FullName!, typeof(SimpleStateMachine).FullName!, typeof(TypedStateMachine<,,,,>).FullName!],
-        SignatureRules.OpenClasses(
+        SignatureRules.InheritableClasses(
         SignatureRules.HandWritten(_core).Concat(SignatureRules.HandWritten(_simulation))));
 }

@@ -22,7 +22,7 @@ internal sealed class InProcess : IAsyncDisposable
         {
             Out = Out,
             Error = Error,
-            Folder = folder,
+            CurrentDirectory = folder,
             Time = Computes(args) && !args.Any(static arg => arg.Contains("-from", StringComparison.Ordinal))
                 ? new FakeTimeProvider(TimeProvider.System.GetUtcNow())
                 : RunningTime.Clock,

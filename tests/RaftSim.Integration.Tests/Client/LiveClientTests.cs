@@ -173,8 +173,8 @@ public sealed class LiveClientTests : IDisposable
         Assert.Equal((null, null), (await reloads.Reader.ReadAsync(Net), await watched));
 
         // The time that is left grows only with a renewal.
-        TimeSpan left = first.Claim.Left(1);
-        await UntilAsync(() => Task.FromResult(left < (left = first.Claim.Left(1)) || !first.IsHeld));
+        TimeSpan left = first.Claim.Remaining(1);
+        await UntilAsync(() => Task.FromResult(left < (left = first.Claim.Remaining(1)) || !first.IsHeld));
         Assert.True(first.IsHeld && !standby.IsCompleted, first.LossReason);
         await first.DisposeAsync();
         await using VariableLock second = await standby;

@@ -45,7 +45,7 @@ internal static partial class SampleShell
         Assert.True(exit == 0 || (exit, args) is (2, ["status", ..]), $"ended with {exit}: {run.Error.Text}");
 
         // The pages show the installed command, and a build names itself differently.
-        return run.Out.Text.Replace(ThisProgram.With(""), "raftsim ", StringComparison.Ordinal);
+        return run.Out.Text.Replace(ProgramInfo.CommandLineFor(""), "raftsim ", StringComparison.Ordinal);
     }
 
     private static async Task<string> CurlAsync(string[] args)

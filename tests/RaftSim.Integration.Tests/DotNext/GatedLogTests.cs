@@ -25,7 +25,7 @@ public sealed class GatedLogTests : IDisposable
     // remove them.
     [Theory]
     [InlineData(nameof(LogGuards.None), 3)]
-    [InlineData(nameof(LogGuards.Repeats), 1)]
+    [InlineData(nameof(LogGuards.Duplicates), 1)]
     public async Task A_late_duplicate_of_a_message_undoes_nothing(string disabled, long end)
     {
         await using GatedLog log = Open(disabled);
@@ -70,9 +70,9 @@ public sealed class GatedLogTests : IDisposable
         CommittedEntries? entries = null;
         entries = new CommittedEntries(_members, () =>
         {
-            if (entries?.Wanted is { } wanted)
+            if (entries?.RequestedSnapshot is { } wanted)
             {
-                entries.Installed(wanted);
+                entries.SnapshotInstalled(wanted);
             }
         });
         await using GatedLog log = Open(disabled, entries);
@@ -103,18 +103,18 @@ public sealed class GatedLogTests : IDisposable
         long answeredTerm, HeartbeatResult expected, long confirmed)
     {
         Result<ReplicationStatus> rejected = Answer(answeredTerm, HeartbeatResult.Rejected, lastIndex: 2);
-        SentEntries sent = new(new Member(rejected), term: 5, AppendLimits.None);
+        AppendRpc sent = new(new Member(rejected), term: 5, AppendLimits.None);
         Result<ReplicationStatus> answer = await sent.ReadAsync<BinaryLogEntry, BinaryLogEntry[]>(
             [default], snapshotIndex: 2, CancellationToken.None);
         Assert.Equal(Answer(answeredTerm, expected, lastIndex: 2), answer);
-        Assert.Equal(confirmed, sent.Confirmed);
+        Assert.Equal(confirmed, sent.AckedIndex);
 
         // Rejected log entries, in contrast, are really missing.
-        SentEntries entries = new(new Member(rejected), term: 5, AppendLimits.None);
+        AppendRpc entries = new(new Member(rejected), term: 5, AppendLimits.None);
         Assert.Equal(
             rejected,
             await entries.ReadAsync<BinaryLogEntry, BinaryLogEntry[]>([default], snapshotIndex: null, CancellationToken.None));
-        Assert.Equal(0, entries.Confirmed);
+        Assert.Equal(0, entries.AckedIndex);
     }
 
     // A member that lacks many entries gets them in parts, so that each part arrives in time.
@@ -130,7 +130,7 @@ public sealed class GatedLogTests : IDisposable
         await using LogEntryProducer<BinaryLogEntry> producer = new(entries);
         await ((IAuditTrail<IRaftLogEntry>)log).AppendAsync(producer, 1, skipCommitted: true, CancellationToken.None);
         Member member = new(Answer(1, HeartbeatResult.Replicated, lastIndex: 1));
-        SentEntries sent = new(member, term: 1, new(entriesMax, 1 << 20));
+        AppendRpc sent = new(member, term: 1, new(entriesMax, 1 << 20));
 
         await log.SendAsync(sent, 1, count, CancellationToken.None);
 
@@ -174,8 +174,8 @@ public sealed class GatedLogTests : IDisposable
         }
 
         await using GatedLog left = new(
-            new LogFolder(Path.Combine(_folder.Path, "copy")), new CommittedEntries(_members, static () => { }));
-        long[] terms = await left.ReadAsync(TermsOf.Instance, 1, 4, CancellationToken.None);
+            new LogDirectory(Path.Combine(_folder.Path, "copy")), new CommittedEntries(_members, static () => { }));
+        long[] terms = await left.ReadAsync(TermReader.Instance, 1, 4, CancellationToken.None);
         Assert.Equal([1, 2, 2, 2], terms);
     }
 
@@ -183,9 +183,9 @@ public sealed class GatedLogTests : IDisposable
     public void Snapshots_after_few_entries_shorten_the_log()
     {
         CommittedEntries entries = new(_members, static () => { });
-        entries.Store(new(new(1_000), new(1)), commit: new(1_000), trailing: 4_096);
+        entries.SnapshotStored(new(new(1_000), new(1)), commit: new(1_000), trailing: 4_096);
         Assert.Null(entries.Snapshot);
-        entries.Store(new(new(2_000), new(1)), commit: new(2_000), trailing: 4_096);
+        entries.SnapshotStored(new(new(2_000), new(1)), commit: new(2_000), trailing: 4_096);
         Assert.Equal(1_000, entries.Snapshot!.Index);
     }
 
@@ -197,7 +197,7 @@ public sealed class GatedLogTests : IDisposable
 
     private GatedLog Open(string disabled, CommittedEntries? entries = null) =>
         new(
-            new LogFolder(Path.Combine(_folder.Path, "log")),
+            new LogDirectory(Path.Combine(_folder.Path, "log")),
             entries ?? new CommittedEntries(_members, static () => { }))
         {
             Disabled = Enum.Parse<LogGuards>(disabled),

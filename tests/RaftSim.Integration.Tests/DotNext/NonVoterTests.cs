@@ -57,10 +57,10 @@ public sealed class NonVoterTests
         NamedConfiguration recorded = NamedConfiguration.Empty.Next(servers, hasNonVoters: true);
         PeerTracker peers = new("s1", NullLogger.Instance, Duration.Seconds(1));
         PeerHeartbeat old = new() { Level = 0 };
-        peers.NoteHeartbeat(old.ToMessage(new("s2"), new("s1")) with { Disk = disks[1] }, old, default, default);
+        peers.RecordHeartbeat(old.ToMessage(new("s2"), new("s1")) with { Disk = disks[1] }, old, default, default);
         Assert.False(peers.AllSupportNonVoters(recorded, disks[0]));
 
-        peers.NoteConfiguration(recorded, leads: false);
+        peers.OnConfigurationChanged(recorded, isLeader: false);
 
         Assert.True(peers.AllSupportNonVoters(recorded, disks[0]));
     }

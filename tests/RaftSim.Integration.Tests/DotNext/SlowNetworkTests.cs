@@ -76,7 +76,7 @@ public sealed class SlowNetworkTests
 
             // A single late response says nothing about the network.
             Duration roundTrip = Duration.Milliseconds(second == 2 ? 950 : milliseconds);
-            peers.NoteResponse(PeerHeartbeat.ResponseTo(heartbeat, PeerHeartbeat.NonVoterLevel), now + roundTrip);
+            peers.RecordResponse(PeerHeartbeat.ResponseTo(heartbeat, PeerHeartbeat.NonVoterLevel), now + roundTrip);
         }
 
         Assert.Equal(expected, string.Concat(logger.Lines));

@@ -121,7 +121,7 @@ internal sealed class InstrumentedCluster(ClusterSetup setup, DotNextSetup nodes
         node.MembersAppended = () => MembersChanging?.Invoke(server, false);
         node.Members.ConfigurationChanged += (_, _) =>
         {
-            if (node.Members.Version > MemberFile.First && node.LeadsIn(node.Term))
+            if (node.Members.Version > MemberFile.Initial && node.IsLeaderIn(node.Term))
             {
                 MembersChanging?.Invoke(server, true);
             }

@@ -22,7 +22,7 @@ public sealed class ScheduleTests
     [Theory]
     [InlineData(nameof(LogGuards.Durability))]
     [InlineData(nameof(LogGuards.Majority))]
-    [InlineData(nameof(LogGuards.Repeats))]
+    [InlineData(nameof(LogGuards.Duplicates))]
     [Extended]
     public Task Without_a_guard_schedules_lose_a_write(string disabled)
     {

@@ -23,14 +23,14 @@ public sealed class PipelineMemoryTests : IDisposable
         PipelineCall call = new(new FakeOperator(), _caller, _memory, _ending);
         byte[] batch = [.. Enumerable.Range(0, 4 << 20).Select(static at => (byte)(at % 2 == 0 ? 0x0A : 0))];
         long before = GC.GetAllocatedBytesForCurrentThread();
-        Task taking = call.StartBatchAsync(batch, AccessRights.All);
+        Task taking = call.StartBatchAsync(batch, AclPermissions.All);
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, batch.Length);
-        Assert.NotEqual(0, _memory.Requests.Held);
+        Assert.NotEqual(0, _memory.Requests.Reserved);
 
         await _ending.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => taking);
-        await call.WhenAnsweredAsync().WaitAsync(Quick.SafetyNet);
-        Assert.Equal(0, _memory.Requests.Held);
+        await call.WhenDrainedAsync().WaitAsync(Quick.SafetyNet);
+        Assert.Equal(0, _memory.Requests.Reserved);
     }
 
     // Answers that find no room are replaced by errors, so small queries cannot pile up large answers.
@@ -39,20 +39,20 @@ public sealed class PipelineMemoryTests : IDisposable
     {
         RaftSim.Server.QueryReply large = new(new(1), new byte[1_000_000]);
         PipelineCall call = new(new FakeOperator { Script = _ => large }, _caller, _memory, _ending);
-        await call.StartBatchAsync(Queries(100), AccessRights.All);
+        await call.StartBatchAsync(Queries(100), AclPermissions.All);
         _caller.Reads.SetResult();
-        await call.WhenAnsweredAsync().WaitAsync(Quick.SafetyNet);
+        await call.WhenDrainedAsync().WaitAsync(Quick.SafetyNet);
         Assert.Equal(67, _caller.Replies.Count(static reply => reply.Query is not null));
         Assert.Equal(33, _caller.Replies.Count(static reply => reply.Error?.Kind == Error.Types.Kind.Busy));
-        Assert.Equal(0, _memory.Replies.Held);
+        Assert.Equal(0, _memory.Replies.Reserved);
     }
 
     [Fact]
     public async Task A_pipeline_continues_when_memory_is_short()
     {
-        Assert.True(_memory.Requests.TryTake(64 << 20));
+        Assert.True(_memory.Requests.TryReserve(64 << 20));
         FakeOperator server = new() { Script = _ => new RaftSim.Server.QueryReply(new(1), default) };
-        Task taking = new PipelineCall(server, _caller, _memory, _ending).StartBatchAsync(Queries(10), AccessRights.All);
+        Task taking = new PipelineCall(server, _caller, _memory, _ending).StartBatchAsync(Queries(10), AclPermissions.All);
         Assert.Single(server.Requests);
         _caller.Reads.SetResult();
         await taking.WaitAsync(Quick.SafetyNet);

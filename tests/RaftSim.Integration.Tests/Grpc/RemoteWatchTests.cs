@@ -26,20 +26,20 @@ public sealed class RemoteWatchTests
         await using GrpcPort port = await GrpcPort.StartAsync(host);
         RaftClient raft = new(port.Remote);
         await using ClientSession session = await raft.OpenSessionAsync().WaitAsync(Quick.SafetyNet);
-        LogIndex first = (await session.ApplyWithIndexAsync(NewsMachine.Tell(events: 2))).Index;
+        LogIndex first = (await session.ApplyWithIndexAsync(NewsMachine.PublishCommand(events: 2))).Index;
         Task<string[]> events = ReadAsync(raft, first.Previous, 2);
         Task later = raft.WaitForIndexAsync(first + 1_000);
         await raft.WaitForIndexAsync(first).WaitAsync(Quick.SafetyNet);
 
-        LogIndex second = (await session.ApplyWithIndexAsync(NewsMachine.Tell())).Index;
+        LogIndex second = (await session.ApplyWithIndexAsync(NewsMachine.PublishCommand())).Index;
         Assert.Equal([$"{first}: 0 1", $"{second}: 0"], await events);
-        await session.ApplyAsync(NewsMachine.Tell(events: 65_537));
+        await session.ApplyAsync(NewsMachine.PublishCommand(events: 65_537));
         Assert.Equal(RaftRequestError.EventsLost, (await FailureOfAsync(ReadAsync(raft, second, 1))).Error);
 
         Assert.False(later.IsCompleted);
         for (int batch = 0; batch < 10; batch++)
         {
-            await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => raft.ApplyAsync(NewsMachine.Tell(events: 0))));
+            await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => raft.ApplyAsync(NewsMachine.PublishCommand(events: 0))));
         }
 
         await later.WaitAsync(Quick.SafetyNet);
@@ -52,7 +52,7 @@ public sealed class RemoteWatchTests
     {
         await using ServerHost host = Quick.Alone(new NewsMachine());
         await host.StartAsync().WaitAsync(Quick.SafetyNet);
-        LogIndex index = (await new RaftClient(host).ApplyWithIndexAsync(NewsMachine.Tell())).Index;
+        LogIndex index = (await new RaftClient(host).ApplyWithIndexAsync(NewsMachine.PublishCommand())).Index;
         await using GrpcPort port = await GrpcPort.StartAsync(host, options =>
         {
             options.Access.Enabled = true;

@@ -27,7 +27,7 @@ public sealed class OperatorSnapshotTests : IDisposable
         byte[] state = StateOf([.. BlobMachine.Noise(noise), .. new byte[zeros]]);
         byte[] archive = await SaveAsync(state);
         Assert.InRange(archive.Length, noise, noise + (zeros / 20) + 4_000);
-        Assert.True(Archives.FilesOf(archive)["state.bin"].AsSpan(SnapshotArchive.HeadBytes).SequenceEqual(state));
+        Assert.True(Archives.FilesOf(archive)["state.bin"].AsSpan(SnapshotArchive.HeaderBytes).SequenceEqual(state));
         ArchiveMeta meta = await SnapshotArchive.ReadAsync(new MemoryStream(archive), Stream.Null, default);
         Assert.Equal(noise + zeros, meta.Contents.MachineBytes);
     }
@@ -161,10 +161,10 @@ public sealed class OperatorSnapshotTests : IDisposable
     public void A_file_does_not_grow_beyond_its_disk()
     {
         using FileStream file = File.Create(Path.Combine(_folder.Path, "a.snap"));
-        DiskSpace.RequireRoom(file, 1_000);
+        DiskSpace.RequireFreeSpace(file, 1_000);
         Assert.Matches(
             " of free disk space, but the archive needs at least 1024 TiB more, and 256 MiB must stay free$",
-            Assert.Throws<IOException>(() => DiskSpace.RequireRoom(file, 1L << 50)).Message);
+            Assert.Throws<IOException>(() => DiskSpace.RequireFreeSpace(file, 1L << 50)).Message);
     }
 
     [FactOn(Systems.Linux)]
@@ -174,7 +174,8 @@ public sealed class OperatorSnapshotTests : IDisposable
         {
             DirectoryInfo memory = Directory.CreateDirectory($"/dev/shm/{Path.GetRandomFileName()}");
             (bool isMemory, string[] order) =
-                (DiskSpace.IsMemory(memory.FullName), [.. TemporaryFile.BestFirst([memory.FullName, AppContext.BaseDirectory])]);
+                (DiskSpace.IsMemory(memory.FullName),
+                    [.. TemporaryFile.ByPreference([memory.FullName, AppContext.BaseDirectory])]);
             memory.Delete();
             Assert.True(isMemory);
             Assert.Equal([AppContext.BaseDirectory, memory.FullName], order);

@@ -17,16 +17,16 @@ public sealed class SharedReadTests
 
     public SharedReadTests() => _read = new(
         new GetRaftConfigurationRequest(Stale: false),
-        static reply => Answer.Error(500, ((ErrorReply)reply).Text),
+        static reply => ApiResult.Error(500, ((ErrorReply)reply).Text),
         _time);
 
     [Fact]
     public async Task Callers_share_only_a_request_that_is_sent_after_they_arrived()
     {
-        Task<Answer> first = ReadAsync();
+        Task<ApiResult> first = ReadAsync();
         Question one = await _server.NextAsync();
-        Task<Answer> second = ReadAsync();
-        Task<Answer> third = ReadAsync();
+        Task<ApiResult> second = ReadAsync();
+        Task<ApiResult> third = ReadAsync();
         one.Reply("one");
         Assert.Equal("one", await TextOf(first));
 
@@ -42,9 +42,9 @@ public sealed class SharedReadTests
     [Fact]
     public async Task Request_that_takes_long_does_not_hold_up_later_callers()
     {
-        Task<Answer> first = ReadAsync();
+        Task<ApiResult> first = ReadAsync();
         Question one = await _server.NextAsync();
-        Task<Answer> second = ReadAsync();
+        Task<ApiResult> second = ReadAsync();
         _time.Advance(TimeSpan.FromMilliseconds(100));
 
         (await _server.NextAsync()).Reply("two");
@@ -58,9 +58,9 @@ public sealed class SharedReadTests
     [Fact]
     public async Task Busy_thread_pool_does_not_hold_up_later_callers()
     {
-        Task<Answer> first = ReadAsync();
+        Task<ApiResult> first = ReadAsync();
         Question one = await _server.NextAsync();
-        Task<Answer> second = ReadAsync();
+        Task<ApiResult> second = ReadAsync();
         using CancellationTokenSource done = new();
         Task busy = Task.WhenAll(Enumerable.Range(0, 256).Select(_ => Task.Run(KeepBusyAsync, CancellationToken.None)));
         try
@@ -88,12 +88,12 @@ public sealed class SharedReadTests
     [Fact]
     public async Task Request_is_cancelled_only_when_all_of_its_callers_are_gone()
     {
-        Task<Answer> first = ReadAsync();
+        Task<ApiResult> first = ReadAsync();
         Question one = await _server.NextAsync();
         using CancellationTokenSource gone = new();
         using CancellationTokenSource goneToo = new();
-        Task<Answer> second = _read.ReadAsync(_server, gone.Token);
-        Task<Answer> third = _read.ReadAsync(_server, goneToo.Token);
+        Task<ApiResult> second = _read.ReadAsync(_server, gone.Token);
+        Task<ApiResult> third = _read.ReadAsync(_server, goneToo.Token);
         one.Reply("one");
         await first;
         Question two = await _server.NextAsync();
@@ -110,18 +110,18 @@ public sealed class SharedReadTests
     [Fact]
     public async Task Request_that_throws_does_not_block_later_callers()
     {
-        Task<Answer> first = ReadAsync();
+        Task<ApiResult> first = ReadAsync();
         (await _server.NextAsync()).Throw(new IOException("broken"));
         await Assert.ThrowsAsync<IOException>(() => first);
 
-        Task<Answer> second = ReadAsync();
+        Task<ApiResult> second = ReadAsync();
         (await _server.NextAsync()).Reply("two");
         Assert.Equal("two", await TextOf(second));
     }
 
-    private Task<Answer> ReadAsync() => _read.ReadAsync(_server, CancellationToken.None);
+    private Task<ApiResult> ReadAsync() => _read.ReadAsync(_server, CancellationToken.None);
 
-    private static async Task<string> TextOf(Task<Answer> answer) => Encoding.UTF8.GetString((await answer).Body.Span);
+    private static async Task<string> TextOf(Task<ApiResult> answer) => Encoding.UTF8.GetString((await answer).Body.Span);
 
     private sealed class Question(CancellationToken cancelled)
     {

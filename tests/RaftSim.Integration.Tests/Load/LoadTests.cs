@@ -20,7 +20,7 @@ public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsync
     private const long MemoryMax = 512 << 20;
     private const string Configuration = "/v1/operator/autopilot/configuration";
 
-    private static readonly int _callers = OpenFiles.ConnectionsMax(10_000);
+    private static readonly int _callers = OpenFileLimit.ConnectionsMax(10_000);
 
     private readonly TemporaryFolder _folder = new();
     private readonly HttpClient _client = new();

@@ -18,7 +18,7 @@ public sealed class FileSyncTests
     {
         List<string> calls = [];
 
-        FileSync.Require("/data", isFolder: true, Answer("first", first), Answer("second", second));
+        FileSync.SyncWithFallback("/data", isDirectory: true, Answer("first", first), Answer("second", second));
 
         Assert.Equal(asked, string.Join(", ", calls));
 
@@ -34,7 +34,7 @@ public sealed class FileSyncTests
     public void Failed_sync_is_not_repeated_in_a_weaker_way()
     {
         IOException fault = Assert.Throws<IOException>(
-            () => FileSync.Require("/data", isFolder: false, () => InputOutputError, () => 0));
+            () => FileSync.SyncWithFallback("/data", isDirectory: false, () => InputOutputError, () => 0));
 
         Assert.Equal(InputOutputError, fault.HResult);
     }
@@ -44,7 +44,7 @@ public sealed class FileSyncTests
     public void File_system_that_cannot_sync_folders_is_reported()
     {
         IOException fault = Assert.Throws<IOException>(
-            () => FileSync.Require("/data", isFolder: true, () => InvalidArgument));
+            () => FileSync.SyncWithFallback("/data", isDirectory: true, () => InvalidArgument));
 
         Assert.StartsWith("this file system cannot sync directories: ", fault.Message, StringComparison.Ordinal);
         Assert.EndsWith("(errno 22): /data", fault.Message, StringComparison.Ordinal);
@@ -55,8 +55,8 @@ public sealed class FileSyncTests
     {
         Queue<int> answers = new([Interrupted, 0, InputOutputError]);
 
-        FolderLock.Require(answers.Dequeue);
-        IOException fault = Assert.Throws<IOException>(() => FolderLock.Require(answers.Dequeue));
+        DirectoryLock.LockOrThrow(answers.Dequeue);
+        IOException fault = Assert.Throws<IOException>(() => DirectoryLock.LockOrThrow(answers.Dequeue));
 
         Assert.StartsWith("it cannot be locked: ", fault.Message, StringComparison.Ordinal);
     }

@@ -34,10 +34,10 @@ public sealed class PreallocatorTests : IDisposable
         List<long> reserved = [];
         Preallocator zeros = new() { Reserve = (_, length) => reserved.Add(length) };
         zeros.Extend(_log, _file, Step);
-        zeros.Wrote(_log, Large - 1);
-        zeros.Wrote(new(written), bytes + 1);
+        zeros.RecordWrite(_log, Large - 1);
+        zeros.RecordWrite(new(written), bytes + 1);
         zeros.Extend(_log, _file, 2 * Step);
-        zeros.Wrote(_log, 300);
+        zeros.RecordWrite(_log, 300);
         zeros.Extend(_log, _file, 3 * Step);
 
         long[] expected = isReserved ? [2 * Step] : [];
@@ -53,7 +53,7 @@ public sealed class PreallocatorTests : IDisposable
         byte[] data = [.. Enumerable.Repeat((byte)7, Step + 1)];
         zeros.Extend(_log, _file, data.Length);
         RandomAccess.Write(_file, data, 0);
-        zeros.Wrote(_log, data.Length);
+        zeros.RecordWrite(_log, data.Length);
         zeros.Extend(_log, _file, 2 * Step);
         zeros.Extend(_log, _file, Step);
 

@@ -8,7 +8,7 @@ public sealed class TidySignatureTests
 {
     // Public classes cannot be inherited from. The tests of Core prove that this rule can fail.
     [Fact]
-    public void Public_classes_are_sealed_or_closed() => Assert.Empty(SignatureRules.OpenClasses(
+    public void Public_classes_are_sealed_or_closed() => Assert.Empty(SignatureRules.InheritableClasses(
         SignatureRules.HandWritten(typeof(ServerHost).Assembly)
             .Concat(SignatureRules.HandWritten(typeof(OperatorEndpoints).Assembly))));
 }

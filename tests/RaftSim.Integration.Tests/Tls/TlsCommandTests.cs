@@ -65,7 +65,7 @@ public sealed class TlsCommandTests : IDisposable
     public void An_unprotected_server_warns(string http, string rpc, bool hasTokens, string missing)
     {
         using StringWriter error = new() { NewLine = "\n" };
-        Terminal terminal = new() { Out = TextWriter.Null, Error = error, Folder = _folder.Path };
+        Terminal terminal = new() { Out = TextWriter.Null, Error = error, CurrentDirectory = _folder.Path };
         SettingValues values = SettingValues.Read(hasTokens ? [new(KnownSettings.Acl, "true")] : [], terminal);
         TlsSettings.Warn(values, terminal, new(IPAddress.Parse(http), 1), new(IPAddress.Parse(rpc), 2), certificates: null);
         string line = $"warning: other machines can reach this server, which has no {missing}{error.NewLine}";
@@ -79,7 +79,7 @@ public sealed class TlsCommandTests : IDisposable
     public void An_unprotected_port_is_logged(string address, string? missing, int lines)
     {
         ListeningLogger logger = new();
-        ServerLog.WarnIfOpen(logger, "s1", new(IPAddress.Parse(address), 1), missing is null ? [] : [missing]);
+        ServerLog.WarnIfUnprotected(logger, "s1", new(IPAddress.Parse(address), 1), missing is null ? [] : [missing]);
         Assert.Equal(lines, logger.Lines.Count(static line =>
             line is "Warning: Other machines can reach s1 at 10.0.0.1:1, which has no TLS (Tls)"));
         Assert.Equal(lines, logger.Lines.Count);

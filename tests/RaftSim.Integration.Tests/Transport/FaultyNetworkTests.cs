@@ -41,7 +41,7 @@ public sealed class FaultyNetworkTests : StreamTransportConformance
 
         Assert.False(stalled.IsCompleted);
         _network.Heal();
-        await stalled.WaitAsync(TransportHarness.Limit);
+        await stalled.WaitAsync(TransportHarness.Timeout);
     }
 
     [Fact]

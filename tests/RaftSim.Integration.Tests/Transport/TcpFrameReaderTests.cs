@@ -15,14 +15,14 @@ public sealed class TcpFrameReaderTests
         byte[][] bodies = [.. sizes.Get.Select((size, at) => Body(size.Get * size.Get * 50, at))];
         byte[] stream = [.. bodies.SelectMany(body => RawPeer.Frame(body))];
         TcpFrameMemory memory = new(Limits.MessageBytesMax);
-        TcpFrameReader reader = new(memory.NewShare(() => { }));
+        TcpFrameReader reader = new(memory.NewAccount(() => { }));
         List<byte[]> read = [];
         for (int at = 0, step = 0; at < stream.Length; step++)
         {
             int cut = cuts.Get[step % cuts.Get.Length].Get * 1_000;
             int count = Math.Min(Math.Min(cut, reader.Space.Length), stream.Length - at);
             stream.AsSpan(at, count).CopyTo(reader.Space.Span);
-            reader.Filled(count);
+            reader.Advance(count);
             at += count;
             while (reader.TryTake(out byte[]? body))
             {
@@ -30,9 +30,9 @@ public sealed class TcpFrameReaderTests
             }
         }
 
-        Assert.Null(reader.Fault);
+        Assert.Null(reader.Error);
         Assert.Equal(bodies, read);
-        Assert.Equal(0, memory.Held);
+        Assert.Equal(0, memory.Reserved);
         Assert.False(reader.IsInFrame);
     }
 
@@ -40,20 +40,20 @@ public sealed class TcpFrameReaderTests
     public void Memory_grows_with_what_has_arrived()
     {
         TcpFrameMemory memory = new(Limits.MessageBytesMax);
-        TcpFrameReader reader = new(memory.NewShare(() => { }));
+        TcpFrameReader reader = new(memory.NewAccount(() => { }));
         byte[] header = new byte[8];
         BinaryPrimitives.WriteInt32LittleEndian(header, Limits.MessageBytesMax);
         header.CopyTo(reader.Space);
-        reader.Filled(header.Length);
+        reader.Advance(header.Length);
         Assert.False(reader.TryTake(out _));
-        Assert.InRange(memory.Held, 1, TcpFrameMemory.BlockBytes);
+        Assert.InRange(memory.Reserved, 1, TcpFrameMemory.BlockBytes);
         for (long arrived = 0; arrived < Limits.MessageBytesMax - 1;)
         {
             int count = Math.Min(reader.Space.Length, (int)(Limits.MessageBytesMax - 1 - arrived));
-            reader.Filled(count);
+            reader.Advance(count);
             arrived += count;
             Assert.False(reader.TryTake(out _));
-            Assert.InRange(memory.Held, arrived, arrived + TcpFrameMemory.BlockBytes);
+            Assert.InRange(memory.Reserved, arrived, arrived + TcpFrameMemory.BlockBytes);
         }
     }
 
@@ -62,25 +62,25 @@ public sealed class TcpFrameReaderTests
     {
         List<string> lost = [];
         TcpFrameMemory memory = new(100);
-        TcpFrameMemory.Share server = memory.NewShare(() => lost.Add("server"));
-        TcpFrameMemory.Share old = memory.NewShare(() => lost.Add("old"));
-        TcpFrameMemory.Share young = memory.NewShare(() => lost.Add("young"));
-        server.IsProven = true;
-        Assert.True(server.TryHold(30));
-        Assert.True(old.TryHold(30));
-        Assert.True(young.TryHold(40));
-        Assert.False(old.TryHold(1));
+        TcpFrameMemory.Account server = memory.NewAccount(() => lost.Add("server"));
+        TcpFrameMemory.Account old = memory.NewAccount(() => lost.Add("old"));
+        TcpFrameMemory.Account young = memory.NewAccount(() => lost.Add("young"));
+        server.IsEstablished = true;
+        Assert.True(server.TryReserve(30));
+        Assert.True(old.TryReserve(30));
+        Assert.True(young.TryReserve(40));
+        Assert.False(old.TryReserve(1));
         Assert.Equal(["old"], lost);
-        Assert.True(server.TryHold(31));
+        Assert.True(server.TryReserve(31));
         Assert.Equal(["old", "young"], lost);
-        Assert.Equal(61, memory.Held);
+        Assert.Equal(61, memory.Reserved);
     }
 
     [Fact]
     public void Second_large_frame_gets_its_memory_at_once()
     {
         TcpFrameMemory memory = new(Limits.MessageBytesMax);
-        TcpFrameReader reader = new(memory.NewShare(() => { }));
+        TcpFrameReader reader = new(memory.NewAccount(() => { }));
         byte[] frame = RawPeer.Frame(Body(1 << 20, 1));
         int reads = 0;
         for (int round = 0; round < 2; round++)
@@ -90,7 +90,7 @@ public sealed class TcpFrameReaderTests
             {
                 int count = Math.Min(reader.Space.Length, frame.Length - at);
                 frame.AsSpan(at, count).CopyTo(reader.Space.Span);
-                reader.Filled(count);
+                reader.Advance(count);
                 at += count;
                 Assert.Equal(at == frame.Length, reader.TryTake(out _));
             }

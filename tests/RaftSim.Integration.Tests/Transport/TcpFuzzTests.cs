@@ -15,12 +15,12 @@ public sealed class TcpFuzzTests
         [[.. RawPeer.Frame([1]), .. RawPeer.Frame(new byte[20]), .. RawPeer.Frame([2, 3])], RawPeer.Frame(new byte[5_000])],
         static stream =>
         {
-            TcpFrameReader reader = new(new TcpFrameMemory(Limits.MessageBytesMax).NewShare(static () => { }));
-            for (int at = 0; at < stream.Length && reader.Fault is null;)
+            TcpFrameReader reader = new(new TcpFrameMemory(Limits.MessageBytesMax).NewAccount(static () => { }));
+            for (int at = 0; at < stream.Length && reader.Error is null;)
             {
                 int count = Math.Min(Math.Min(1 + (at % 1_000), reader.Space.Length), stream.Length - at);
                 stream.AsSpan(at, count).CopyTo(reader.Space.Span);
-                reader.Filled(count);
+                reader.Advance(count);
                 at += count;
                 while (reader.TryTake(out byte[]? body))
                 {
@@ -28,7 +28,7 @@ public sealed class TcpFuzzTests
                 }
             }
 
-            return reader.Fault;
+            return reader.Error;
         });
 
     [Theory]
@@ -49,8 +49,8 @@ public sealed class TcpFuzzTests
             {
                 TcpChannel channel = new(own);
                 Task handshake = isIncoming
-                    ? TcpHandshake.ReceiveAsync(channel, takesStreams: true, needsTls: false, CancellationToken.None)
-                    : TcpHandshake.IntroduceAsync(channel, "control", CancellationToken.None);
+                    ? TcpHandshake.AcceptAsync(channel, acceptsStreams: true, needsTls: false, CancellationToken.None)
+                    : TcpHandshake.InitiateAsync(channel, "control", CancellationToken.None);
                 handshake.GetAwaiter().GetResult();
                 return null;
             }

@@ -17,7 +17,7 @@ public sealed class TcpKeepAliveTests
         const int TcpLevel = 6;
         const int TcpUserTimeout = 18;
         using Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        TcpSockets.Prepare(socket, TimeSpan.FromSeconds(writeTimeoutSeconds));
+        TcpSockets.Configure(socket, TimeSpan.FromSeconds(writeTimeoutSeconds));
         int idle = Option(SocketOptionName.TcpKeepAliveTime);
         int interval = Option(SocketOptionName.TcpKeepAliveInterval);
         Assert.Equal(3, Option(SocketOptionName.TcpKeepAliveRetryCount));

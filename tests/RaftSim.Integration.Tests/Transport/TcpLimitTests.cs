@@ -187,7 +187,7 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
     [InlineData(4_096, 1_024)]
     [InlineData(ulong.MaxValue, 1_024)]
     public void Connections_leave_file_descriptors_for_the_server(ulong filesMax, int connectionsMax) =>
-        Assert.Equal(connectionsMax, OpenFiles.ConnectionsMax(1_024, filesMax));
+        Assert.Equal(connectionsMax, OpenFileLimit.ConnectionsMax(1_024, filesMax));
 
     // Returns the beginning of a frame.
     private static byte[] Beginning(int length, int sent)

@@ -75,7 +75,7 @@ public sealed class SimulatedLockTests : IDisposable
         Assert.Equal(await File.ReadAllTextAsync(Path.Combine(_folder.Path, "left", "seed-7.trace")), trace);
 
         SimulationRequest request = new(7, 7, 1, Duration.Seconds(1), FaultPlan.None, null, null) { HasVariables = true };
-        Assert.EndsWith(" --variables", request.Describe(7), StringComparison.Ordinal);
+        Assert.EndsWith(" --variables", request.CommandFor(7), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -29,7 +29,7 @@ public sealed class VariableAccessTests
     public void The_closest_rule_decides(string rules, PathCapabilities expected)
     {
         PathRule[] read = [.. rules.Split("; ").Select(rule => rule.Split(' '))
-            .SelectMany(words => PolicyText.ReadPaths(Policy(words[1], words[2], words[0])))];
+            .SelectMany(words => PolicyParser.ReadPaths(Policy(words[1], words[2], words[0])))];
 
         Assert.Equal(expected, PathRule.CapabilitiesOf(read, "default", "app/db"));
         Assert.Equal(expected, PathRule.CapabilitiesOf(read.Reverse(), "default", "app/db"));
@@ -43,7 +43,7 @@ public sealed class VariableAccessTests
     [InlineData("""namespace "default" { variables { path "*" { capabilities = ["write", "wrong"] } } }""", None)]
     [InlineData("""dynamic_host_volume "x" { } namespace "*" { variables { path "*" { capabilities = ["list"] } } }""", List)]
     public void Stored_policies_have_their_rules(string text, PathCapabilities expected) =>
-        Assert.Equal(expected, PathRule.CapabilitiesOf(PolicyText.ReadPaths(text), "default", "a"));
+        Assert.Equal(expected, PathRule.CapabilitiesOf(PolicyParser.ReadPaths(text), "default", "a"));
 
     [Theory]
     [InlineData("deny", "403 403 403 403", "")]

@@ -90,10 +90,10 @@ public sealed class VariableFormatTests
         return store;
     }
 
-    private static VariableAnswer Apply(IStateMachine store, byte[] command)
+    private static VariableResult Apply(IStateMachine store, byte[] command)
     {
         ArrayBufferWriter<byte> answer = new();
         store.Apply(new AppliedEntry { Index = new(3), Payload = command }, answer);
-        return VariableJson.Serializer.Read<VariableAnswer>(answer.WrittenMemory);
+        return VariableJson.Serializer.Read<VariableResult>(answer.WrittenMemory);
     }
 }

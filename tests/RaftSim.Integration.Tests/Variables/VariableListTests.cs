@@ -25,7 +25,7 @@ public sealed class VariableListTests
         {
             PathRule[] rules = [.. Enumerable.Range(0, run % 6).Select(_ => new PathRule(
                 Pick("default", "*", "d*t", "other"), Draw("ab/**?"), [Pick("list", "read", "write", "deny")]))];
-            ListRule[] ordered = [.. PathRule.InOrder(rules, "default", PathCapabilities.List)
+            ListRule[] ordered = [.. PathRule.BySpecificity(rules, "default", PathCapabilities.List)
                 .Select(static rule => new ListRule(rule.Pattern, rule.IsAllowed))];
             string prefix = Pick("", "a", "b/");
 
@@ -52,7 +52,7 @@ public sealed class VariableListTests
         foreach (string[] batch in paths.Chunk(100))
         {
             await Task.WhenAll(batch.Select(path => new RaftClient(host)
-                .ApplyAsync<VariableCommand, VariableAnswer>(new SetVariable(path, _items), VariableJson.Serializer)));
+                .ApplyAsync<VariableCommand, VariableResult>(new SetVariable(path, _items), VariableJson.Serializer)));
         }
 
         Assert.Equal("[]", (await api.GetAsync("/v1/vars?per_page=1", secret: "")).Text);
@@ -85,7 +85,7 @@ public sealed class VariableListTests
         IReadOnlyDictionary<string, string>? items = new RequestFields(body, "Variable").Map("items", VariableRules.ItemBytesMax);
 
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, bytesMax);
-        Assert.True(items is null || VariableRules.ProblemOf(new SetVariable("a", items))!.Contains("64KiB"));
+        Assert.True(items is null || VariableRules.Validate(new SetVariable("a", items))!.Contains("64KiB"));
     }
 
     private sealed class Measured(IOperator server) : IOperator

@@ -17,14 +17,14 @@ public sealed class VariableStoreTests
     [Fact]
     public void Check_and_set_needs_the_index_of_the_last_change()
     {
-        Assert.Equal(new VariableAnswer(Outcome.Conflict), Apply(new SetVariable("a", Blue, Cas: 7)));
+        Assert.Equal(new VariableResult(Outcome.Conflict), Apply(new SetVariable("a", Blue, Cas: 7)));
         Assert.Equal(Outcome.Done, Apply(new SetVariable("a", Blue, Cas: 0)).Outcome);
         Assert.Equal(Blue, Apply(new SetVariable("a", Blue, Cas: 0)).Variable!.Items);
         Variable changed = Apply(new SetVariable("a", Blue, Cas: 2)).Variable!;
         Assert.Equal((new Stamp(2, 200), new Stamp(4, 400)), (changed.Created, changed.Modified));
         Assert.Equal(Outcome.Conflict, Apply(new DeleteVariable("a", Cas: 2)).Outcome);
-        Assert.Equal(new VariableAnswer(Outcome.Done), Apply(new DeleteVariable("a", Cas: 4)));
-        Assert.Equal(new VariableAnswer(Outcome.Done), Apply(new DeleteVariable("a", Cas: 0)));
+        Assert.Equal(new VariableResult(Outcome.Done), Apply(new DeleteVariable("a", Cas: 4)));
+        Assert.Equal(new VariableResult(Outcome.Done), Apply(new DeleteVariable("a", Cas: 0)));
         Assert.Equal(6UL, Query(new ReadVariable("a")).Index);
     }
 
@@ -38,7 +38,7 @@ public sealed class VariableStoreTests
             Acquire("a", "other"), new SetVariable("a", Blue), new SetVariable("a", Blue, LockId: "other"),
             new DeleteVariable("a"), new RenewLock("a", "other"), new ReleaseLock("a", "other"),
         ];
-        Assert.All(others, command => Assert.Equal(new VariableAnswer(Outcome.Locked), Apply(command)));
+        Assert.All(others, command => Assert.Equal(new VariableResult(Outcome.Locked), Apply(command)));
         Assert.Equal(Outcome.Done, Apply(Acquire("a", "mine")).Outcome);
         Assert.Equal(Acquire("a", "mine").Terms, Apply(new SetVariable("a", Blue, LockId: "mine")).Variable!.Lock!.Terms);
         Assert.Null(Apply(new ReleaseLock("a", "mine")).Variable!.Lock);
@@ -143,13 +143,13 @@ public sealed class VariableStoreTests
     private AppliedEntry Entry(byte[] payload, int second) =>
         new(new(++_index), default, new((long)_index * 100), default, payload) { ClusterTime = TimeSpan.FromSeconds(second) };
 
-    private VariableAnswer Apply(VariableCommand command, int second = 0)
+    private VariableResult Apply(VariableCommand command, int second = 0)
     {
         byte[] payload = Json.ToBytes(command);
         _store.ValidateCommand(payload);
         ArrayBufferWriter<byte> answer = new();
         _store.Apply(Entry(payload, second), answer);
-        return Json.Read<VariableAnswer>(answer.WrittenMemory);
+        return Json.Read<VariableResult>(answer.WrittenMemory);
     }
 
     private FoundVariables Query(VariableQuery query)

@@ -15,7 +15,7 @@ public sealed class AutopilotCheckerTests
     private readonly CommitHistory _history = new();
     private readonly SettingsHistory _settings;
     private readonly Contacts _contacts;
-    private readonly HealthTruth _health;
+    private readonly HealthAccuracy _health;
     private readonly AutopilotModel _model;
     private readonly AutopilotSafety _safety;
     private readonly ServerRegistry _registry;
@@ -28,9 +28,9 @@ public sealed class AutopilotCheckerTests
     public AutopilotCheckerTests()
     {
         _settings = new SettingsHistory(_history, new LastObservedIndex());
-        _contacts = new Contacts(_ => new ServerSight(new(_now.Nanos), new(_now.Nanos), 1, Timeout, _state));
-        _health = new HealthTruth(_settings, _contacts);
-        _registry = new ServerRegistry(number => new TrueServer(number, "0.1.0", _tags));
+        _contacts = new Contacts(_ => new LiveServerState(new(_now.Nanos), new(_now.Nanos), 1, Timeout, _state));
+        _health = new HealthAccuracy(_settings, _contacts);
+        _registry = new ServerRegistry(number => new ServerMetadata(number, "0.1.0", _tags));
         _model = new AutopilotModel(_settings, _contacts, _registry);
         _safety = new AutopilotSafety(_model, _settings, _contacts, _health, _registry);
         Lead(Config);
@@ -130,7 +130,7 @@ public sealed class AutopilotCheckerTests
         Promote(2);
         Configure(Members([0, 1], 2));
         Compute(StateOf(2, behind: 300));
-        _contacts.Heard(0, new("id1"), new(1, 1), new("s1:1"));
+        _contacts.RecordResponse(0, new("id1"), new(1, 1), new("s1:1"));
         Pass(Duration.Seconds(20), heard: [1, 2]);
         Caught(_safety, () => Promote(2));
     }
@@ -289,8 +289,8 @@ public sealed class AutopilotCheckerTests
         ServerStats far = end with { LastIndex = new(end.LastIndex.Value + 1_000) };
         ServerStats own = behind == 0 ? end with { LastContact = Duration.Milliseconds(3) } : far with { LastTerm = new(9) };
         WallTime now = new(_now.Nanos);
-        _health.Reported(new("id1"), end);
-        _health.Reported(new($"id{nonVoter}"), own);
+        _health.RecordStats(new("id1"), end);
+        _health.RecordStats(new($"id{nonVoter}"), own);
         return new AutopilotState
         {
             FirstStateTime = _state?.FirstStateTime ?? now,
@@ -333,7 +333,7 @@ public sealed class AutopilotCheckerTests
     private void Compute(AutopilotState state)
     {
         _state = state;
-        _health.Look(0, _leader.Say().Now, _leader.Log);
+        _health.CheckLeader(0, _leader.Say().Now, _leader.Log);
     }
 
     private void Pass(Duration span, params int[] heard)
@@ -341,7 +341,7 @@ public sealed class AutopilotCheckerTests
         _now += span;
         foreach (int server in heard)
         {
-            _contacts.Heard(0, new($"id{server}"), new(1, (ulong)server), new($"s{server}:1"));
+            _contacts.RecordResponse(0, new($"id{server}"), new(1, (ulong)server), new($"s{server}:1"));
         }
     }
 
@@ -373,7 +373,7 @@ public sealed class AutopilotCheckerTests
     private void Answer(ServerRequest request, AutopilotState state)
     {
         _health.Replied(new(0, request, new AutopilotHealthReply(state)));
-        _health.Look(0, _leader.Say().Now, _leader.Log);
+        _health.CheckLeader(0, _leader.Say().Now, _leader.Log);
     }
 
     private void Lead(AutopilotConfig config)

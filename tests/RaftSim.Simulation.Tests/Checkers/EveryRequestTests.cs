@@ -17,8 +17,8 @@ public sealed class EveryRequestTests
         Assert.Equal(types.Order(), RequestKinds.All.Select(kind => kind.Request.Name).Distinct().Order());
 
         HashSet<string> checkers = [.. SimWorld.Swarm(1).Checkers.All.Select(checker => checker.Name)];
-        Assert.All(RequestKinds.All, kind => Assert.NotEmpty(kind.Judges));
-        Assert.All(RequestKinds.All, kind => Assert.Subset(checkers, kind.Judges.ToHashSet()));
+        Assert.All(RequestKinds.All, kind => Assert.NotEmpty(kind.CheckerNames));
+        Assert.All(RequestKinds.All, kind => Assert.Subset(checkers, kind.CheckerNames.ToHashSet()));
     }
 
     // In a few default worlds, leaders and followers receive each kind and serve it, and all of its judges compare
@@ -27,21 +27,21 @@ public sealed class EveryRequestTests
     [Extended]
     public void Default_worlds_send_and_judge_every_kind()
     {
-        Dictionary<string, KindUse> missing = RequestKinds.All.ToDictionary(kind => kind.Name, Required);
-        for (ulong seed = 1; seed <= SeedsMax && missing.Values.Any(use => use != KindUse.None); seed++)
+        Dictionary<string, RequestCoverage> missing = RequestKinds.All.ToDictionary(kind => kind.Name, Required);
+        for (ulong seed = 1; seed <= SeedsMax && missing.Values.Any(use => use != RequestCoverage.None); seed++)
         {
             SimWorld world = SimWorld.Swarm(seed);
             SimulationResult result = world.Run(Duration.Seconds(30)).RequireSuccess();
-            foreach (RequestKind kind in RequestKinds.All.Where(kind => kind.Judges.All(result.Judged.GetValueOrDefault)))
+            foreach (RequestKind kind in RequestKinds.All.Where(kind => kind.CheckerNames.All(result.Judged.GetValueOrDefault)))
             {
-                missing[kind.Name] &= ~world.Checkers.Replies!.UseOf(kind);
+                missing[kind.Name] &= ~world.Checkers.Replies!.CoverageOf(kind);
             }
         }
 
-        Assert.DoesNotContain(missing, kind => kind.Value != KindUse.None);
+        Assert.DoesNotContain(missing, kind => kind.Value != RequestCoverage.None);
     }
 
-    private static KindUse Required(RequestKind kind) => KindUse.AtLeader | KindUse.Served
-        | (kind.Request == typeof(ReadIndexRequest) ? KindUse.None : KindUse.AtFollower)
-        | (kind.IsWrite && kind.Refusals.Length > 0 ? KindUse.Refused : KindUse.None);
+    private static RequestCoverage Required(RequestKind kind) => RequestCoverage.AtLeader | RequestCoverage.Served
+        | (kind.Request == typeof(ReadIndexRequest) ? RequestCoverage.None : RequestCoverage.AtFollower)
+        | (kind.IsWrite && kind.Rejections.Length > 0 ? RequestCoverage.Refused : RequestCoverage.None);
 }

@@ -73,7 +73,7 @@ public sealed class FalseAnswerTests
     public void A_force_leave_of_a_live_server_is_detected()
     {
         RemoveServerRequest request = new(FollowerId, null);
-        _world.Checkers.Replies!.Handles(_world.At(_leader), ServerInput.Requested(999, request with { OnlyFailed = true }));
+        _world.Checkers.Replies!.OnInput(_world.At(_leader), ServerInput.Requested(999, request with { OnlyFailed = true }));
         _world.Node(_leader).Handle([ServerInput.Requested(999, request)], _world.At(_leader).TimeAt(_world.Timeline.Now));
         Assert.Contains("must not remove it", Caught("removal-answers", () => { }), StringComparison.Ordinal);
     }
@@ -100,15 +100,15 @@ public sealed class FalseAnswerTests
             _world.Node(Follower).Handle([ServerInput.StopRequested()], _world.At(Follower).TimeAt(_world.Timeline.Now)));
         Assert.Contains("without being asked", unasked, StringComparison.Ordinal);
 
-        void Pretend(int server) => _world.Checkers.Replies!.Handles(_world.At(server), ServerInput.StopRequested());
+        void Pretend(int server) => _world.Checkers.Replies!.OnInput(_world.At(server), ServerInput.StopRequested());
     }
 
     // After the faults, a reply that would be possible under faults is no longer accepted.
     [Fact]
     public void A_member_that_stays_unknown_is_detected()
     {
-        _world.Calls.Falsify = (_, reply) => reply is AgentReply agent ? agent with { Leader = default } : reply;
-        Caught("calm-answers", new CalmAnswers(_world).Check);
+        _world.Calls.TamperReply = (_, reply) => reply is AgentReply agent ? agent with { Leader = default } : reply;
+        Caught("calm-answers", new FaultFreeRequestCheck(_world).Check);
     }
 
     private void Begin()
@@ -124,7 +124,7 @@ public sealed class FalseAnswerTests
     private void Caught<TReply>(string checker, ServerRequest request, Func<TReply, ServerReply> falsify)
         where TReply : ServerReply
     {
-        _world.Calls.Falsify = (_, reply) => falsify((TReply)reply);
+        _world.Calls.TamperReply = (_, reply) => falsify((TReply)reply);
         Caught(checker, () => _world.Request(_leader, request));
     }
 

@@ -14,7 +14,7 @@ public sealed class LeaderDutiesTests
     public void A_leader_that_resigns_too_late_is_detected(bool isCutOff, string why)
     {
         SimWorld? world = null;
-        LeadersResign impatient = new(_ => new MonoTime(world!.Now.Nanos), _ => Duration.Milliseconds(300));
+        StepDownChecker impatient = new(_ => new MonoTime(world!.Now.Nanos), _ => Duration.Milliseconds(300));
         world = new(seed: 3, servers: 3, new SimOptions { Checkers = [impatient] });
         world.RunFor(Duration.Seconds(5));
         int leader = world.Leader!.Value;
@@ -39,7 +39,7 @@ public sealed class LeaderDutiesTests
     {
         SimWorld world = Led();
         int leader = world.Leader!.Value;
-        ReadsConfirmed checker = new(world);
+        ReadQuorum checker = new(world);
         SimRequest query = world.Request(leader, new QueryRequest(new byte[8], Stale: false));
         Assert.True(world.RunUntil(() => query.IsOver, Duration.Seconds(1)));
         ReplyObservation reply = new(leader, query.Request, query.Reply!) { AskedAt = query.AskedAt };

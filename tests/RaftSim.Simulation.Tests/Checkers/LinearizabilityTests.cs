@@ -65,7 +65,7 @@ public sealed class LinearizabilityTests
     [Fact]
     public void A_tally_that_is_not_that_of_the_log_is_detected()
     {
-        _checker.KnowsAnswers = true;
+        _checker.KnowsResults = true;
         Propose("a");
         Caught(() => _checker.Applied(Applied(0, 1, 1, "a", "wrong")));
         Caught(() => Sees("q", 0, "other"));

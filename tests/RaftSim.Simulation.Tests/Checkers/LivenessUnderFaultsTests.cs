@@ -53,7 +53,7 @@ public sealed class LivenessUnderFaultsTests
             return;
         }
 
-        _world.Network.Slow(leader, behind, 1 << 20);
+        _world.Network.SetSlowdown(leader, behind, 1 << 20);
         ViolationException violation = Assert.Throws<ViolationException>(() => Watch(Duration.Seconds(60)));
         Assert.Equal("all-follow", violation.Checker);
         Assert.StartsWith(
@@ -239,7 +239,7 @@ public sealed class LivenessUnderFaultsTests
         {
             world.Propose(follower, new byte[8]);
             world.RunFor(Duration.Milliseconds(100));
-            checker.Look(world.Now.Nanos);
+            checker.Poll(world.Now.Nanos);
         }
 
         Assert.Equal(before, world.Committed);
@@ -261,7 +261,7 @@ public sealed class LivenessUnderFaultsTests
         {
             for (int to = 0; to < _world.ServerCount; to++)
             {
-                _world.Network.Slow(from, to, 1 << 20);
+                _world.Network.SetSlowdown(from, to, 1 << 20);
             }
         }
     }
@@ -272,7 +272,7 @@ public sealed class LivenessUnderFaultsTests
         while (_world.Now < end)
         {
             _world.RunFor(Duration.Milliseconds(50));
-            _checker.Look(_world.Now.Nanos);
+            _checker.Poll(_world.Now.Nanos);
         }
     }
 }

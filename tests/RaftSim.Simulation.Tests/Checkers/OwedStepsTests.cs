@@ -12,20 +12,20 @@ public sealed class OwedStepsTests
     private static readonly DiskId Own = new(1, 0);
 
     private readonly Forge _server = new(0);
-    private readonly RepliesOwed _replies;
+    private readonly ResponseLiveness _replies;
     private MonoTime _now = new(5_000_000_000);
     private bool _couldAnswer = true;
     private bool _isCallerForgotten;
 
     public OwedStepsTests() =>
-        _replies = new RepliesOwed(_ => _now, _ => Duration.Seconds(1), _ => _couldAnswer, _ => _isCallerForgotten);
+        _replies = new ResponseLiveness(_ => _now, _ => Duration.Seconds(1), _ => _couldAnswer, _ => _isCallerForgotten);
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public void A_vote_that_is_not_given_is_detected(bool hasOtherNews)
     {
-        VotesOwed checker = new(_ => _now, _ => Duration.Seconds(1), _ => false);
+        VoteLiveness checker = new(_ => _now, _ => Duration.Seconds(1), _ => false);
         checker.Observe(_server.Say(term: 3, configuration: Members([0, 1, 2]), append: [Entry(1, 3)]));
         Pass(1_000);
         checker.Received(0, Ask(term: 4, last: 1));
@@ -61,7 +61,7 @@ public sealed class OwedStepsTests
     [Fact]
     public void A_vote_that_is_not_required_is_not_expected()
     {
-        VotesOwed checker = new(_ => _now, _ => Duration.Seconds(1), _ => false);
+        VoteLiveness checker = new(_ => _now, _ => Duration.Seconds(1), _ => false);
         checker.Observe(_server.Say(term: 3, configuration: Members([0, 1, 2]), append: [Entry(1, 3)]));
         Pass(1_000);
         checker.Received(0, Ask(term: 4, last: 1));
@@ -86,7 +86,7 @@ public sealed class OwedStepsTests
     [Fact]
     public void A_leader_that_writes_before_it_is_asked_owes_no_vote()
     {
-        VotesOwed checker = new(_ => _now, _ => Duration.Seconds(1), _ => false);
+        VoteLiveness checker = new(_ => _now, _ => Duration.Seconds(1), _ => false);
         checker.Observe(_server.Say(term: 3, role: RaftRole.Leader, configuration: Members([0, 1, 2]), append: [Entry(1, 3)]));
         Pass(1_000);
         Envelope call = Ask(term: 4, last: 1);
@@ -98,7 +98,7 @@ public sealed class OwedStepsTests
     [Fact]
     public void A_request_from_a_former_address_is_owed_no_vote()
     {
-        VotesOwed checker = new(_ => _now, _ => Duration.Seconds(1), _ => false);
+        VoteLiveness checker = new(_ => _now, _ => Duration.Seconds(1), _ => false);
         checker.Observe(_server.Say(term: 3, configuration: Members([0, 1, 2]), append: [Entry(1, 3)]));
         Pass(1_000);
         Envelope late = Ask(term: 4, last: 1);
@@ -114,7 +114,7 @@ public sealed class OwedStepsTests
     [Fact]
     public void A_missing_commit_is_detected()
     {
-        CommitsOwed checker = new(_ => _now);
+        CommitLiveness checker = new(_ => _now);
         checker.Observe(_server.Say(term: 3, role: RaftRole.Leader, configuration: Members([0, 1, 2]), append: [Entry(1, 3)]));
         Pass(1);
         checker.Received(0, Message(RaftMessageKind.AppendReply, 1, term: 3, index: 1));
@@ -128,7 +128,7 @@ public sealed class OwedStepsTests
     [Fact]
     public void A_reply_of_an_earlier_membership_changes_nothing()
     {
-        CommitsOwed checker = new(_ => _now);
+        CommitLiveness checker = new(_ => _now);
         checker.Observe(_server.Say(
             term: 3, role: RaftRole.Leader, configuration: Members([0, 1, 2, 3, 4]), append: [Entry(1, 3)]));
         Envelope reply = Message(RaftMessageKind.AppendReply, 1, term: 3, index: 1);
@@ -142,7 +142,7 @@ public sealed class OwedStepsTests
     [Fact]
     public void A_commit_that_is_not_required_is_not_expected()
     {
-        CommitsOwed checker = new(_ => _now);
+        CommitLiveness checker = new(_ => _now);
         checker.Observe(_server.Say(
             term: 3, role: RaftRole.Leader, configuration: Members([0, 1, 2]), append: [Entry(1, 2), Entry(2, 3)]));
         Pass(1);
@@ -248,17 +248,17 @@ public sealed class OwedStepsTests
             world.Block(leader, world.Next(world.Next(leader)));
         }
 
-        checker.Look(world.Now.Nanos);
+        checker.Poll(world.Now.Nanos);
         world.RunFor(bound - Duration.Milliseconds(1));
-        checker.Look(world.Now.Nanos);
+        checker.Poll(world.Now.Nanos);
         world.RunFor(Duration.Milliseconds(200));
         if (isCut)
         {
-            checker.Look(world.Now.Nanos);
+            checker.Poll(world.Now.Nanos);
         }
         else
         {
-            Assert.Contains("have not heard from each other", Caught(checker, () => checker.Look(world.Now.Nanos)),
+            Assert.Contains("have not heard from each other", Caught(checker, () => checker.Poll(world.Now.Nanos)),
                 StringComparison.Ordinal);
         }
     }

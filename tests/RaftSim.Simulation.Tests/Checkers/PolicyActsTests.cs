@@ -19,10 +19,10 @@ public sealed class PolicyActsTests
     private readonly Contacts _contacts;
     private readonly ServerRegistry _registry;
     private readonly AutopilotModel _model;
-    private readonly StepsInOrder _order;
-    private readonly QuorumKept _quorum;
-    private readonly ToleranceKept _tolerance;
-    private readonly VotersReplaced _replaced;
+    private readonly AutopilotStepOrder _order;
+    private readonly QuorumPreservation _quorum;
+    private readonly TolerancePreservation _tolerance;
+    private readonly VoterReplacement _replaced;
     private readonly Forge _leader = new(0);
     private readonly SortedDictionary<int, string> _versions = [];
     private readonly SortedDictionary<int, string> _zones = [];
@@ -35,18 +35,18 @@ public sealed class PolicyActsTests
     public PolicyActsTests()
     {
         _settings = new SettingsHistory(_history, new LastObservedIndex());
-        _contacts = new Contacts(_ => new ServerSight(new(_now.Nanos), new(_now.Nanos), 1, Timeout, _state));
+        _contacts = new Contacts(_ => new LiveServerState(new(_now.Nanos), new(_now.Nanos), 1, Timeout, _state));
         _registry = new ServerRegistry(
-            number => new TrueServer(number, _versions.GetValueOrDefault(number, "1.0"), SortedTags.Empty));
+            number => new ServerMetadata(number, _versions.GetValueOrDefault(number, "1.0"), SortedTags.Empty));
         _model = new AutopilotModel(_settings, _contacts, _registry);
-        _quorum = new QuorumKept(_model, _contacts, _registry);
-        _tolerance = new ToleranceKept(_model);
-        _replaced = new VotersReplaced(_model);
-        _order = new StepsInOrder(_model);
+        _quorum = new QuorumPreservation(_model, _contacts, _registry);
+        _tolerance = new TolerancePreservation(_model);
+        _replaced = new VoterReplacement(_model);
+        _order = new AutopilotStepOrder(_model);
         _judges = [_quorum, _tolerance];
         Observe(_leader.Say(term: 1, role: RaftRole.Leader));
         Observe(_leader.Commit(new InitializeAutopilotCommand(AutopilotConfig.Default) { Id = default, Time = default }));
-        _contacts.Leads(0, new(1));
+        _contacts.RecordLeadership(0, new(1));
     }
 
     [Fact]
@@ -63,7 +63,7 @@ public sealed class PolicyActsTests
     [Fact]
     public void A_missing_voter_that_is_not_recorded_is_detected()
     {
-        VotersRecorded recorded = new(_model);
+        RecordedVoterTarget recorded = new(_model);
         _judges = [recorded];
         Meet(1, 2);
         Configure(Members([0, 1, 2]));
@@ -400,7 +400,7 @@ public sealed class PolicyActsTests
         _now += span;
         foreach (int server in heard)
         {
-            _contacts.Heard(0, new($"id{server}"), new(1, (ulong)server), new($"s{server}:1"));
+            _contacts.RecordResponse(0, new($"id{server}"), new(1, (ulong)server), new($"s{server}:1"));
         }
     }
 

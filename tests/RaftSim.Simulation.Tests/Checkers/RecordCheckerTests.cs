@@ -10,7 +10,7 @@ public sealed class RecordCheckerTests
 {
     private readonly SimWorld _world = new(seed: 1);
     private readonly RecordHistory _records;
-    private readonly TokenChecks _tokens;
+    private readonly TokenAuthChecker _tokens;
     private readonly int _leader;
     private readonly RecordsReply _before;
     private readonly RecordsReply _after;
@@ -18,7 +18,7 @@ public sealed class RecordCheckerTests
     public RecordCheckerTests()
     {
         _records = _world.Checkers.Find<RecordHistory>()!;
-        _tokens = _world.Checkers.Find<TokenChecks>()!;
+        _tokens = _world.Checkers.Find<TokenAuthChecker>()!;
         _leader = _world.AwaitLeader();
         _world.Ask<WriteRecordsReply>(_leader, new WriteRecordsRequest([Put("acl/a"), Put("acl/b")]));
         _before = _world.Ask<RecordsReply>(_leader, new GetRecordsRequest("acl/"));
@@ -91,8 +91,8 @@ public sealed class RecordCheckerTests
     [Fact]
     public void A_change_that_is_allowed_by_an_old_copy_is_detected()
     {
-        RecordCopy<RecordSet> old = CopyOf(_before);
-        TokenChecks.Check check = new(_leader, _after.Index, _before.Index);
+        RecordCache<RecordSet> old = CopyOf(_before);
+        TokenAuthChecker.AuthCheck check = new(_leader, _after.Index, _before.Index);
         _tokens.Decided(check, old, isAllowedRead: true);
         _tokens.Decided(check with { HasFailed = true }, old, isAllowedRead: false);
         Assert.Equal(
@@ -106,7 +106,7 @@ public sealed class RecordCheckerTests
     {
         _world.Kill(_leader);
         _world.Restart(_leader);
-        TokenChecks.Check check = _tokens.Begin(_leader);
+        TokenAuthChecker.AuthCheck check = _tokens.Begin(_leader);
         _world.Await(() => _world.At(_leader).IsObserved, "the start");
         _tokens.Decided(check, CopyOf(_after), isAllowedRead: true);
         Caught(_tokens, () => _tokens.Decided(check, CopyOf(_before), isAllowedRead: true));
@@ -118,8 +118,8 @@ public sealed class RecordCheckerTests
 
     private static RecordWrite Put(string name) => new(name, "value"u8.ToArray());
 
-    private static RecordCopy<RecordSet> CopyOf(RecordsReply reply) =>
-        new RecordCopy<RecordSet>("acl/", RecordSet.None).With(reply, isStale: false);
+    private static RecordCache<RecordSet> CopyOf(RecordsReply reply) =>
+        new RecordCache<RecordSet>("acl/", RecordSet.None).With(reply, isStale: false);
 
     private void Answer(ServerRequest request, ServerReply reply)
     {

@@ -21,10 +21,11 @@ public sealed class RulebookTests
         ];
         for (int i = 0; i < order.Length; i++)
         {
-            Assert.All(order, (other, at) => Assert.Equal(i.CompareTo(at), Math.Sign(Rulebook.CompareVersions(order[i], other))));
+            Assert.All(
+                order, (other, at) => Assert.Equal(i.CompareTo(at), Math.Sign(ReferenceRules.CompareVersions(order[i], other))));
         }
 
-        Assert.Equal(0, Rulebook.CompareVersions("v1.7+ent", "1.7.0"));
+        Assert.Equal(0, ReferenceRules.CompareVersions("v1.7+ent", "1.7.0"));
     }
 
     [Theory]
@@ -36,8 +37,8 @@ public sealed class RulebookTests
     public void A_custom_version_is_used_if_it_is_valid(string tag, string version)
     {
         IReadOnlyDictionary<string, string> tags = Forge.TagsOf(ServerTraits.VersionTag, tag);
-        Assert.Equal(version, Rulebook.VersionOf("0.1.0", tags, _custom));
-        Assert.Equal("0.1.0", Rulebook.VersionOf("0.1.0", tags, new AutopilotConfig()));
+        Assert.Equal(version, ReferenceRules.VersionOf("0.1.0", tags, _custom));
+        Assert.Equal("0.1.0", ReferenceRules.VersionOf("0.1.0", tags, new AutopilotConfig()));
     }
 
     [Theory]
@@ -49,6 +50,6 @@ public sealed class RulebookTests
     public void A_majority_is_more_than_half_of_the_voters(int voters, int majority)
     {
         Configuration configuration = Forge.Members([.. Enumerable.Range(0, voters)], 7, 8);
-        Assert.Equal(majority, Rulebook.Majority(configuration));
+        Assert.Equal(majority, ReferenceRules.Majority(configuration));
     }
 }

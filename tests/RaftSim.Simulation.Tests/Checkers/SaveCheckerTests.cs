@@ -18,15 +18,15 @@ public sealed class SaveCheckerTests
         Configure = (_, options) => options with { StateLimits = new(SavedPartBytes: 600) },
     });
 
-    private readonly SavedStates _saves;
-    private readonly RestoreAnswers _restores;
+    private readonly SnapshotSaveChecker _saves;
+    private readonly RestoreReplyChecker _restores;
     private readonly int _leader;
     private readonly SavedPartReply _first;
 
     public SaveCheckerTests()
     {
-        _saves = _world.Checkers.Find<SavedStates>()!;
-        _restores = _world.Checkers.Find<RestoreAnswers>()!;
+        _saves = _world.Checkers.Find<SnapshotSaveChecker>()!;
+        _restores = _world.Checkers.Find<RestoreReplyChecker>()!;
         _leader = _world.AwaitLeader();
         _world.Commit(_leader, "before");
         _first = _world.Ask<SavedPartReply>(_leader, new SaveSnapshotRequest(Stale: true));

@@ -48,7 +48,7 @@ public sealed class SettingsHistoryTests
         SetAutopilotConfigRequest lost = Set(1);
         Answer(lost, new ErrorReply(ServerErrorKind.OutcomeUnknown, "?"));
         Commit(lost);
-        _shown.Note(_history.Last);
+        _shown.Record(_history.Last);
         Caught(() => Answer(Set(1), new SetAutopilotConfigReply(true)));
     }
 
@@ -83,7 +83,7 @@ public sealed class SettingsHistoryTests
         Configure(Members([0, 1]));
         Configure(Members([0, 1, 2]));
         Answer(GetRaft(), ShowsServers(2, 0, 1));
-        _shown.Note(new(3));
+        _shown.Record(new(3));
         Answer(GetRaft(), ShowsServers(3, 0, 1, 2));
         Answer(GetRaft(isStale: true), ShowsServers(2, 0, 1));
         Assert.Contains("replaced it", Caught(() => Answer(GetRaft(), ShowsServers(2, 0, 1))), StringComparison.Ordinal);

@@ -51,14 +51,14 @@ public sealed class ChecksumTests
         world.UpgradeStateMachine(0);
         world.UpgradeStateMachine(1);
         world.RunFor(Duration.Seconds(8));
-        world.Checkers.Checksums!.Plant(2);
+        world.Checkers.Checksums!.MarkDiverged(2);
         Write(world, 1);
         world.Propose(0, VersionedMachine.Twice);
         Write(world, 12);
         Assert.True(world.RunUntil(() => Reported(world) is [2], _minute));
         Assert.Matches(
             "^s2 .*its CodeVersion 1 returns different results than CodeVersion 2 .*finish the upgrade",
-            world.Node(2).Divergence.ReportOn("s2"));
+            world.Node(2).Divergence.DescribeFor("s2"));
 
         world.Kill(0);
         world.Restart(0);
@@ -80,7 +80,7 @@ public sealed class ChecksumTests
         world.Network.Rule = (_, _, envelope) =>
             envelope.Message.Raft is { Kind: RaftMessageKind.TimeoutNow } ? Verdict.Drop : Verdict.Keep;
         Drift(world, wrong);
-        Assert.True(world.RunUntil(() => world.Node(wrong).Divergence.IsFound, _minute));
+        Assert.True(world.RunUntil(() => world.Node(wrong).Divergence.IsDetected, _minute));
 
         ErrorReply refusal = world.Ask<ErrorReply>(wrong, new SaveSnapshotRequest(Stale: false));
 
@@ -98,7 +98,7 @@ public sealed class ChecksumTests
         world.Kill(behind);
         Drift(world, wrong);
         Write(world, 30);
-        world.Await(() => world.Node(wrong).Divergence.IsFound, "the difference");
+        world.Await(() => world.Node(wrong).Divergence.IsDetected, "the difference");
 
         world.Restart(behind);
         world.RunFor(Duration.Seconds(10));
@@ -202,7 +202,7 @@ public sealed class ChecksumTests
 
     private static void Drift(SimWorld world, int server, long by = 1_000_000)
     {
-        world.Checkers.Checksums!.Plant(server);
+        world.Checkers.Checksums!.MarkDiverged(server);
         ((DriftingMachine)world.StateMachine(server)).Drift(by);
     }
 
@@ -220,7 +220,7 @@ public sealed class ChecksumTests
     private static int[] Reported(SimWorld world) =>
     [
         .. Enumerable.Range(0, world.ServerCount).Where(server => world.Leader is not null
-            && State(world)?.Find(world.Status(server).Self) is { Health.Healthy: false, Stats.Divergence.IsFound: true }),
+            && State(world)?.Find(world.Status(server).Self) is { Health.Healthy: false, Stats.Divergence.IsDetected: true }),
     ];
 
     private sealed class Unversioned(int version) : VersionedMachine(version)

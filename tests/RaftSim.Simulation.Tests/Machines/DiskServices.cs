@@ -12,7 +12,7 @@ internal static class DiskServices
         {
             StateMachine = static () => new InOneFile(new NewsMachine()),
             Workload = Workload.Of(
-                static random => NewsMachine.Tell((int)random.Below(3), 0, 1 + (long)random.Below(300)), _ => [1]),
+                static random => NewsMachine.PublishCommand((int)random.Below(3), 0, 1 + (long)random.Below(300)), _ => [1]),
         },
         "upgrades" => options with
         {

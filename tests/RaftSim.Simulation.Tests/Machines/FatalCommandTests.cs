@@ -25,7 +25,7 @@ public sealed class FatalCommandTests
                 FatalCommand = _fatal,
             });
             world.Run(Duration.Seconds(20)).RequireSuccess();
-            hasSkipped |= world.Checkers.Skips.HasJudged;
+            hasSkipped |= world.Checkers.Skips.HasChecked;
         }
 
         Assert.True(hasSkipped);
@@ -103,7 +103,7 @@ public sealed class FatalCommandTests
     [Fact]
     public void A_skip_on_some_servers_is_found()
     {
-        SameSkips checker = new();
+        SkipConsistency checker = new();
         checker.Require(0, new(7), isSkipped: true);
         checker.Require(1, new(7), isSkipped: true);
         Assert.Equal("same-skips", Assert.Throws<ViolationException>(() => checker.Require(2, new(7), isSkipped: false)).Checker);

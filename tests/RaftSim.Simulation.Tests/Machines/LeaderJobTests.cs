@@ -29,7 +29,7 @@ public sealed class LeaderJobTests
     {
         (SimWorld world, int leader, ulong number) = Running(hasLeases);
         world.Isolate(leader);
-        Assert.True(world.RunUntil(() => world.Checkers.Jobs!.FencingNumberOf(leader) is null, Duration.Milliseconds(820)));
+        Assert.True(world.RunUntil(() => world.Checkers.Jobs!.FencingTokenOf(leader) is null, Duration.Milliseconds(820)));
         Assert.True(NextNumber(world, other => other != leader) > number);
     }
 
@@ -40,7 +40,7 @@ public sealed class LeaderJobTests
         (SimWorld world, int leader, ulong number) = Running();
         Term term = world.Status(leader).Term;
         world.Pause(leader, Duration.Milliseconds(850));
-        Assert.True(world.RunUntil(() => world.Checkers.Jobs!.FencingNumberOf(leader) is null, Duration.Milliseconds(851)));
+        Assert.True(world.RunUntil(() => world.Checkers.Jobs!.FencingTokenOf(leader) is null, Duration.Milliseconds(851)));
         Assert.True(NextNumber(world, server => server == leader) > number);
         Assert.Equal(term, world.Status(leader).Term);
     }
@@ -50,7 +50,7 @@ public sealed class LeaderJobTests
     {
         (SimWorld world, int leader, ulong number) = Running();
         world.Isolate((leader + 1) % 3);
-        Assert.False(world.RunUntil(() => world.Checkers.Jobs!.FencingNumberOf(leader) != number, Duration.Seconds(5)));
+        Assert.False(world.RunUntil(() => world.Checkers.Jobs!.FencingTokenOf(leader) != number, Duration.Seconds(5)));
     }
 
     // The command of a paused job is applied after those of its successor, so a state machine has to check the number.
@@ -97,35 +97,36 @@ public sealed class LeaderJobTests
         history.Observe(server.Say(append: [Forge.Entry(3, 2)], commit: 3));
         RaftStatus leads = server.Say(term: 1, role: RaftRole.Leader).Now with { HandedOut = new(3) };
         Duration second = Duration.Seconds(1);
-        JobSight good = new(0, 102, leads) { Entry = new(2), Applied = new(2), Left = second, ElectionTimeout = second };
-        JobSight next = good with { Server = 1, FencingNumber = 103, Entry = new(3), Status = leads with { Term = new(2) } };
+        JobObservation good =
+            new(0, 102, leads) { Entry = new(2), Applied = new(2), Remaining = second, ElectionTimeout = second };
+        JobObservation next = good with { Server = 1, FencingToken = 103, Entry = new(3), Status = leads with { Term = new(2) } };
         LeaderJobs checker = new(history);
         if (fault is not "behind")
         {
-            checker.Runs(good, second);
+            checker.CheckRunning(good, second);
         }
 
         if (fault is "outlasts")
         {
-            checker.Runs(next, second);
+            checker.CheckRunning(next, second);
         }
         else if (fault is "restored")
         {
             Restore(history.Restores, 3);
         }
 
-        Assert.Contains(text, Forge.Caught(checker, () => checker.Runs(Forged(), second * 2)), StringComparison.Ordinal);
+        Assert.Contains(text, Forge.Caught(checker, () => checker.CheckRunning(Forged(), second * 2)), StringComparison.Ordinal);
 
-        JobSight Forged() => fault switch
+        JobObservation Forged() => fault switch
         {
             "follows" => good with { Status = leads with { Role = RaftRole.Follower } },
             "transfers" => good with { Status = leads with { TransferTarget = new("other") } },
             "stops" => good with { IsStopping = true },
-            "expired" => good with { Left = Duration.Zero },
-            "endless" => good with { Left = second * 2 },
+            "expired" => good with { Remaining = Duration.Zero },
+            "endless" => good with { Remaining = second * 2 },
             "foreign" => good with { Entry = new(3) },
             "behind" => good with { Applied = LogIndex.Zero },
-            "lower" => next with { FencingNumber = 3 },
+            "lower" => next with { FencingToken = 3 },
             _ => good,
         };
     }
@@ -138,7 +139,7 @@ public sealed class LeaderJobTests
         Follow(RestoreVerb.Commit, 1, []);
 
         void Follow(RestoreVerb verb, ulong part, byte[] bytes) =>
-            restores.Follow(entry, new RestoreCommand(new(verb, entry.Index, part), bytes) { Id = default, Time = default });
+            restores.Replay(entry, new RestoreCommand(new(verb, entry.Index, part), bytes) { Id = default, Time = default });
     }
 
     private static (SimWorld World, int Leader, ulong Number) Running(bool hasLeases = false)
@@ -158,6 +159,6 @@ public sealed class LeaderJobTests
         Assert.True(world.RunUntil(() => Number() is not null, _soon));
         return Number()!.Value;
 
-        ulong? Number() => Enumerable.Range(0, 3).Where(isAmong).Max(world.Checkers.Jobs!.FencingNumberOf);
+        ulong? Number() => Enumerable.Range(0, 3).Where(isAmong).Max(world.Checkers.Jobs!.FencingTokenOf);
     }
 }

@@ -100,7 +100,7 @@ public sealed class ServiceCheckTests
                 check switch
                 {
                     "wakes" => new AlarmCheck(one),
-                    "watches" => new FloodCheck(one, isByBytes: false),
+                    "watches" => new EventBufferCheck(one, isByBytes: false),
                     "same-skips" => new SkipCheck(one, new Prng(1)),
                     _ => new DivergenceCheck(one, new Prng(1)),
                 },

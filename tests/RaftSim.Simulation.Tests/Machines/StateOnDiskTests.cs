@@ -66,7 +66,7 @@ public sealed class StateOnDiskTests
         world.RunFor(Duration.Seconds(3));
         world.Crash(follower);
         world.Isolate(follower);
-        LogIndex stored = new StoppedFolder(world.At(follower), new CommitHistory(), new Prng(1)).Reading.State.LastIndex;
+        LogIndex stored = new OfflineDataDirectory(world.At(follower), new CommitHistory(), new Prng(1)).Reading.State.LastIndex;
 
         world.Restart(follower);
         world.RunFor(Duration.Seconds(3));
@@ -81,7 +81,7 @@ public sealed class StateOnDiskTests
     {
         SimWorld world = new(seed: 1, servers: 3, new SimOptions
         {
-            StateMachine = () => new DiskTallyMachine(Duration.Zero), Profile = Profile.Story,
+            StateMachine = () => new DiskTallyMachine(Duration.Zero), Profile = Profile.RecordOnly,
         });
         int leader = world.AwaitLeader(), follower = world.Next(leader);
         world.RunFor(Duration.Seconds(3));
@@ -98,7 +98,7 @@ public sealed class StateOnDiskTests
         world.RunFor(Duration.Seconds(3));
 
         Assert.Equal(applied, world.Status(follower).LogStart.Index);
-        Assert.Null(new StoppedFolder(world.At(follower), new CommitHistory(), new Prng(1)).Reading.Damage);
+        Assert.Null(new OfflineDataDirectory(world.At(follower), new CommitHistory(), new Prng(1)).Reading.Damage);
         world.FillDisk(follower, isFull: false);
         world.Commit(leader, "written");
         world.Await(() => world.Status(follower).DurableIndex >= world.Committed, "a new entry on the follower's disk");
@@ -198,7 +198,7 @@ public sealed class StateOnDiskTests
     public void A_feature_works_with_a_state_on_disk(string feature, int firstSeed) => Assert.All(
         Enumerable.Range(firstSeed, Repeats.Of(1, 200)),
         seed => SimWorld.Swarm((ulong)seed, options => DiskServices.Of(feature, options))
-            .Course.RunAndClose(Duration.Seconds(20)).RequireSuccess());
+            .Runner.RunAndClose(Duration.Seconds(20)).RequireSuccess());
 
     private static Duration Millis(int count) => Duration.Milliseconds(count);
 }

@@ -11,7 +11,7 @@ public sealed class WatchTests
 
     private static readonly Workload _news = new()
     {
-        Command = random => NewsMachine.Tell((int)random.Below(3), 0, 1 + (long)random.Below(300)),
+        Command = random => NewsMachine.PublishCommand((int)random.Below(3), 0, 1 + (long)random.Below(300)),
         Query = _ => [1],
         SessionsPerMille = 300,
     };
@@ -44,9 +44,9 @@ public sealed class WatchTests
         world.RunFor(_moment);
         Assert.False(watch.IsOver || wait.IsOver);
 
-        Assert.Equal(last.Next, Write(world, NewsMachine.Tell(events: 0)));
+        Assert.Equal(last.Next, Write(world, NewsMachine.PublishCommand(events: 0)));
         Assert.Equal((true, false), (wait.IsOver, watch.IsOver));
-        LogIndex index = Write(world, NewsMachine.Tell(events: 2));
+        LogIndex index = Write(world, NewsMachine.PublishCommand(events: 2));
         Assert.Equal([$"{index}: 0 1"], Assert.IsType<WatchReply>(watch.Reply).Batches.Select(NewsMachine.Text));
 
         Assert.False(far.IsOver);
@@ -61,7 +61,7 @@ public sealed class WatchTests
         for (int i = 0; i < 10; i++)
         {
             SimRequest watch = world.Request((world.Leader!.Value + 1) % 3, new WatchRequest(world.Committed));
-            SimRequest write = world.Propose(world.Leader.Value, NewsMachine.Tell());
+            SimRequest write = world.Propose(world.Leader.Value, NewsMachine.PublishCommand());
             Assert.True(world.RunUntil(() => write.IsOver, _moment));
             Assert.True(world.RunUntil(() => watch.IsOver, Duration.Milliseconds(15)));
         }
@@ -73,7 +73,7 @@ public sealed class WatchTests
     public void A_slow_reader_loses_events(int events, int bytes)
     {
         SimWorld world = Started(1);
-        LogIndex[] indexes = [.. Enumerable.Range(0, 5).Select(_ => Write(world, NewsMachine.Tell(events, bytes)))];
+        LogIndex[] indexes = [.. Enumerable.Range(0, 5).Select(_ => Write(world, NewsMachine.PublishCommand(events, bytes)))];
         Assert.True(Watch(world, indexes[0].Previous).IsLost);
         for (int i = 1; i < indexes.Length; i++)
         {
@@ -86,8 +86,8 @@ public sealed class WatchTests
     public void Too_many_events_at_one_index_are_lost()
     {
         SimWorld world = Started(1);
-        LogIndex large = Write(world, NewsMachine.Tell(EventBuffer.EventsMax + 1));
-        LogIndex next = Write(world, NewsMachine.Tell());
+        LogIndex large = Write(world, NewsMachine.PublishCommand(EventBuffer.EventsMax + 1));
+        LogIndex next = Write(world, NewsMachine.PublishCommand());
         Assert.True(Watch(world, large.Previous).IsLost);
         Assert.Equal([$"{next}: 0"], Watch(world, large).Batches.Select(NewsMachine.Text));
     }
@@ -96,7 +96,7 @@ public sealed class WatchTests
     public void Events_belong_to_a_call()
     {
         Keeper keeper = new();
-        AppliedEntry entry = EntryAt(1) with { Payload = NewsMachine.Tell() };
+        AppliedEntry entry = EntryAt(1) with { Payload = NewsMachine.PublishCommand() };
         keeper.Apply(entry, new ArrayBufferWriter<byte>());
         Assert.Equal("1: 0", NewsMachine.Text(new SessionMachine(keeper).Apply(entry).Events!));
         Assert.Throws<InvalidOperationException>(() => keeper.Kept.Publish("late"u8));

@@ -77,13 +77,13 @@ public sealed class NomadRuleTests
     [InlineData(100, 4, 60_000)]
     public void A_suspicion_shortens_with_confirmations(int servers, int others, int milliseconds)
     {
-        Suspicion suspicion = new(accuser: 0, Duration.Zero, servers);
+        Suspicion suspicion = new(reporter: 0, Duration.Zero, servers);
         foreach (int from in Enumerable.Range(0, others + 1).SelectMany(static from => new[] { from, from }))
         {
             suspicion.Confirm(from);
         }
 
-        Assert.Equal(Duration.Milliseconds(milliseconds), suspicion.End);
+        Assert.Equal(Duration.Milliseconds(milliseconds), suspicion.Deadline);
     }
 
     [Fact]
@@ -95,7 +95,7 @@ public sealed class NomadRuleTests
         Assert.Equal(stories[0], stories[1]);
         Assert.NotEqual(stories[0], stories[2]);
         Assert.Throws<OperationCanceledException>(
-            () => SimScenario.Parse("product nomad\nfor 8760h").TellUnless(static () => true, 1));
+            () => SimScenario.Parse("product nomad\nfor 8760h").RunReport(static () => true, 1));
     }
 
     private static void AssertMet(string defaults, string lines)

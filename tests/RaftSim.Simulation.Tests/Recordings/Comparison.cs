@@ -10,7 +10,7 @@ namespace RaftSim.Simulation.Tests.Recordings;
 /// <param name="Recorded">Its times in the recorded runs, in ascending order.</param>
 /// <param name="Predicted">Its times in the simulated runs, in ascending order; at least one.</param>
 /// <param name="Allowance">By how much the medians may differ.</param>
-internal sealed record Timing(StoryEventKind Kind, string Name, decimal[] Recorded, decimal[] Predicted, decimal Allowance)
+internal sealed record Timing(ReportEventKind Kind, string Name, decimal[] Recorded, decimal[] Predicted, decimal Allowance)
 {
     /// <summary>The distance between the medians as a signed fraction of the allowance: from -1 to 1 if they agree.</summary>
     public decimal Error => (Comparison.Median(Recorded) - Comparison.Median(Predicted)) / Allowance;
@@ -60,7 +60,7 @@ internal sealed class Comparison
             runs[0].IsBusy && seed % 2 == 0 ? question with { StartDelay = Duration.Seconds(seed % 7) } : question;
 
         // 3 s, or 20 % of the time since the latest action.
-        decimal Allowance(StoryEventKind kind, decimal at) => Math.Max(3, 0.2m * (kind == StoryEventKind.WritesResume
+        decimal Allowance(ReportEventKind kind, decimal at) => Math.Max(3, 0.2m * (kind == ReportEventKind.WritesResume
             ? at
             : at - runs[0].Actions.LastOrDefault(action => action.At <= at).At));
     }

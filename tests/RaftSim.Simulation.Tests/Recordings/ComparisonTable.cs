@@ -6,10 +6,10 @@ namespace RaftSim.Simulation.Tests.Recordings;
 /// <summary>Writes the tables of tests/compat/WhatIf/README.md that show recorded times beside predicted ones.</summary>
 internal static class ComparisonTable
 {
-    private static readonly (StoryEventKind Kind, string Title)[] _columns =
+    private static readonly (ReportEventKind Kind, string Title)[] _columns =
     [
-        (StoryEventKind.WritesResume, "writes wait"), (StoryEventKind.NewLeader, "new leader"),
-        (StoryEventKind.Unhealthy, "unhealthy"), (StoryEventKind.Removed, "removed"), (StoryEventKind.Promoted, "gets a vote"),
+        (ReportEventKind.WritesResume, "writes wait"), (ReportEventKind.NewLeader, "new leader"),
+        (ReportEventKind.Unhealthy, "unhealthy"), (ReportEventKind.Removed, "removed"), (ReportEventKind.Promoted, "gets a vote"),
     ];
 
     /// <summary>Returns the page with the table between the two comments that name these recordings.</summary>
@@ -19,7 +19,7 @@ internal static class ComparisonTable
         string[] parts = page.Split(mark);
         Assert.True(parts.Length == 3, $"the page must have this line before and after the table: {mark}");
         Timing[] timings =
-            [.. all.SelectMany(static one => one.Timings).Where(static one => one.Kind != StoryEventKind.WritesResume)];
+            [.. all.SelectMany(static one => one.Timings).Where(static one => one.Kind != ReportEventKind.WritesResume)];
         int within = timings.Sum(static one => one.Recorded.Count(time => time >= one.Predicted[0] && time <= one.Predicted[^1]));
         int times = timings.Sum(static one => one.Recorded.Length);
         string[] lines =

@@ -3,10 +3,10 @@ using RaftSim.Simulation.Stories;
 namespace RaftSim.Simulation.Tests.Recordings;
 
 /// <summary>An event of a run.</summary>
-/// <param name="Kind">What happened; <see cref="StoryEventKind.WritesResume"/> for the longest wait for a write.</param>
+/// <param name="Kind">What happened; <see cref="ReportEventKind.WritesResume"/> for the longest wait for a write.</param>
 /// <param name="Name">The kind, the role of the server and a count: the same for the same event in another run.</param>
 /// <param name="At">Seconds since second 0 of the recording; for the longest wait, its length.</param>
-internal sealed record Milestone(StoryEventKind Kind, string Name, decimal At);
+internal sealed record Milestone(ReportEventKind Kind, string Name, decimal At);
 
 /// <summary>What is compared of a run. Recorded runs and stories pass through the same rules.</summary>
 /// <param name="run">The recorded run that has the actions and the roles.</param>
@@ -22,7 +22,7 @@ internal sealed class Course(RecordedRun run, decimal longestWait)
 
     /// <summary>The events and the longest wait for a write.</summary>
     public IEnumerable<Milestone> Times =>
-        [new(StoryEventKind.WritesResume, "longest wait for a write", longestWait), .. _events];
+        [new(ReportEventKind.WritesResume, "longest wait for a write", longestWait), .. _events];
 
     /// <summary>The leader or its absence, the failure tolerance and the members in the end.</summary>
     public string Outcome { get; private set; } = "";
@@ -34,13 +34,14 @@ internal sealed class Course(RecordedRun run, decimal longestWait)
     public static Course Of(RunStory story, RecordedRun run)
     {
         Course course = new(run, Seconds(story.Standstill));
-        foreach (StoryEvent one in story.Events)
+        foreach (ReportEvent one in story.Events)
         {
             course.Note(Seconds(one.At) - RecordedRun.Start, one.Kind, NameOf(one.Server));
         }
 
         return course.End(
-            story.Leader is not null, story.Reports[^1].Tolerance, story.Voters.Select(NameOf), story.NonVoters.Select(NameOf));
+            story.Leader is not null, story.HealthSamples[^1].Tolerance, story.Voters.Select(NameOf),
+                story.NonVoters.Select(NameOf));
 
         static decimal Seconds(Duration time) => time.Nanos / 1e9m;
 
@@ -48,7 +49,7 @@ internal sealed class Course(RecordedRun run, decimal longestWait)
     }
 
     /// <summary>Adds an event, if it is one that is compared.</summary>
-    public void Note(decimal at, StoryEventKind kind, string server)
+    public void Note(decimal at, ReportEventKind kind, string server)
     {
         // A running server is unhealthy for a moment whenever a machine is 200 ms late, so only the health of one that was
         // taken down is compared.
@@ -57,17 +58,17 @@ internal sealed class Course(RecordedRun run, decimal longestWait)
             is "kill" or "crash" or "stop" or "pause" or "isolate" or "partition";
         bool counts = kind switch
         {
-            StoryEventKind.NewLeader or StoryEventKind.Promoted or StoryEventKind.Admitted or StoryEventKind.Removed => true,
-            StoryEventKind.Unhealthy => isDown && !_removed.Contains(server) && _unhealthy.Add(server),
-            StoryEventKind.HealthyAgain => !isDown && _unhealthy.Remove(server),
+            ReportEventKind.NewLeader or ReportEventKind.Promoted or ReportEventKind.Admitted or ReportEventKind.Removed => true,
+            ReportEventKind.Unhealthy => isDown && !_removed.Contains(server) && _unhealthy.Add(server),
+            ReportEventKind.HealthyAgain => !isDown && _unhealthy.Remove(server),
             _ => false,
         };
-        if (kind == StoryEventKind.Removed)
+        if (kind == ReportEventKind.Removed)
         {
             _removed.Add(server);
             _unhealthy.Remove(server);
         }
-        else if (kind == StoryEventKind.Admitted && !isDown)
+        else if (kind == ReportEventKind.Admitted && !isDown)
         {
             // A server that is admitted while it is down does not become unhealthy: it has not been healthy yet.
             _removed.Remove(server);
@@ -76,7 +77,7 @@ internal sealed class Course(RecordedRun run, decimal longestWait)
         if (counts)
         {
             // Chance decides which server wins an election.
-            string name = kind == StoryEventKind.NewLeader ? $"{kind} #" : $"{kind} {run.RoleOf(server)} #";
+            string name = kind == ReportEventKind.NewLeader ? $"{kind} #" : $"{kind} {run.RoleOf(server)} #";
             int count = _events.Count(one => one.Name.StartsWith(name, StringComparison.Ordinal)) + 1;
             _events.Add(new(kind, FormattableString.Invariant($"{name}{count}"), at));
         }

@@ -94,10 +94,10 @@ internal sealed partial class RecordedRun
             if (source is "raft" && at >= 0)
             {
                 string[] members = [.. List(text, "voters"), .. List(text, "nonvoters")];
-                Note(at, StoryEventKind.NewLeader, List(text, "leader"), [leader]);
-                Note(at, StoryEventKind.Admitted, members, [.. voters, .. nonVoters]);
-                Note(at, StoryEventKind.Promoted, List(text, "voters"), voters);
-                Note(at, StoryEventKind.Removed, [.. voters, .. nonVoters], members);
+                Note(at, ReportEventKind.NewLeader, List(text, "leader"), [leader]);
+                Note(at, ReportEventKind.Admitted, members, [.. voters, .. nonVoters]);
+                Note(at, ReportEventKind.Promoted, List(text, "voters"), voters);
+                Note(at, ReportEventKind.Removed, [.. voters, .. nonVoters], members);
                 leader = string.Concat(List(text, "leader"));
                 (voters, nonVoters) = (List(text, "voters"), List(text, "nonvoters"));
             }
@@ -106,15 +106,15 @@ internal sealed partial class RecordedRun
                 // A new leader first answers 429 without any servers.
                 string[] unhealthy = List(text, "unhealthy");
                 bool isReport = unhealthy.Length > 0 || text.StartsWith("200", StringComparison.Ordinal);
-                Note(at, StoryEventKind.Unhealthy, unhealthy, []);
-                Note(at, StoryEventKind.HealthyAgain, isReport ? [.. voters, .. nonVoters] : [], unhealthy);
+                Note(at, ReportEventKind.Unhealthy, unhealthy, []);
+                Note(at, ReportEventKind.HealthyAgain, isReport ? [.. voters, .. nonVoters] : [], unhealthy);
                 tolerance = (int)Number(health, "tolerance");
             }
         }
 
         return course.End(leader.Length > 0, tolerance, voters, nonVoters);
 
-        void Note(decimal at, StoryEventKind kind, string[] servers, string[] except)
+        void Note(decimal at, ReportEventKind kind, string[] servers, string[] except)
         {
             foreach (string server in servers.Except(except, StringComparer.Ordinal))
             {

@@ -40,7 +40,7 @@ public sealed class ProductScenarioTests
         const string Question = "timing raft_multiplier=3\nleads s0\nat 2m stop a";
         Assert.True(SimScenario.TryRead(Question, cluster, out SimScenario asked, out _));
         Assert.Equal((Product.Nomad, 1), (asked.Cluster.Product, asked.Cluster.Leader));
-        Assert.Equal("raft_multiplier=3 leave_on_terminate=true", asked.Cluster.Timing.Write(Product.Nomad));
+        Assert.Equal("raft_multiplier=3 leave_on_terminate=true", asked.Cluster.Timing.Format(Product.Nomad));
     }
 
     [Theory]

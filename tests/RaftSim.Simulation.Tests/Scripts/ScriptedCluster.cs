@@ -68,6 +68,6 @@ internal abstract class ScriptedCluster(Prng random, Duration answersWithin) : I
         Assert.False(World.RunUntil(condition, span), what);
 
     /// <summary>Creates the world. Its profile leaves all but commits and elections to the script.</summary>
-    protected void Create(int servers, SimOptions options, Profile profile = Profile.Story) =>
+    protected void Create(int servers, SimOptions options, Profile profile = Profile.RecordOnly) =>
         World = new(random.NextUInt64(), servers, options with { Profile = profile, CheckersOf = _ => [this] });
 }

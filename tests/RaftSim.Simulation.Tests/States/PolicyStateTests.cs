@@ -11,11 +11,11 @@ namespace RaftSim.Simulation.Tests.States;
 /// </summary>
 public sealed class PolicyStateTests
 {
-    private readonly StateWatch _watch;
+    private readonly StateCoverage _watch;
     private AutopilotState? _state;
 
-    public PolicyStateTests() => _watch = new StateWatch(
-        2, () => default, _ => new ServerSight(default, new(Duration.Seconds(100).Nanos), 1, default, _state));
+    public PolicyStateTests() => _watch = new StateCoverage(
+        2, () => default, _ => new LiveServerState(default, new(Duration.Seconds(100).Nanos), 1, default, _state));
 
     [Theory]
     [InlineData(EventAction.Promote, ReasonCode.ZoneWithoutVoter, SimState.StandbyTakesOver)]

@@ -10,12 +10,12 @@ namespace RaftSim.Simulation.Tests.States;
 /// <summary>A detector of states with three servers that report whatever a test needs.</summary>
 internal sealed class WatchRig
 {
-    private readonly StateWatch _watch;
+    private readonly StateCoverage _watch;
     private readonly Forge[] _servers = [new(0), new(1), new(2)];
 
     public WatchRig()
     {
-        _watch = new StateWatch(3, () => Now);
+        _watch = new StateCoverage(3, () => Now);
         for (int i = 0; i < 3; i++)
         {
             Say(i, term: 1, configuration: Forge.Members([0, 1, 2]));
@@ -82,7 +82,7 @@ internal sealed class WatchRig
     public void Answer(int server, ServerRequest request, ServerReply reply) =>
         _watch.Replied(new ReplyObservation(server, request, reply));
 
-    public void End() => _watch.Ended(0, SimWorld.Unknown, new ReplicaLog());
+    public void End() => _watch.Ended(0, SimWorld.UnknownStatus, new ReplicaLog());
 
     public static ProposeRequest Command(string text) => new(Encoding.UTF8.GetBytes($"1/{text}"));
 

@@ -38,7 +38,7 @@ public sealed class CopyOnWriteTests
         int refusals = 0;
         for (ulong seed = 1; seed <= 400; seed++)
         {
-            LogRig rig = new(seed, new SimDiskOptions { CopiesOnWrite = true, CopiesNames = copiesNames });
+            LogRig rig = new(seed, new SimDiskOptions { CopiesOnWrite = true, RenameNeedsSpace = copiesNames });
             rig.StartAndRun();
             for (int i = 0; i < 60; i++)
             {

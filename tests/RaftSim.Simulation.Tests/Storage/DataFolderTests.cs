@@ -41,17 +41,17 @@ public sealed class DataFolderTests
     public void Damage_that_goes_unnoticed_is_detected()
     {
         Write(3);
-        FolderContent earlier = FolderContent.Of(Server);
+        DataDirectoryCopy earlier = DataDirectoryCopy.Of(Server);
         Write(30);
-        FolderContent whole = FolderContent.Of(Server), beheaded = whole.Copy();
+        DataDirectoryCopy whole = DataDirectoryCopy.Of(Server), beheaded = whole.Copy();
         FileId segment = whole.Files.Keys.First();
         beheaded.Files[segment] = whole.Files[segment][1..];
 
-        DamageCheck check = new(_world);
+        CorruptionCheck check = new(_world);
         Assert.Equal("damage-noticed", check.Name);
-        Assert.Null(check.Judge(whole, whole));
-        Assert.Null(check.Judge(whole, beheaded));
-        Assert.Equal("the server starts without all that it had", check.Judge(whole, earlier));
+        Assert.Null(check.Evaluate(whole, whole));
+        Assert.Null(check.Evaluate(whole, beheaded));
+        Assert.Equal("the server starts without all that it had", check.Evaluate(whole, earlier));
     }
 
     [Theory]
@@ -80,7 +80,7 @@ public sealed class DataFolderTests
     public void The_first_segment_of_a_compacted_log_is_shown_with_its_own_frames()
     {
         Write(100);
-        LogSegment first = FolderContent.Of(Server).Inspect().Segments[0];
+        LogSegment first = DataDirectoryCopy.Of(Server).Inspect().Segments[0];
         Assert.NotEqual(LogFormat.NameOf(1), first.File);
         Assert.True(first.FirstOrdinal > 1);
         Assert.InRange(first.Frames, 1UL, (ulong)(first.Bytes / LogFormat.FrameHeaderBytes));

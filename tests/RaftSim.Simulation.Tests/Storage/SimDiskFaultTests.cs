@@ -13,7 +13,7 @@ public sealed class SimDiskFaultTests
 
     public SimDiskFaultTests()
     {
-        _disk = new SimDisk(new Prng(1), new SimDiskOptions(), (wake, _) => _wake = wake) { Noted = _noted.Add };
+        _disk = new SimDisk(new Prng(1), new SimDiskOptions(), (wake, _) => _wake = wake) { OnFault = _noted.Add };
         Do(DiskOpKind.Create);
         Do(DiskOpKind.SyncDirectory);
         Do(DiskOpKind.Write, data: [1, 2, 3]);
@@ -72,22 +72,22 @@ public sealed class SimDiskFaultTests
     {
         _disk.FailNext(SimDiskFault.WriteTorn);
         Do(DiskOpKind.Write, data: [7]);
-        Assert.False(_disk.IsTearing);
+        Assert.False(_disk.IsTornWritePending);
         Do(DiskOpKind.Write, data: new byte[2_000]);
-        Assert.True(_disk.IsTearing);
+        Assert.True(_disk.IsTornWritePending);
         _disk.Crash(new Prng(4), SimDiskCrash.Each);
-        Assert.False(_disk.IsTearing);
+        Assert.False(_disk.IsTornWritePending);
     }
 
     [Fact]
     public void Bit_rot_changes_one_durable_bit()
     {
-        Assert.False(_disk.Rot(new Prng(3)));
+        Assert.False(_disk.InjectBitRot(new Prng(3)));
         byte[] before = new byte[4_096];
         Do(DiskOpKind.Write, data: before);
-        Assert.False(_disk.Rot(new Prng(3)));
+        Assert.False(_disk.InjectBitRot(new Prng(3)));
         Do(DiskOpKind.Sync);
-        Assert.True(_disk.Rot(new Prng(3)));
+        Assert.True(_disk.InjectBitRot(new Prng(3)));
         int changed = _disk.ReadAll(_file).Sum(octet => System.Numerics.BitOperations.PopCount(octet));
         Assert.Equal(1, changed);
         Assert.Equal([SimDiskFault.BitFlip], _noted);

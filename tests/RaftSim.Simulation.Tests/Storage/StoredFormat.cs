@@ -25,7 +25,7 @@ internal static class StoredFormat
     /// <summary>Requires the format of a whole folder. Returns whether a mark proves its last batch to be synced.</summary>
     public static bool Read(SimServer server)
     {
-        FolderContent folder = FolderContent.Of(server);
+        DataDirectoryCopy folder = DataDirectoryCopy.Of(server);
         List<(FileId File, long Bytes, ulong First, ulong Count, long End)> segments = [];
         (FileId? File, ulong? Chunks, long? Bytes) snapshot = default;
         Frames? last = null;

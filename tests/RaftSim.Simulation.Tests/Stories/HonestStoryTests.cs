@@ -140,7 +140,7 @@ public sealed class HonestStoryTests
         Assert.Contains(story.ShortLines, static line => line.Text.Contains("s1 is killed.", StringComparison.Ordinal));
     }
 
-    private static RunStory Tell(string lines) => SimScenario.Parse(lines).TellUnless(null, 1);
+    private static RunStory Tell(string lines) => SimScenario.Parse(lines).RunReport(null, 1);
 
     private static string Verdict(RunStory story) => new WhatIfAnswer([story]).Verdict;
 

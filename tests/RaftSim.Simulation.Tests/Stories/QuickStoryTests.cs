@@ -68,19 +68,19 @@ public sealed class QuickStoryTests
     [InlineData("faults wipe")]
     [InlineData("swarm")]
     public void A_question_that_harms_data_has_all_checkers(string line) =>
-        Assert.Contains(Checker, SimScenario.Parse($"{line}\nfor 2s").TellUnless(null, 1).Result.Judged);
+        Assert.Contains(Checker, SimScenario.Parse($"{line}\nfor 2s").RunReport(null, 1).Result.Judged);
 
     private static (SimulationResult Full, SimulationResult Quick) Compare(string question, ulong seed)
     {
         SimScenario scenario = SimScenario.Parse(question);
         RunStory full = scenario.Tell(seed);
-        RunStory quick = scenario.TellUnless(null, seed);
+        RunStory quick = scenario.RunReport(null, seed);
 
         Assert.Contains(Checker, full.Result.Judged);
         Assert.DoesNotContain(Checker, quick.Result.Judged);
         Assert.Equal(full.Lines, quick.Lines);
         Assert.Equal(full.Events, quick.Events);
-        Assert.Equal(full.Reports, quick.Reports);
+        Assert.Equal(full.HealthSamples, quick.HealthSamples);
         Assert.Equal(full.Broken, quick.Broken);
         Assert.Equal((full.Standstill, full.LostAt, full.StartedAt), (quick.Standstill, quick.LostAt, quick.StartedAt));
         Assert.Equal(new WhatIfAnswer([full]).Summary, new WhatIfAnswer([quick]).Summary);

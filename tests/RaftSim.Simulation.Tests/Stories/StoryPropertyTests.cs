@@ -22,7 +22,7 @@ public sealed class StoryPropertyTests
     private static void Check(RandomQuestion question)
     {
         SimScenario scenario = SimScenario.Parse(question.Text);
-        RunStory[] runs = [scenario.TellUnless(null, 1), scenario.TellUnless(null, 2)];
+        RunStory[] runs = [scenario.RunReport(null, 1), scenario.RunReport(null, 2)];
         foreach (RunStory run in runs)
         {
             WhatIfAnswer alone = new([run]);

@@ -49,7 +49,7 @@ public sealed class RequirementTests
         Assert.Null(commands.Breach(times));
         Assert.Null(failovers.Breach(times));
         times.Commands.Add(Duration.Milliseconds(2_001));
-        times.StoodStill(Duration.Seconds(3));
+        times.RecordUnavailability(Duration.Seconds(3));
         Assert.Equal("commands max <= 2s is required, but the result was 2.01s", commands.Breach(times));
         Assert.Equal("standstill max <= 2s is required, but the result was 3s", standstill.Breach(times));
     }

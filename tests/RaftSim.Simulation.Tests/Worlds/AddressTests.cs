@@ -64,7 +64,7 @@ public sealed class AddressTests
             !hasLog && to == 2 && envelope.Message.Raft is { Kind: RaftMessageKind.Append } ? Verdict.Drop : Verdict.Keep;
         world.AwaitLeader();
         world.RunFor(Duration.Seconds(1));
-        FaultBudget budget = new(world, isReckless: false);
+        FaultBudget budget = new(world, ignoresSuspects: false);
         Assert.True(budget.IsRecoverable(0, 1, 2));
 
         world.Wipe(1);

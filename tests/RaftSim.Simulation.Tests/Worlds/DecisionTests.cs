@@ -62,9 +62,9 @@ public sealed class DecisionTests
         DecisionLog log = new();
         whole.Decisions = log;
         SimulationResult before = whole.Run(Span).RequireSuccess();
-        Assert.NotEmpty(log.Parts);
+        Assert.NotEmpty(log.TriggeredInjections);
         SimulationResult after = SimWorld.Swarm(seed, faults: FaultPlan.Of(FaultKind.Ambush))
-            .WithOnly([.. log.Parts, Decision.EveryRequest])
+            .WithOnly([.. log.TriggeredInjections, Decision.EveryRequest])
             .Run(Span);
         Assert.Equal(before.TraceHash, after.TraceHash);
     }

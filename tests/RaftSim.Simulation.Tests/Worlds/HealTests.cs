@@ -23,13 +23,13 @@ public sealed class HealTests
             SortedDictionary<string, int> open = new(StringComparer.Ordinal);
             SimulationResult result = new SimWorld(seed, servers: 2) { Trace = trace }
                 .WithFaults(FaultPlan.Of(kind))
-                .Course.WithScenario(new SimScenario { Seed = seed, Steps = [.. Enumerable.Range(1, 590).Select(StepAt)] })
+                .Runner.WithScenario(new SimScenario { Seed = seed, Steps = [.. Enumerable.Range(1, 590).Select(StepAt)] })
                 .Run(Duration.Seconds(60));
             Assert.Null(result.Violation);
 
             ScenarioStep StepAt(int step) => new(
                 Duration.Milliseconds(100 * step), step % 8 == 0 ? "heal" : "look",
-                stage => Look(((WorldStage)stage).World, step));
+                stage => Look(((WorldBackend)stage).World, step));
 
             void Look(SimWorld world, int step)
             {

@@ -80,7 +80,7 @@ public sealed class JoiningTests
         int leader = world.AwaitLeader();
         Assert.False(world.Status(leader).Configuration.Contains(id));
 
-        world.Membership.ForgetJoin(3);
+        world.Membership.ClearJoin(3);
         world.Restart(3);
         world.RunFor(Duration.Seconds(20));
         Assert.Null(world.Standing(3));

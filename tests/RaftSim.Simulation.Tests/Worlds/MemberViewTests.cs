@@ -74,7 +74,7 @@ public sealed class MemberViewTests
         Envelope late = announced.FindLast(one => (one.From, one.To) == (leader, follower)).Envelope;
         Announcement said = (Announcement)late.Message.Body!;
 
-        world.Network.TryRepeat(leader, follower, late with { Message = ServerMessage.Of(said with { Version = "0.0.1" }) });
+        world.Network.TryRedeliver(leader, follower, late with { Message = ServerMessage.Of(said with { Version = "0.0.1" }) });
         world.RunFor(Duration.Milliseconds(10));
         Assert.Equal("0.0.1", Members(world, follower).Single(member => member.Id == late.From).Version);
         world.RunFor(_calm);

@@ -37,7 +37,7 @@ public sealed class OldReleaseTests
             .Select(static seed => SimWorld.Swarm((ulong)seed, servers: 3, FaultPlan.Of(FaultKind.OldRelease, FaultKind.Tokens)))
             .First(static one => one.Options.OldRelease is { Level: 0, Straggler: not null });
         bool isUpgradedInTime = false;
-        world.Calls.Falsify = (_, reply) =>
+        world.Calls.TamperReply = (_, reply) =>
         {
             isUpgradedInTime |= world.Now < Duration.Seconds(20) && world.At(2).Code.IsNewInstalled;
             return reply;
@@ -74,7 +74,8 @@ public sealed class OldReleaseTests
     [InlineData(true, "sends a ReadIndexRequest")]
     public void A_feature_that_is_used_too_early_is_reported(bool reads, string expected)
     {
-        SimWorld world = new(seed: 1, servers: 3, TwoVersions with { CheckersOf = world => [new OldReleases(world, level: 1)] });
+        SimWorld world =
+            new(seed: 1, servers: 3, TwoVersions with { CheckersOf = world => [new MixedVersionChecker(world, level: 1)] });
         int follower = (world.AwaitLeader() + 1) % 3;
         world.RunFor(Duration.Seconds(3));
         Expect(world, expected, () =>

@@ -93,7 +93,7 @@ public sealed class PlantedDefectTests
         SimWorld world = new(seed: 624);
         int leader = world.AwaitLeader();
         SessionClient client = new(world);
-        Draw draw = Draw.Of(624, Concern.Workload);
+        Draw draw = Draw.Of(624, RandomStream.Workload);
         Act(1);
         Act(2);
         SessionUse leap = new(SessionVerb.Keep, default, default, Duration.Seconds(3_600));

@@ -8,18 +8,18 @@ public sealed class PolicyWorldTests
     public void Six_of_ten_worlds_have_zones_replicas_or_newcomers()
     {
         ClusterShape[] shapes =
-            [.. Enumerable.Range(0, 400).Select(seed => ClusterShape.Of((ulong)seed, null, null, FaultPlan.All, isCalm: false))];
+            [.. Enumerable.Range(0, 400).Select(seed => ClusterShape.Of((ulong)seed, null, null, FaultPlan.All, isPlain: false))];
         Assert.InRange(shapes.Count(shape => !shape.IsPlain), 200, 280);
         Assert.Equal([0, 2, 3, 4], shapes.Where(shape => !shape.IsPlain).Select(shape => shape.Zones).Distinct().Order());
         Assert.Contains(shapes, shape => shape.Replicas > 0);
         Assert.Contains(shapes, shape => shape.NewReplicas > 0);
-        Assert.Contains(shapes, shape => shape is { Zones: 0, Newcomers: > 0 });
-        Assert.Contains(shapes, shape => shape is { Zones: > 0, Newcomers: > 0, IsCustom: true });
-        Assert.Contains(shapes, shape => shape.HasLoner);
+        Assert.Contains(shapes, shape => shape is { Zones: 0, JoiningServers: > 0 });
+        Assert.Contains(shapes, shape => shape is { Zones: > 0, JoiningServers: > 0, HasCustomUpgrades: true });
+        Assert.Contains(shapes, shape => shape.HasZoneless);
         Assert.All(shapes, shape => Assert.InRange(shape.Servers, 1, 15));
         Assert.All(
             Enumerable.Range(0, 400).Where(seed => shapes[seed].IsPlain),
-            seed => Assert.Equal(SwarmWorlds.UsualSizeOf((ulong)seed, FaultPlan.All), shapes[seed].Servers));
+            seed => Assert.Equal(SwarmWorlds.DefaultSizeOf((ulong)seed, FaultPlan.All), shapes[seed].Servers));
     }
 
     [Fact]
@@ -27,10 +27,10 @@ public sealed class PolicyWorldTests
     {
         for (ulong seed = 0; seed < 50; seed++)
         {
-            Assert.Equal(3, ClusterShape.Of(seed, null, 3, FaultPlan.All, isCalm: false).Zones);
-            Assert.True(ClusterShape.Of(seed, null, 0, FaultPlan.All, isCalm: false).IsPlain);
-            Assert.True(ClusterShape.Of(seed, null, 3, FaultPlan.All, isCalm: true).IsPlain);
-            Assert.Equal(4, ClusterShape.Of(seed, 4, 3, FaultPlan.All, isCalm: false).Servers);
+            Assert.Equal(3, ClusterShape.Of(seed, null, 3, FaultPlan.All, isPlain: false).Zones);
+            Assert.True(ClusterShape.Of(seed, null, 0, FaultPlan.All, isPlain: false).IsPlain);
+            Assert.True(ClusterShape.Of(seed, null, 3, FaultPlan.All, isPlain: true).IsPlain);
+            Assert.Equal(4, ClusterShape.Of(seed, 4, 3, FaultPlan.All, isPlain: false).Servers);
         }
     }
 

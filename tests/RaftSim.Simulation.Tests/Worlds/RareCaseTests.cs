@@ -74,7 +74,7 @@ public sealed class RareCaseTests
         world.Rot(1);
 
         world.Await(() => world.At(1).IsObserved, "the start");
-        Assert.Equal(PendingDiskLoss.Rotten, world.At(1).Doom);
+        Assert.Equal(PendingDiskLoss.BitRot, world.At(1).PendingLoss);
 
         long RestartFor(long most)
         {
@@ -165,10 +165,10 @@ public sealed class RareCaseTests
             world.RunUntil(() => Snapshots().Length == 2, Duration.Seconds(1));
         }
 
-        FolderContent whole = FolderContent.Of(world.At(0)), damaged = whole.Copy();
+        DataDirectoryCopy whole = DataDirectoryCopy.Of(world.At(0)), damaged = whole.Copy();
         damaged.Files.Remove(Snapshots()[1]);
         Assert.NotNull(damaged.Open(out _));
-        Assert.Null(new DamageCheck(world).Judge(whole, damaged));
+        Assert.Null(new CorruptionCheck(world).Evaluate(whole, damaged));
 
         FileId[] Snapshots() => [.. world.At(0).Disk.Files.Where(file => file.Name.EndsWith(".snap", StringComparison.Ordinal))];
     }

@@ -136,7 +136,7 @@ public sealed class RecordedHistoryTests
         /// </summary>
         public string? Replay()
         {
-            Linearizability oracle = new(new CommitHistory(), new LastObservedIndex()) { KnowsAnswers = true };
+            Linearizability oracle = new(new CommitHistory(), new LastObservedIndex()) { KnowsResults = true };
             try
             {
                 foreach (object told in _told)

@@ -89,7 +89,7 @@ public sealed class ScheduleTests
         $"Remove({number})", number, static (budget, _) => budget.MayRemove(), static (cluster, server) =>
         {
             RemoveServerRequest request = new(null, cluster.AddressOf(server).Value);
-            cluster.Budget.Removing(cluster.World.Request(cluster.Leader ?? 0, request));
+            cluster.Budget.RecordRemoval(cluster.World.Request(cluster.Leader ?? 0, request));
             cluster.World.Count(FaultKind.Remove);
         });
 
@@ -123,7 +123,7 @@ public sealed class ScheduleTests
 
     private sealed class BudgetedCluster(ClusterSetup setup, Action<SimulationResult> finished) : SimulatedCluster(setup)
     {
-        public FaultBudget Budget => field ??= new(World, isReckless: false);
+        public FaultBudget Budget => field ??= new(World, ignoresSuspects: false);
 
         public override Task CheckConvergedAsync(ScheduleRun run)
         {

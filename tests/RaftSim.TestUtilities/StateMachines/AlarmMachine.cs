@@ -18,9 +18,9 @@ internal class AlarmMachine(Action<AlarmMachine.Alarm>? rang = null) : SimpleSta
 
     public static byte[] Set(long milliseconds) => BitConverter.GetBytes(milliseconds);
 
-    public static Alarm Read(ReadOnlyMemory<byte> answer)
+    public static Alarm Read(ReadOnlyMemory<byte> result)
     {
-        string[] words = Encoding.UTF8.GetString(answer.Span).Split(' ');
+        string[] words = Encoding.UTF8.GetString(result.Span).Split(' ');
         long[] numbers = [.. words.Select(static one => long.Parse(one, CultureInfo.InvariantCulture))];
         return new(numbers[0], numbers[1], numbers[2], numbers[3]);
     }

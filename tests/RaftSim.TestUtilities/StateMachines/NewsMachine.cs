@@ -10,7 +10,7 @@ namespace RaftSim.TestUtilities;
 /// </summary>
 internal class NewsMachine : AlarmMachine
 {
-    public static byte[] Tell(int events = 1, int bytes = 0, long ringAfterMilliseconds = 3_600_000) =>
+    public static byte[] PublishCommand(int events = 1, int bytes = 0, long ringAfterMilliseconds = 3_600_000) =>
         [.. Set(ringAfterMilliseconds), .. BitConverter.GetBytes(events), .. BitConverter.GetBytes(bytes)];
 
     /// <summary>Returns the index and the events, such as "7: rang 0 1".</summary>

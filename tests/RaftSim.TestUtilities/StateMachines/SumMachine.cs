@@ -5,7 +5,7 @@ using RaftSim.Server;
 namespace RaftSim.TestUtilities;
 
 /// <summary>A state machine that adds numbers and returns the sum. It fails at the given number, if any.</summary>
-internal sealed class SumMachine(long? fears = null) : IStateMachine
+internal sealed class SumMachine(long? failsAt = null) : IStateMachine
 {
     private const int StateBytes = 1_000;
 
@@ -16,7 +16,7 @@ internal sealed class SumMachine(long? fears = null) : IStateMachine
     public int Captures => Volatile.Read(ref _captures);
 
     /// <summary>Whether the state machine takes no snapshots.</summary>
-    public bool TakesNone { get; init; }
+    public bool HasNoSnapshots { get; init; }
 
     /// <summary>Whether releasing a captured state fails.</summary>
     public bool FailsToRelease { get; init; }
@@ -34,7 +34,7 @@ internal sealed class SumMachine(long? fears = null) : IStateMachine
     public void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
     {
         long number = BinaryPrimitives.ReadInt64LittleEndian(entry.Payload.Span);
-        if (number == fears)
+        if (number == failsAt)
         {
             throw new InvalidOperationException($"cannot add {number}");
         }
@@ -55,7 +55,7 @@ internal sealed class SumMachine(long? fears = null) : IStateMachine
 
     public ISnapshotSource? Capture()
     {
-        if (TakesNone)
+        if (HasNoSnapshots)
         {
             return null;
         }
@@ -64,7 +64,7 @@ internal sealed class SumMachine(long? fears = null) : IStateMachine
         return new Source(this, _sum);
     }
 
-    public ISnapshotSink BeginRestore() => TakesNone
+    public ISnapshotSink BeginRestore() => HasNoSnapshots
         ? throw new NotSupportedException("restores nothing")
         : new Sink(this);
 
@@ -77,15 +77,15 @@ internal sealed class SumMachine(long? fears = null) : IStateMachine
     // The sum, followed by zeros, so that the snapshot has more than one chunk.
     private sealed class Source(SumMachine machine, long sum) : ISnapshotSource
     {
-        private int _at;
+        private int _offset;
 
         public int Read(Span<byte> buffer)
         {
             byte[] state = new byte[StateBytes];
             BinaryPrimitives.WriteInt64LittleEndian(state, sum);
-            int length = Math.Min(buffer.Length, StateBytes - _at);
-            state.AsSpan(_at, length).CopyTo(buffer);
-            _at += length;
+            int length = Math.Min(buffer.Length, StateBytes - _offset);
+            state.AsSpan(_offset, length).CopyTo(buffer);
+            _offset += length;
             return length;
         }
 

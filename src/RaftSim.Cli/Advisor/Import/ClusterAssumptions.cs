@@ -16,7 +16,7 @@ internal static class ClusterAssumptions
     public static IEnumerable<string> Of(ClusterReport report) =>
         State(report).Concat(Servers(report)).Concat(Rules(report)).Concat(Timing(report)).Where(static line => line.Length > 0);
 
-    private static string If(bool isSo, string sentence) => isSo ? sentence : "";
+    private static string If(bool condition, string sentence) => condition ? sentence : "";
 
     private static IEnumerable<string> State(ClusterReport report)
     {
@@ -25,7 +25,7 @@ internal static class ClusterAssumptions
             report.Leader is null,
             "Without a leader, the servers and settings are those that the queried server last knew.");
         yield return If(
-            report.Leader is not null && report.Answers.Health?.Servers is null or [],
+            report.Leader is not null && report.Responses.Health?.Servers is null or [],
             "The leader gave no health report, so the servers that look alive are assumed to be healthy.");
         yield return About(
             up.Where(static server => server.IsUnhealthy),
@@ -49,20 +49,20 @@ internal static class ClusterAssumptions
     private static bool IsOverdue(ReportedServer server, ClusterReport report)
     {
         bool isStandby = report.Autopilot.EnableRedundancyZones && server.Zone.Length > 0;
-        bool isOfUpgrade = report.Servers.DistinctBy(static one => (one.Version, one.UpgradeVersion)).Skip(1).Any();
+        bool isUpgrading = report.Servers.DistinctBy(static one => (one.Version, one.UpgradeVersion)).Skip(1).Any();
         return server.HealthyFor - _promotionMax > report.Autopilot.ServerStabilizationTime
-            && (report.Product == Product.Nomad || !(isStandby || isOfUpgrade));
+            && (report.Product == Product.Nomad || !(isStandby || isUpgrading));
     }
 
     private static IEnumerable<string> Servers(ClusterReport report)
     {
-        yield return If(report.UsualVersion.Length == 0, "No server reports its version, so all are assumed to have the same.");
-        yield return If(report.UsualVersion.Length > 0, About(
+        yield return If(report.CommonVersion.Length == 0, "No server reports its version, so all are assumed to have the same.");
+        yield return If(report.CommonVersion.Length > 0, About(
             report.Servers.Where(static server => server.Version.Length == 0),
-            $"reports no version, and is assumed to run {report.UsualVersion}.",
-            $"report no version, and are assumed to run {report.UsualVersion}."));
+            $"reports no version, and is assumed to run {report.CommonVersion}.",
+            $"report no version, and are assumed to run {report.CommonVersion}."));
         yield return If(report.Servers.Any(static server => server.Zone.Length > 0), About(
-            report.Servers.Where(static server => server.IsGone && server.Zone.Length == 0),
+            report.Servers.Where(static server => server.IsFailedOrLeft && server.Zone.Length == 0),
             "is assumed to be in no zone.",
             "are assumed to be in no zone."));
         yield return About(
@@ -70,11 +70,11 @@ internal static class ClusterAssumptions
             "was started as a read replica, but is simulated as a server that can vote.",
             "were started as read replicas, but are simulated as servers that can vote.");
         yield return About(
-            report.Outsiders.Where(static member => member.Status is "alive").Select(ReportedServer.NameOf),
+            report.NonRaftMembers.Where(static member => member.Status is "alive").Select(ReportedServer.NameOf),
             "is alive but not in the Raft configuration, and is left out.",
             "are alive but not in the Raft configuration, and are left out.");
         yield return About(
-            report.Answers.Members.Select(static member => member.Tag("region"))
+            report.Responses.Members.Select(static member => member.Tag("region"))
                 .Except(["", report.Region], StringComparer.Ordinal),
             $"is another region with its own Raft cluster; only {report.Region} is simulated.",
             $"are other regions with their own Raft clusters; only {report.Region} is simulated.");
@@ -85,7 +85,7 @@ internal static class ClusterAssumptions
                 .Where(static name => !name.Real.Equals(name.Used, StringComparison.Ordinal)).Distinct()
                 .Select(static name => $"{name.Used} for \"{name.Real}\""),
         ];
-        yield return If(renamed.Length > 0, $"Names must be unique words, so the scenario uses {StoryText.Join(renamed)}.");
+        yield return If(renamed.Length > 0, $"Names must be unique words, so the scenario uses {ReportText.Join(renamed)}.");
     }
 
     private static IEnumerable<string> Rules(ClusterReport report)
@@ -103,7 +103,7 @@ internal static class ClusterAssumptions
             report.Product == Product.Nomad && (settings.EnableRedundancyZones || settings.EnableCustomUpgrades),
             "The community edition stores the settings for zones and upgrades, and ignores them. So does the simulator.");
         yield return If(
-            report.Product != Product.RaftSim && !report.UsualVersion.StartsWith("1.11.", StringComparison.Ordinal),
+            report.Product != Product.RaftSim && !report.CommonVersion.StartsWith("1.11.", StringComparison.Ordinal),
             "The servers behave like Nomad 1.11, the only release with which the model was compared.");
         yield return If(
             report.Product != Product.Nomad && settings.EnableRedundancyZones && report.Servers
@@ -123,13 +123,14 @@ internal static class ClusterAssumptions
 
     private static IEnumerable<string> Timing(ClusterReport report)
     {
-        ClusterAnswers answers = report.Answers;
-        string cause = answers switch
+        ClusterResponses responses = report.Responses;
+        string cause = responses switch
         {
             { SelfStatus: 403 } => "The token may not read /v1/agent/self",
-            { Self.Exists: false } => string.Create(CultureInfo.InvariantCulture, $"/v1/agent/self returns {answers.SelfStatus}"),
-            _ when report.Asked is null => "The queried agent is not one of these servers",
-            _ => $"{report.Asked.Name} does not report its timing",
+            { Self.Exists: false } =>
+                string.Create(CultureInfo.InvariantCulture, $"/v1/agent/self returns {responses.SelfStatus}"),
+            _ when report.Queried is null => "The queried agent is not one of these servers",
+            _ => $"{report.Queried.Name} does not report its timing",
         };
         string defaults = report.Product == Product.RaftSim
             ? "the default timing and the built-in engine"
@@ -137,7 +138,7 @@ internal static class ClusterAssumptions
         yield return report.Timing.Length == 0
             ? $"{cause}, so all servers are assumed to have {defaults}. --timing sets other values."
             : If(
-                report.Servers.Count > 1, $"All servers have the timing of {report.Asked!.Name}, which reports only its own.");
+                report.Servers.Count > 1, $"All servers have the timing of {report.Queried!.Name}, which reports only its own.");
         yield return About(
             report.RetryJoin.Where(static one => one.Word is ScenarioTiming.SilentAddress).Select(static one => one.Address),
             "in retry_join belongs to no server, and is assumed to be switched off.",

@@ -10,22 +10,22 @@ internal static class ClusterFindings
 {
     /// <summary>Returns one line for each topic that has findings.</summary>
     public static IEnumerable<string> Of(ClusterReport report) =>
-        new[] { Servers(report), NonVoters(report), Trouble(report), Traits(report), Settings(report) }
+        new[] { Servers(report), NonVoters(report), Problems(report), Traits(report), Settings(report) }
             .Select(static sentences => string.Join(' ', sentences.Where(static sentence => sentence.Length > 0)))
             .Where(static line => line.Length > 0);
 
     /// <summary>Returns the servers' names followed by the singular or plural phrase; empty for no servers.</summary>
-    public static string About(IEnumerable<ReportedServer> servers, string one, string several) =>
-        About(servers.Select(static server => server.Name), one, several);
+    public static string About(IEnumerable<ReportedServer> servers, string singular, string plural) =>
+        About(servers.Select(static server => server.Name), singular, plural);
 
     /// <inheritdoc cref="About(IEnumerable{ReportedServer}, string, string)"/>
-    public static string About(IEnumerable<string> names, string one, string several) =>
-        names.ToArray() is { Length: > 0 } all ? $"{StoryText.Join(all)} {(all.Length == 1 ? one : several)}" : "";
+    public static string About(IEnumerable<string> names, string singular, string plural) =>
+        names.ToArray() is { Length: > 0 } all ? $"{ReportText.Join(all)} {(all.Length == 1 ? singular : plural)}" : "";
 
     private static IEnumerable<string> Servers(ClusterReport report)
     {
         bool isOneVersion = Groups(report, static server => server.Version).Count() == 1;
-        string version = isOneVersion ? $" {report.UsualVersion}" : "";
+        string version = isOneVersion ? $" {report.CommonVersion}" : "";
         string kind = report switch
         {
             { Product: Product.Nomad } => ", community edition",
@@ -47,18 +47,19 @@ internal static class ClusterFindings
             : About(group, "has no vote, and has", "have no vote, and have") + group.Key)
         .Append(About(report.Servers.Where(report.IsReplica), "is a read replica.", "are read replicas."));
 
-    private static IEnumerable<string> Trouble(ClusterReport report)
+    private static IEnumerable<string> Problems(ClusterReport report)
     {
-        ReportedServer[] gone = [.. report.Servers.Where(static server => server.IsGone)];
-        yield return About(gone.Where(static server => server.Status is "failed" or "alive"), "has failed.", "have failed.");
+        ReportedServer[] departed = [.. report.Servers.Where(static server => server.IsFailedOrLeft)];
+        yield return About(departed.Where(static server => server.Status is "failed" or "alive"), "has failed.", "have failed.");
         yield return About(
-            gone.Where(static server => server.Status is not ("failed" or "alive")),
+            departed.Where(static server => server.Status is not ("failed" or "alive")),
             "has left or is unknown, but is still in the Raft configuration.",
             "have left or are unknown, but are still in the Raft configuration.");
         yield return About(
-            report.Servers.Where(static server => server.IsUnhealthy && !server.IsGone), "is unhealthy.", "are unhealthy.");
+            report.Servers.Where(static server => server.IsUnhealthy && !server.IsFailedOrLeft), "is unhealthy.",
+                "are unhealthy.");
         yield return About(
-            report.Outsiders.Where(static member => member.Status is not "alive").Select(ReportedServer.NameOf),
+            report.NonRaftMembers.Where(static member => member.Status is not "alive").Select(ReportedServer.NameOf),
             "is no longer a member.",
             "are no longer members.");
     }
@@ -69,8 +70,8 @@ internal static class ClusterFindings
         yield return List("Upgrade versions", static server => server.UpgradeVersion, 1);
         yield return List("Zones", static server => server.Zone, 1);
 
-        string List(string title, Func<ReportedServer, string> trait, int least) =>
-            Groups(report, trait).ToArray() is var groups && groups.Length >= least
+        string List(string title, Func<ReportedServer, string> trait, int minGroups) =>
+            Groups(report, trait).ToArray() is var groups && groups.Length >= minGroups
                 ? $"{title}: {string.Join(", ", groups)}."
                 : "";
     }
@@ -83,10 +84,10 @@ internal static class ClusterFindings
     {
         string[] changed =
         [
-            .. ScenarioSettings.Write(report.Autopilot).Split(' ')
-                .Except(ScenarioSettings.Write(AutopilotConfig.Default).Split(' '), StringComparer.Ordinal),
+            .. ScenarioSettings.Format(report.Autopilot).Split(' ')
+                .Except(ScenarioSettings.Format(AutopilotConfig.Default).Split(' '), StringComparer.Ordinal),
         ];
-        yield return changed.Length == 0 ? "Autopilot has its default settings." : $"Autopilot has {StoryText.Join(changed)}.";
-        yield return report.Timing.Length > 0 ? $"{report.Asked!.Name} has {StoryText.Join(report.Timing.Split(' '))}." : "";
+        yield return changed.Length == 0 ? "Autopilot has its default settings." : $"Autopilot has {ReportText.Join(changed)}.";
+        yield return report.Timing.Length > 0 ? $"{report.Queried!.Name} has {ReportText.Join(report.Timing.Split(' '))}." : "";
     }
 }

@@ -11,32 +11,32 @@ namespace RaftSim.Cli.Advisor;
 /// <summary>Interprets a running cluster's API responses: its product, servers and settings.</summary>
 internal sealed class ClusterReport
 {
-    private static readonly string[] _timesOfRaftSim =
+    private static readonly string[] _raftSimTimings =
         ["ElectionTimeout", "HeartbeatInterval", "FailureTimeout", "AutopilotStateInterval", "AutopilotReconcileInterval"];
 
     /// <summary>Parses the responses. Throws <see cref="FormatException"/> if they describe no cluster.</summary>
-    public ClusterReport(ClusterAnswers answers)
+    public ClusterReport(ClusterResponses responses)
     {
-        Answers = answers;
-        Servers = WithUsableNames(answers.Servers.Select(server => new ReportedServer(server, answers)));
+        Responses = responses;
+        Servers = WithUsableNames(responses.Servers.Select(server => new ReportedServer(server, responses)));
         Leader = Servers.FirstOrDefault(static server => server is { IsLeader: true, IsVoter: true });
-        string ownId = answers.Self["member"]["Tags"]["id"].Text;
-        Asked = Servers.FirstOrDefault(server => server.Id.Equals(ownId, StringComparison.Ordinal));
-        UsualVersion = Servers.Select(static server => server.Version).Where(static version => version.Length > 0)
+        string agentId = responses.Self["member"]["Tags"]["id"].Text;
+        Queried = Servers.FirstOrDefault(server => server.Id.Equals(agentId, StringComparison.Ordinal));
+        CommonVersion = Servers.Select(static server => server.Version).Where(static version => version.Length > 0)
             .CountBy(static version => version, StringComparer.Ordinal).DefaultIfEmpty(new("", 0))
             .MaxBy(static count => count.Value).Key;
 
         // Only the leader runs autopilot, so its edition decides.
         bool isEnterprise = Leader?.IsEnterprise ?? Servers.All(static server => server.IsEnterprise || server.Version is "");
-        bool isNomad = !OwnConfig["RaftSim"].Exists && (OwnConfig["Server"].Exists || Servers.Any(IsOfNomad));
+        bool isNomad = !AgentConfig["RaftSim"].Exists && (AgentConfig["Server"].Exists || Servers.Any(IsNomadServer));
         Product edition = isEnterprise ? Product.NomadEnterprise : Product.Nomad;
         Product = isNomad ? edition : Product.RaftSim;
         Timing = string.Join(' ', ReadTiming());
-        Autopilot = ReadAutopilot(answers.Settings);
+        Autopilot = ReadAutopilot(responses.Settings);
     }
 
     /// <summary>The raw API responses.</summary>
-    public ClusterAnswers Answers { get; }
+    public ClusterResponses Responses { get; }
 
     /// <summary>The product that the leader runs.</summary>
     public Product Product { get; }
@@ -48,10 +48,10 @@ internal sealed class ClusterReport
     public ReportedServer? Leader { get; }
 
     /// <summary>The queried server; null if it did not describe itself, or is not one of <see cref="Servers"/>.</summary>
-    public ReportedServer? Asked { get; }
+    public ReportedServer? Queried { get; }
 
     /// <summary>The most common server version; empty if none reports one.</summary>
-    public string UsualVersion { get; }
+    public string CommonVersion { get; }
 
     /// <summary>The queried server's timing, in the syntax of a <c>timing</c> line; empty if it is not known.</summary>
     public string Timing { get; }
@@ -60,55 +60,55 @@ internal sealed class ClusterReport
     public AutopilotConfig Autopilot { get; }
 
     /// <summary>The engine of a RaftSim server; empty if it is not known.</summary>
-    public string Engine => OwnConfig["RaftSim"]["Engine"].Text;
+    public string Engine => AgentConfig["RaftSim"]["Engine"].Text;
 
     /// <summary>Whether the queried server's autopilot only checks health.</summary>
-    public bool IsAutopilotIdle => OwnConfig["RaftSim"]["AutopilotReconciliation"].Text is "false";
+    public bool IsAutopilotIdle => AgentConfig["RaftSim"]["AutopilotReconciliation"].Text is "false";
 
     /// <summary>The region of the servers; empty if it is not known.</summary>
     public string Region =>
         Servers.Select(static server => server.Tag("region")).FirstOrDefault(static region => region.Length > 0, "");
 
     /// <summary>The members of this region that are not in the Raft configuration.</summary>
-    public IEnumerable<ClusterMember> Outsiders => Answers.Members.Where(member =>
+    public IEnumerable<ClusterMember> NonRaftMembers => Responses.Members.Where(member =>
         member.Tag("region").Equals(Region, StringComparison.Ordinal)
             && !Servers.Any(server => server.Member == member));
 
     /// <summary>The entries of the queried server's <c>retry_join</c>, each with its token in the scenario language.</summary>
     public IReadOnlyList<(string Address, string Word)> RetryJoin =>
-        [.. JoinSettings["RetryJoin"].Texts.Select(address => (address, WordOf(address)))];
+        [.. JoinSettings["RetryJoin"].Texts.Select(address => (address, TokenOf(address)))];
 
     // Older configurations have the list outside the block server_join.
     private JsonFields JoinSettings =>
-        OwnConfig["Server"]["ServerJoin"] is var block && block["RetryJoin"].Items is [_, ..] ? block : OwnConfig["Server"];
+        AgentConfig["Server"]["ServerJoin"] is var block && block["RetryJoin"].Items is [_, ..] ? block : AgentConfig["Server"];
 
     // A Nomad client, or a server of another region, has settings that do not apply to these servers.
-    private JsonFields OwnConfig => Asked is null ? JsonFields.None : Answers.Self["config"];
+    private JsonFields AgentConfig => Queried is null ? JsonFields.None : Responses.Self["config"];
 
     /// <summary>Whether a server will never vote. Nomad's community edition ignores the non-voter tag.</summary>
     public bool IsReplica(ReportedServer server) =>
         server is { IsMarkedReplica: true, IsVoter: false } && Product != Product.Nomad;
 
     // Nomad members have a separate gossip port; RaftSim members have only the Raft port.
-    private static bool IsOfNomad(ReportedServer server) => server.IsEnterprise || server.Tag("revision").Length > 0
+    private static bool IsNomadServer(ReportedServer server) => server.IsEnterprise || server.Tag("revision").Length > 0
         || server.Member?.Port.Equals(server.Tag("port"), StringComparison.Ordinal) == false;
 
     private IEnumerable<string> ReadTiming()
     {
-        if (OwnConfig["RaftSim"] is { Exists: true } own)
+        if (AgentConfig["RaftSim"] is { Exists: true } own)
         {
-            return _timesOfRaftSim.Select(name => $"{name}={own[name].Text}");
+            return _raftSimTimings.Select(name => $"{name}={own[name].Text}");
         }
 
         // Nomad reports null for a multiplier that is not set.
-        ulong multiplier = Math.Max(1, OwnConfig["Server"]["RaftMultiplier"].Number);
-        string leaves = OwnConfig["LeaveOnTerm"].Flag ? "true" : "false";
-        return OwnConfig["Server"].Exists
-            ? [$"raft_multiplier={multiplier}", $"leave_on_terminate={leaves}", .. Joining()]
+        ulong multiplier = Math.Max(1, AgentConfig["Server"]["RaftMultiplier"].Number);
+        string leaves = AgentConfig["LeaveOnTerm"].Flag ? "true" : "false";
+        return AgentConfig["Server"].Exists
+            ? [$"raft_multiplier={multiplier}", $"leave_on_terminate={leaves}", .. JoinTiming()]
             : [];
     }
 
-    private string[] Joining()
+    private string[] JoinTiming()
     {
         Duration interval = new((long)Math.Min(JoinSettings["RetryInterval"].Number, (ulong)Duration.Seconds(3600).Nanos));
         return RetryJoin.Count == 0 ? [] :
@@ -119,12 +119,12 @@ internal sealed class ClusterReport
     }
 
     // The default port of gossip may be left out. An IP address without a server may belong to a decommissioned machine.
-    private string WordOf(string address) => Servers
+    private string TokenOf(string address) => Servers
         .FirstOrDefault(server =>
             ((string?[])[address, $"{address}:4648"]).Contains(server.Member?.JoinAddress, StringComparer.Ordinal))?.Name
-        ?? (IPEndPoint.TryParse(address, out _) ? ScenarioTiming.SilentAddress : HostWord(address));
+        ?? (IPEndPoint.TryParse(address, out _) ? ScenarioTiming.SilentAddress : HostToken(address));
 
-    private string HostWord(string address) => Servers
+    private string HostToken(string address) => Servers
         .FirstOrDefault(server => address.Split('.', ':')[0].Equals(server.RealName, StringComparison.OrdinalIgnoreCase))?.Name
         ?? ScenarioTiming.AutoJoin;
 
@@ -152,18 +152,18 @@ internal sealed class ClusterReport
                 .ThenBy(static server => server.IsDown),
         ];
         HashSet<string> taken = new(StringComparer.OrdinalIgnoreCase);
-        servers = [.. servers.Select(server => server with { Name = Claim(server.RealName, taken) })];
+        servers = [.. servers.Select(server => server with { Name = ClaimName(server.RealName, taken) })];
         taken.UnionWith(servers.Select(static server => server.Zone).Where(static zone => Decision.TryParseServer(zone, out _)));
         Dictionary<string, string> zones = servers.Select(static server => server.Zone).Distinct(StringComparer.Ordinal)
-            .ToDictionary(static zone => zone, zone => zone.Length == 0 ? "" : Claim(zone, taken), StringComparer.Ordinal);
+            .ToDictionary(static zone => zone, zone => zone.Length == 0 ? "" : ClaimName(zone, taken), StringComparer.Ordinal);
         return [.. servers.Select(server => server with { Zone = zones[server.Zone] })];
     }
 
     // Reserves and returns the closest name that is a single scenario token, is not a keyword and is not taken.
-    private static string Claim(string wanted, HashSet<string> taken)
+    private static string ClaimName(string wanted, HashSet<string> taken)
     {
-        string word = string.Concat(wanted.Select(static letter =>
-            char.IsLetterOrDigit(letter) || "_.:/@+".Contains(letter, StringComparison.Ordinal) ? letter : '-'));
+        string word = string.Concat(wanted.Select(static character =>
+            char.IsLetterOrDigit(character) || "_.:/@+".Contains(character, StringComparison.Ordinal) ? character : '-'));
         string name = word;
         for (int number = 2; IsKeyword(name.ToLowerInvariant()) || !taken.Add(name); number++)
         {
@@ -172,6 +172,6 @@ internal sealed class ClusterReport
 
         return name;
 
-        static bool IsKeyword(string name) => ScenarioWho.IsReserved(name) || name is "newer";
+        static bool IsKeyword(string name) => ServerResolver.IsReserved(name) || name is "newer";
     }
 }

@@ -9,15 +9,15 @@ namespace RaftSim.Cli.Advisor;
 internal sealed record ReportedServer
 {
     // Longer than any network delay, so a server with an older last contact is not merely slow.
-    private static readonly TimeSpan _silence = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan _contactTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Merges the responses' data about a server of the Raft configuration.</summary>
-    public ReportedServer(RaftPeer server, ClusterAnswers answers)
+    public ReportedServer(RaftPeer server, ClusterResponses responses)
     {
         Id = server.Id;
 
         // A member of the same name and another id has replaced the server.
-        Member = answers.Members.FirstOrDefault(member => member.Tag("id") is { Length: > 0 } id
+        Member = responses.Members.FirstOrDefault(member => member.Tag("id") is { Length: > 0 } id
             ? id.Equals(Id, StringComparison.Ordinal)
             : member.Name.Equals(server.Name, StringComparison.Ordinal));
         Label = new(Id, Member?.Name ?? server.Name, server.Address, Tag("region"));
@@ -26,16 +26,17 @@ internal sealed record ReportedServer
         Name = RealName;
         Zone = Tag(ServerTraits.ZoneTag);
         IsVoter = server.IsVoter;
-        IsLeader = server.IsLeader && !answers.IsStale;
+        IsLeader = server.IsLeader && !responses.IsStale;
 
-        PeerHealth? health = answers.Health?.Of(Id);
+        PeerHealth? health = responses.Health?.Of(Id);
         IsUnhealthy = health is { IsHealthy: false };
         Status = Member?.Status ?? "";
-        IsGone = !IsLeader && (Status is not ("alive" or "leaving") || health?.Status is "failed" or "left");
-        IsLeaving = !IsGone && Status is "leaving" or "left";
-        IsSilent = !IsLeader && !IsGone && !IsLeaving && (answers.Signs.Silent.Contains(Id, StringComparer.Ordinal)
-            || (IsUnhealthy && (health!.LastContact > _silence || (IsVoter && health.LastTerm == 0))));
-        if (!IsGone && health is { IsHealthy: true, StableSince.Ticks: > 0 } && answers.Date is { } now)
+        IsFailedOrLeft = !IsLeader && (Status is not ("alive" or "leaving") || health?.Status is "failed" or "left");
+        IsLeaving = !IsFailedOrLeft && Status is "leaving" or "left";
+        IsUnresponsive =
+            !IsLeader && !IsFailedOrLeft && !IsLeaving && (responses.Liveness.Unresponsive.Contains(Id, StringComparer.Ordinal)
+            || (IsUnhealthy && (health!.LastContact > _contactTimeout || (IsVoter && health.LastTerm == 0))));
+        if (!IsFailedOrLeft && health is { IsHealthy: true, StableSince.Ticks: > 0 } && responses.Date is { } now)
         {
             HealthyFor = Duration.Seconds(Math.Clamp((long)(now - health.StableSince).TotalSeconds, 0, int.MaxValue));
         }
@@ -81,19 +82,19 @@ internal sealed record ReportedServer
     public string Status { get; }
 
     /// <summary>Whether it has failed or left, or the membership does not know it.</summary>
-    public bool IsGone { get; }
+    public bool IsFailedOrLeft { get; }
 
     /// <summary>Whether it still counts as alive, but does not respond to the leader.</summary>
-    public bool IsSilent { get; }
+    public bool IsUnresponsive { get; }
 
     /// <summary>Whether it still takes part, but is shutting down.</summary>
     public bool IsLeaving { get; }
 
     /// <summary>Whether it is treated as down although the cluster has not declared it failed.</summary>
-    public bool IsInDoubt => IsSilent || IsLeaving;
+    public bool IsSuspect => IsUnresponsive || IsLeaving;
 
     /// <summary>Whether the simulation starts without it.</summary>
-    public bool IsDown => IsGone || IsInDoubt;
+    public bool IsDown => IsFailedOrLeft || IsSuspect;
 
     /// <summary>Whether the leader reports it as unhealthy.</summary>
     public bool IsUnhealthy { get; }

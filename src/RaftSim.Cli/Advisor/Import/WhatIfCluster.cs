@@ -15,25 +15,25 @@ internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> 
     public IReadOnlyList<ReportedServer> Servers { get; init; } = [];
 
     /// <summary>Whether a server that has just died would have gone unnoticed.</summary>
-    public bool MayHideDeath { get; init; }
+    public bool MayHideFailure { get; init; }
 
     /// <summary>Queries any one server for all servers, the product and the settings.</summary>
     public static async Task<WhatIfCluster> ReadAsync(OperatorClient client, CancellationToken cancellation)
     {
         try
         {
-            ClusterReport report = new(await ClusterAnswers.AskAsync(client, cancellation));
-            RequireExplained(report, client.Address);
-            if (!SimScenario.TryRead(string.Join('\n', LinesOf(report)), null, out SimScenario cluster, out var mistake))
+            ClusterReport report = new(await ClusterResponses.FetchAsync(client, cancellation));
+            RequireKnownQuorumState(report, client.Address);
+            if (!SimScenario.TryRead(string.Join('\n', LinesOf(report)), null, out SimScenario cluster, out var error))
             {
-                throw new UsageException($"{client.Address}: its cluster cannot be simulated: {mistake!.Text}: {mistake.Rule}");
+                throw new UsageException($"{client.Address}: its cluster cannot be simulated: {error!.Text}: {error.Rule}");
             }
 
             return new(cluster, [.. ClusterFindings.Of(report)], [.. ClusterAssumptions.Of(report)])
             {
                 Servers = report.Servers,
-                MayHideDeath = !report.Answers.Signs.IsComplete || report.Servers.Any(
-                    one => one is { IsVoter: true, IsDown: false } && report.Answers.Health?.Of(one.Id) is null),
+                MayHideFailure = !report.Responses.Liveness.IsComplete || report.Servers.Any(
+                    one => one is { IsVoter: true, IsDown: false } && report.Responses.Health?.Of(one.Id) is null),
             };
         }
         catch (FormatException e)
@@ -44,7 +44,7 @@ internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> 
 
     // Rejects a leaderless cluster whose majority looks alive: the simulated servers would elect a leader immediately, and the
     // result would describe a healthy cluster.
-    private static void RequireExplained(ClusterReport report, string address)
+    private static void RequireKnownQuorumState(ClusterReport report, string address)
     {
         int voters = report.Servers.Count(static server => server.IsVoter);
         int alive = report.Servers.Count(static server => server is { IsVoter: true, IsDown: false });
@@ -58,7 +58,7 @@ internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> 
 
     private static IEnumerable<string> LinesOf(ClusterReport report)
     {
-        yield return $"product {report.Product.Word()}";
+        yield return $"product {report.Product.Keyword()}";
         yield return string.Create(CultureInfo.InvariantCulture, $"servers {report.Servers.Count}");
         foreach ((int number, ReportedServer server) in report.Servers.Index())
         {
@@ -75,7 +75,7 @@ internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> 
             yield return $"timing {report.Timing}";
         }
 
-        yield return $"autopilot {ScenarioSettings.Write(report.Autopilot)}";
+        yield return $"autopilot {ScenarioSettings.Format(report.Autopilot)}";
     }
 
     private static IEnumerable<string> LinesOf(ReportedServer server, ClusterReport report)
@@ -83,18 +83,18 @@ internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> 
         // Being healthy for longer than the stabilization time makes no difference to autopilot, and would only take time to
         // simulate.
         Duration healthy = new[] { server.HealthyFor ?? Duration.Zero, report.Autopilot.ServerStabilizationTime }.Min();
-        string version = server.Version.Length > 0 ? server.Version : report.UsualVersion;
-        (bool IsSo, string Line)[] lines =
+        string version = server.Version.Length > 0 ? server.Version : report.CommonVersion;
+        (bool Applies, string Line)[] lines =
         [
             (version.Length > 0, $"version {version} {server.Name}"),
             (server.UpgradeVersion.Length > 0, $"upgrade-version {server.UpgradeVersion} {server.Name}"),
             (server.Zone.Length > 0, $"zone {server.Zone} {server.Name}"),
             (report.IsReplica(server), $"replica {server.Name}"),
             (!server.IsVoter && !report.IsReplica(server), $"waiting {server.Name} healthy {healthy}"),
-            (server.IsGone, $"down {server.Name}"),
-            (server.IsInDoubt, $"just-died {server.Name}"),
+            (server.IsFailedOrLeft, $"down {server.Name}"),
+            (server.IsSuspect, $"just-died {server.Name}"),
             (server == report.Leader, $"leads {server.Name}"),
         ];
-        return lines.Where(static one => one.IsSo).Select(static one => one.Line);
+        return lines.Where(static one => one.Applies).Select(static one => one.Line);
     }
 }

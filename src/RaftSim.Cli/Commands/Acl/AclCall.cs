@@ -12,7 +12,7 @@ namespace RaftSim.Cli.Commands.Acl;
 internal sealed record AclCall(OperatorClient Client, ParseResult Parsed, Terminal Terminal, CancellationToken Cancellation)
 {
     // Nomad's messages for these two errors give no hint how to fix them.
-    private static readonly (string End, string Advice)[] _advice =
+    private static readonly (string End, string Advice)[] _hints =
     [
         ("(ACL support disabled)", "start the server with --acl"),
         ("(invalid acl token)", "the secret must be a UUID"),
@@ -27,37 +27,38 @@ internal sealed record AclCall(OperatorClient Client, ParseResult Parsed, Termin
     /// <summary>Sends a request whose response has no body.</summary>
     /// <param name="method">The method.</param>
     /// <param name="path">The path below <c>/v1/acl/</c>.</param>
-    /// <param name="failure">The prefix of error messages.</param>
+    /// <param name="errorPrefix">The prefix of error messages.</param>
     /// <param name="body">The body, if any.</param>
-    public Task SendAsync(HttpMethod method, string path, string failure, JsonObject? body = null) =>
-        AdviseAsync(Client.AskAsync(method, "/v1/acl/" + path, body?.ToJsonString(), failure, Cancellation));
+    public Task SendAsync(HttpMethod method, string path, string errorPrefix, JsonObject? body = null) =>
+        AddHintAsync(Client.RequestAsync(method, "/v1/acl/" + path, body?.ToJsonString(), errorPrefix, Cancellation));
 
     /// <summary>Reads one token or policy. With a body, writes it and returns the result.</summary>
-    public async Task<JsonObject> OneAsync(string path, string failure, JsonObject? body = null) =>
-        await AskAsync(path, failure, body) as JsonObject ?? throw NotA("an object", failure);
+    public async Task<JsonObject> ObjectAsync(string path, string errorPrefix, JsonObject? body = null) =>
+        await RequestAsync(path, errorPrefix, body) as JsonObject ?? throw WrongType("an object", errorPrefix);
 
     /// <summary>Reads a list of tokens or policies.</summary>
-    public async Task<JsonObject[]> ListAsync(string path, string failure) =>
-        await AskAsync(path, failure, null) is JsonArray items && items.All(static item => item is JsonObject)
+    public async Task<JsonObject[]> ListAsync(string path, string errorPrefix) =>
+        await RequestAsync(path, errorPrefix, null) is JsonArray items && items.All(static item => item is JsonObject)
             ? [.. items.Cast<JsonObject>()]
-            : throw NotA("a list of objects", failure);
+            : throw WrongType("a list of objects", errorPrefix);
 
-    private static async Task<T> AdviseAsync<T>(Task<T> request)
+    private static async Task<T> AddHintAsync<T>(Task<T> request)
     {
         try
         {
             return await request;
         }
         catch (UsageException e) when (
-            Array.Find(_advice, one => e.Message.EndsWith(one.End, StringComparison.Ordinal)).Advice is { } advice)
+            Array.Find(_hints, one => e.Message.EndsWith(one.End, StringComparison.Ordinal)).Advice is { } hint)
         {
-            throw UsageException.Whole($"{e.Message}; {advice}");
+            throw UsageException.Verbatim($"{e.Message}; {hint}");
         }
     }
 
-    private UsageException NotA(string kind, string failure) =>
-        UsageException.Whole($"{failure}the response from {Client.Address} is not {kind}");
+    private UsageException WrongType(string kind, string errorPrefix) =>
+        UsageException.Verbatim($"{errorPrefix}the response from {Client.Address} is not {kind}");
 
-    private Task<JsonNode> AskAsync(string path, string failure, JsonObject? body) => AdviseAsync(Client.AskJsonAsync(
-        body is null ? HttpMethod.Get : HttpMethod.Put, "/v1/acl/" + path, body?.ToJsonString(), failure, Cancellation));
+    private Task<JsonNode> RequestAsync(string path, string errorPrefix, JsonObject? body) =>
+        AddHintAsync(Client.RequestJsonAsync(
+        body is null ? HttpMethod.Get : HttpMethod.Put, "/v1/acl/" + path, body?.ToJsonString(), errorPrefix, Cancellation));
 }

@@ -24,25 +24,25 @@ internal static class AclCommand
         TokenCommands.Bootstrap(terminal),
         PolicyCommands.Create(terminal),
         TokenCommands.Create(terminal),
-        Refused("role", NoRoles),
-        Refused("auth-method", $"auth methods {NoLogin}"),
-        Refused("binding-rule", $"binding rules {NoLogin}"),
+        Unsupported("role", NoRoles),
+        Unsupported("auth-method", $"auth methods {NoLogin}"),
+        Unsupported("binding-rule", $"binding rules {NoLogin}"),
     };
 
     /// <summary>Gives a command the common options and its action, and returns it.</summary>
-    public static Command Serve(Command command, Terminal terminal, Func<AclCall, Task> action)
+    public static Command WithAction(Command command, Terminal terminal, Func<AclCall, Task> action)
     {
         ApiOptions.AddTo(command).SetAction(async (parsed, cancellation) =>
         {
             using OperatorClient client = ApiOptions.Connect(parsed, terminal);
-            await action(new(client, parsed, ApiOptions.Show(parsed, terminal), cancellation));
+            await action(new(client, parsed, ApiOptions.Output(parsed, terminal), cancellation));
             return 0;
         });
         return command;
     }
 
     /// <summary>Adds hidden options of Nomad that are rejected with a reason, and returns the command.</summary>
-    public static Command Refusing(Command command, string reason, params string[] options)
+    public static Command WithUnsupported(Command command, string reason, params string[] options)
     {
         foreach (string name in options)
         {
@@ -54,7 +54,7 @@ internal static class AclCommand
         return command;
     }
 
-    private static Command Refused(string name, string reason)
+    private static Command Unsupported(string name, string reason)
     {
         Command command = new(name, $"A command of Nomad: {reason}.") { Hidden = true, TreatUnmatchedTokensAsErrors = false };
         command.SetAction(int (_) => throw new UsageException($"acl {name}: {reason}"));

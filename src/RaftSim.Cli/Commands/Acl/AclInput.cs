@@ -8,27 +8,27 @@ internal static class AclInput
     /// <summary>Returns the text of a file; <c>-</c> is the standard input.</summary>
     /// <param name="file">The argument that names the file.</param>
     /// <param name="terminal">Provides the working directory and standard input.</param>
-    /// <param name="failure">The prefix for error messages.</param>
-    public static string Read(string file, Terminal terminal, string failure)
+    /// <param name="errorPrefix">The prefix for error messages.</param>
+    public static string Read(string file, Terminal terminal, string errorPrefix)
     {
         try
         {
-            using StreamReader? opened = file is "-" ? null : Open(OptionFile.PathOf(file, terminal.Folder));
+            using StreamReader? opened = file is "-" ? null : Open(OptionFile.PathOf(file, terminal.CurrentDirectory));
             char[] text = new char[LengthMax + 1];
             int length = (opened ?? terminal.In).ReadBlock(text);
-            return length <= LengthMax ? Clean(new(text, 0, length)) : throw new IOException("must be at most 1 MiB");
+            return length <= LengthMax ? Normalize(new(text, 0, length)) : throw new IOException("must be at most 1 MiB");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
             string cause = e is FileNotFoundException or DirectoryNotFoundException ? "no such file or directory" : e.Message;
-            throw UsageException.Whole($"{failure}{file}: {cause}");
+            throw UsageException.Verbatim($"{errorPrefix}{file}: {cause}");
         }
     }
 
     private static StreamReader Open(string path) =>
         Directory.Exists(path) ? throw new IOException("must be a file, not a directory") : new(path);
 
-    private static string Clean(string text)
+    private static string Normalize(string text)
     {
         // UTF-16 without a byte order mark: outside comments the text is ASCII, so every other byte is zero.
         if (text is ['\0', not '\0', ..] or [not '\0', '\0', ..])

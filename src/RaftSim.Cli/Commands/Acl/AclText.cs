@@ -11,8 +11,8 @@ internal static class AclText
     private const string None = "<none>";
     private const string Expiry = "ExpirationTime";
 
-    private static readonly JsonSerializerOptions _line = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
-    private static readonly JsonSerializerOptions _indented = new(_line) { WriteIndented = true, IndentSize = 4, NewLine = "\n" };
+    private static readonly JsonSerializerOptions _json = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonSerializerOptions _indented = new(_json) { WriteIndented = true, IndentSize = 4, NewLine = "\n" };
 
     /// <summary>Prints one token.</summary>
     public static void Token(AclCall call, JsonObject token)
@@ -22,7 +22,7 @@ internal static class AclText
         {
             output.WriteLine(Pick(
                 token, "ExpirationTTL", "AccessorID", "SecretID", "Name", "Type", "Policies", "Roles", "Global", "CreateTime",
-                Expiry, "CreateIndex", "ModifyIndex").ToJsonString(_line));
+                Expiry, "CreateIndex", "ModifyIndex").ToJsonString(_json));
             return;
         }
 
@@ -35,11 +35,11 @@ internal static class AclText
         ];
         if (IsManagement(token))
         {
-            Pairs(output, [.. common, ("Policies", "n/a"), ("Roles", "n/a")]);
+            PrintPairs(output, [.. common, ("Policies", "n/a"), ("Roles", "n/a")]);
             return;
         }
 
-        Pairs(output, [.. common, ("Policies", $"[{string.Join(' ', token["Policies"] as JsonArray ?? [])}]")]);
+        PrintPairs(output, [.. common, ("Policies", $"[{string.Join(' ', token["Policies"] as JsonArray ?? [])}]")]);
         output.WriteLine();
         output.WriteLine("Roles");
 
@@ -60,12 +60,12 @@ internal static class AclText
             return;
         }
 
-        Members(output, policy, "Name", "Description", "CreateIndex", "ModifyIndex");
+        PrintProperties(output, policy, "Name", "Description", "CreateIndex", "ModifyIndex");
         if (policy["JobACL"] is JsonObject job)
         {
             output.WriteLine();
             output.WriteLine("Associated Workload");
-            Members(output, job, "Namespace", "JobID", "Group", "Task");
+            PrintProperties(output, job, "Namespace", "JobID", "Group", "Task");
         }
 
         output.WriteLine();
@@ -77,16 +77,16 @@ internal static class AclText
     /// <summary>Prints a list as a table or as JSON.</summary>
     /// <param name="call">The command invocation.</param>
     /// <param name="items">The tokens or policies.</param>
-    /// <param name="members">The properties to include in JSON output.</param>
+    /// <param name="properties">The properties to include in JSON output.</param>
     /// <param name="empty">The message to print if the list is empty.</param>
-    /// <param name="titles">The column headers.</param>
+    /// <param name="headers">The column headers.</param>
     /// <param name="cells">Returns the cells of a row.</param>
     public static void List(
-        AclCall call, JsonObject[] items, string[] members, string empty, string[] titles, Func<JsonObject, object?[]> cells)
+        AclCall call, JsonObject[] items, string[] properties, string empty, string[] headers, Func<JsonObject, object?[]> cells)
     {
         if (call.WantsJson)
         {
-            call.Terminal.Out.WriteLine(new JsonArray([.. items.Select(item => Pick(item, members))]).ToJsonString(_indented));
+            call.Terminal.Out.WriteLine(new JsonArray([.. items.Select(item => Pick(item, properties))]).ToJsonString(_indented));
         }
         else if (items.Length == 0)
         {
@@ -94,7 +94,7 @@ internal static class AclText
         }
         else
         {
-            TextTable.Print(call.Terminal, titles, [.. items.Select(item => Row(cells(item)))]);
+            TextTable.Print(call.Terminal, headers, [.. items.Select(item => Row(cells(item)))]);
         }
     }
 
@@ -102,7 +102,7 @@ internal static class AclText
     public static bool IsManagement(JsonObject token) => $"{token["Type"]}" is "management";
 
     // Nomad omits an unset expiration time, but no other property.
-    private static JsonObject Pick(JsonObject item, params string[] members) => new(members
+    private static JsonObject Pick(JsonObject item, params string[] properties) => new(properties
         .Where(name => name is not Expiry || item[name] is not null)
         .Select(name => KeyValuePair.Create(name, item[name]?.DeepClone())));
 
@@ -114,10 +114,10 @@ internal static class AclText
 
     private static string Cell(object? value) => $"{value}" is { Length: > 0 } text ? text : None;
 
-    private static void Members(TextWriter output, JsonObject item, params string[] names) =>
-        Pairs(output, [.. names.Select(name => (name, item[name]))]);
+    private static void PrintProperties(TextWriter output, JsonObject item, params string[] names) =>
+        PrintPairs(output, [.. names.Select(name => (name, item[name]))]);
 
-    private static void Pairs(TextWriter output, (string Name, object? Value)[] pairs)
+    private static void PrintPairs(TextWriter output, (string Name, object? Value)[] pairs)
     {
         int width = pairs.Max(static pair => pair.Name.Length);
         foreach ((string name, object? value) in pairs)

@@ -7,10 +7,10 @@ namespace RaftSim.Cli.Commands.Acl;
 /// <summary><c>raftsim acl policy</c>: writes, reads and deletes policies.</summary>
 internal static class PolicyCommands
 {
-    private const string NoJobs = "policies that are bound to jobs are not supported";
+    private const string JobsUnsupported = "policies that are bound to jobs are not supported";
 
-    private static readonly string[] _listed = ["CreateIndex", "Description", "JobACL", "ModifyIndex", "Name"];
-    private static readonly string[] _jobParts = ["JobID", "Group", "Task"];
+    private static readonly string[] _listProperties = ["CreateIndex", "Description", "JobACL", "ModifyIndex", "Name"];
+    private static readonly string[] _jobFields = ["JobID", "Group", "Task"];
 
     /// <summary>Creates the commands.</summary>
     public static Command Create(Terminal terminal)
@@ -40,35 +40,36 @@ internal static class PolicyCommands
         Command delete = new("delete", "Deletes a policy.\n\nExample:\n  raftsim acl policy delete board") { NameArgument() };
         return new("policy", "Writes, reads and deletes policies, which define what a token may do.")
         {
-            AclCommand.Serve(AclCommand.Refusing(apply, NoJobs, "--job", "--group", "--task"), terminal, ApplyAsync),
-            AclCommand.Serve(list, terminal, ListAsync),
-            AclCommand.Serve(info, terminal, InfoAsync),
-            AclCommand.Serve(self, terminal, SelfAsync),
-            AclCommand.Serve(delete, terminal, DeleteAsync),
+            AclCommand.WithAction(
+                AclCommand.WithUnsupported(apply, JobsUnsupported, "--job", "--group", "--task"), terminal, ApplyAsync),
+            AclCommand.WithAction(list, terminal, ListAsync),
+            AclCommand.WithAction(info, terminal, InfoAsync),
+            AclCommand.WithAction(self, terminal, SelfAsync),
+            AclCommand.WithAction(delete, terminal, DeleteAsync),
         };
     }
 
     /// <summary>Returns the API path of a policy, after validating its name.</summary>
     public static string PathOf(string name, string failure) => name switch
     {
-        "" => throw UsageException.Whole(failure + "missing policy name"),
-        "self" or "." or ".." => throw UsageException.Whole($"{failure}\"{name}\" cannot be the name of a policy"),
+        "" => throw UsageException.Verbatim(failure + "missing policy name"),
+        "self" or "." or ".." => throw UsageException.Verbatim($"{failure}\"{name}\" cannot be the name of a policy"),
         _ => "policy/" + Uri.EscapeDataString(name),
     };
 
     private static Argument<string> NameArgument() => new("name") { Description = "The name of the policy." };
 
-    private static string NameIn(AclCall call) => call.Parsed.GetRequiredValue<string>("name");
+    private static string GetName(AclCall call) => call.Parsed.GetRequiredValue<string>("name");
 
     private static async Task ApplyAsync(AclCall call)
     {
         const string Failure = "Error writing ACL policy: ";
         if (call.Parsed.GetValue<string?>("--namespace") is { Length: > 0 })
         {
-            throw new UsageException($"--namespace: would bind the policy to the jobs of a namespace, and {NoJobs}");
+            throw new UsageException($"--namespace: would bind the policy to the jobs of a namespace, and {JobsUnsupported}");
         }
 
-        string name = NameIn(call);
+        string name = GetName(call);
         await call.SendAsync(HttpMethod.Put, PathOf(name, Failure), Failure, new()
         {
             ["Name"] = name,
@@ -79,27 +80,27 @@ internal static class PolicyCommands
     }
 
     private static async Task ListAsync(AclCall call) => AclText.List(
-        call, await call.ListAsync("policies", "Error listing ACL policies: "), _listed, "No policies found",
+        call, await call.ListAsync("policies", "Error listing ACL policies: "), _listProperties, "No policies found",
         ["Name", "Description"], static policy => [policy["Name"], policy["Description"]]);
 
     private static async Task InfoAsync(AclCall call)
     {
         const string Failure = "Error fetching info on ACL policy: ";
-        AclText.Policy(call, await call.OneAsync(PathOf(NameIn(call), Failure), Failure));
+        AclText.Policy(call, await call.ObjectAsync(PathOf(GetName(call), Failure), Failure));
     }
 
     private static async Task SelfAsync(AclCall call)
     {
-        if (AclText.IsManagement(await call.OneAsync("token/self", "Error fetching token: ")))
+        if (AclText.IsManagement(await call.ObjectAsync("token/self", "Error fetching token: ")))
         {
             call.Terminal.Out.WriteLine("This is a management token. No individual policies are assigned.");
             return;
         }
 
         AclText.List(
-            call, await call.ListAsync("policy/self", "Error fetching WI policies: "), _listed, "No policies found.",
+            call, await call.ListAsync("policy/self", "Error fetching WI policies: "), _listProperties, "No policies found.",
             ["Name", "Job ID", "Group Name", "Task Name"],
-            static policy => [policy["Name"], .. _jobParts.Select(part => JobCell(policy["JobACL"] as JsonObject, part))]);
+            static policy => [policy["Name"], .. _jobFields.Select(part => JobCell(policy["JobACL"] as JsonObject, part))]);
     }
 
     private static string JobCell(JsonObject? job, string part) => job switch
@@ -111,7 +112,7 @@ internal static class PolicyCommands
     private static async Task DeleteAsync(AclCall call)
     {
         const string Failure = "Error deleting ACL policy: ";
-        await call.SendAsync(HttpMethod.Delete, PathOf(NameIn(call), Failure), Failure);
-        call.Terminal.Out.WriteLine($"Successfully deleted {NameIn(call)} policy!");
+        await call.SendAsync(HttpMethod.Delete, PathOf(GetName(call), Failure), Failure);
+        call.Terminal.Out.WriteLine($"Successfully deleted {GetName(call)} policy!");
     }
 }

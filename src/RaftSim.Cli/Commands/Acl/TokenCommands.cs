@@ -8,13 +8,13 @@ namespace RaftSim.Cli.Commands.Acl;
 /// <summary><c>raftsim acl bootstrap</c> and <c>raftsim acl token</c>: create, read, change and delete tokens.</summary>
 internal static class TokenCommands
 {
-    private static readonly string[] _listed =
+    private static readonly string[] _listProperties =
     [
         "AccessorID", "CreateIndex", "CreateTime", "ExpirationTime", "Global", "ModifyIndex", "Name", "Policies", "Roles", "Type",
     ];
 
     /// <summary>Creates <c>bootstrap</c>.</summary>
-    public static Command Bootstrap(Terminal terminal) => AclCommand.Serve(
+    public static Command Bootstrap(Terminal terminal) => AclCommand.WithAction(
         new("bootstrap", "Creates the first management token. This works only once.\n\n"
             + "Keep its secret: the cluster cannot show it again.\n\n"
             + "Examples:\n"
@@ -34,7 +34,7 @@ internal static class TokenCommands
     /// <summary>Creates <c>token</c>.</summary>
     public static Command Create(Terminal terminal)
     {
-        Command create = Editing(new("create", "Creates a token, and prints its secret.\n\n"
+        Command create = AddEditOptions(new("create", "Creates a token, and prints its secret.\n\n"
             + "Keep the secret: the cluster cannot show it again.\n\n"
             + "Examples:\n"
             + "  raftsim acl token create -name board -policy board -ttl 8h\n"
@@ -44,20 +44,20 @@ internal static class TokenCommands
         Command list = new("list", "Lists the tokens.\n\nExample:\n  raftsim acl token list") { AclCall.JsonOption() };
         Command info = new("info", $"Prints a token.\n\n{Example("info")}") { Accessor(), AclCall.JsonOption() };
         Command self = new("self", "Prints the token in use.\n\nExample:\n  raftsim acl token self") { AclCall.JsonOption() };
-        Command update = Editing(new("update", "Changes the name, type or policies of a token, and keeps the rest.\n\n"
+        Command update = AddEditOptions(new("update", "Changes the name, type or policies of a token, and keeps the rest.\n\n"
             + Example("update -policy board -policy backup")) { Accessor() });
         Command delete = new("delete", $"Deletes a token.\n\n{Example("delete")}") { Accessor() };
         return new("token", "Creates, reads, changes and deletes tokens.")
         {
-            AclCommand.Serve(create, terminal, CreateAsync),
-            AclCommand.Serve(list, terminal, ListAsync),
-            AclCommand.Serve(info, terminal, static async call => AclText.Token(call, await ReadAsync(call))),
-            AclCommand.Serve(self, terminal, SelfAsync),
-            AclCommand.Serve(update, terminal, UpdateAsync),
-            AclCommand.Serve(delete, terminal, DeleteAsync),
+            AclCommand.WithAction(create, terminal, CreateAsync),
+            AclCommand.WithAction(list, terminal, ListAsync),
+            AclCommand.WithAction(info, terminal, static async call => AclText.Token(call, await ReadAsync(call))),
+            AclCommand.WithAction(self, terminal, SelfAsync),
+            AclCommand.WithAction(update, terminal, UpdateAsync),
+            AclCommand.WithAction(delete, terminal, DeleteAsync),
         };
 
-        static string Example(string words) => $"Example:\n  raftsim acl token {words} 5b7fd453-d3f7-4814-81dc-fcfe6daedea5";
+        static string Example(string args) => $"Example:\n  raftsim acl token {args} 5b7fd453-d3f7-4814-81dc-fcfe6daedea5";
     }
 
     private static Argument<string> Accessor() => new("accessor")
@@ -66,7 +66,7 @@ internal static class TokenCommands
     };
 
     // Adds the options that both create and update have.
-    private static Command Editing(Command command)
+    private static Command AddEditOptions(Command command)
     {
         Option<string?> type = ApiOptions.Value(
             "type", "TYPE", "client, with the permissions of its policies, or management, with all. New ones default to client.");
@@ -79,12 +79,12 @@ internal static class TokenCommands
         });
         command.Add(type);
         command.Add(AclCall.JsonOption());
-        return AclCommand.Refusing(command, AclCommand.NoRoles, "--role-name", "--role-id");
+        return AclCommand.WithUnsupported(command, AclCommand.NoRoles, "--role-name", "--role-id");
     }
 
-    private static string[] PoliciesIn(AclCall call) => call.Parsed.GetValue<string[]>("--policy") ?? [];
+    private static string[] GetPolicies(AclCall call) => call.Parsed.GetValue<string[]>("--policy") ?? [];
 
-    private static JsonObject Edit(AclCall call, JsonObject token)
+    private static JsonObject ApplyOptions(AclCall call, JsonObject token)
     {
         foreach ((string option, string member) in ((string, string)[])[("--name", "Name"), ("--type", "Type")])
         {
@@ -94,7 +94,7 @@ internal static class TokenCommands
             }
         }
 
-        if (PoliciesIn(call) is { Length: > 0 } policies)
+        if (GetPolicies(call) is { Length: > 0 } policies)
         {
             token["Policies"] = new JsonArray([.. policies.Select(static name => (JsonNode)name)]);
         }
@@ -102,11 +102,11 @@ internal static class TokenCommands
         return token;
     }
 
-    private static string AccessorIn(AclCall call) => call.Parsed.GetRequiredValue<string>("accessor");
+    private static string GetAccessor(AclCall call) => call.Parsed.GetRequiredValue<string>("accessor");
 
-    private static string PathIn(AclCall call, string failure) => AccessorIn(call) is { Length: > 0 } accessor
+    private static string GetPath(AclCall call, string failure) => GetAccessor(call) is { Length: > 0 } accessor
         ? "token/" + Uri.EscapeDataString(accessor)
-        : throw UsageException.Whole(failure + "missing accessor ID");
+        : throw UsageException.Verbatim(failure + "missing accessor ID");
 
     private static async Task BootstrapAsync(AclCall call)
     {
@@ -116,21 +116,22 @@ internal static class TokenCommands
             null or "" => "",
 
             // The usual "no such file" error would echo the secret.
-            string file when Guid.TryParse(file, out _) && !File.Exists(Path.Combine(call.Terminal.Folder, file)) =>
-                throw UsageException.Whole(Failure + "the argument must be a file with the secret, or - for the standard input"),
+            string file when Guid.TryParse(file, out _) && !File.Exists(Path.Combine(call.Terminal.CurrentDirectory, file)) =>
+                throw UsageException.Verbatim(
+                    Failure + "the argument must be a file with the secret, or - for the standard input"),
             string file => AclInput.Read(file, call.Terminal, Failure).Trim(),
         };
-        AclText.Token(call, await call.OneAsync("bootstrap", "Error bootstrapping: ", new() { ["BootstrapSecret"] = secret }));
+        AclText.Token(call, await call.ObjectAsync("bootstrap", "Error bootstrapping: ", new() { ["BootstrapSecret"] = secret }));
     }
 
     private static async Task CreateAsync(AclCall call)
     {
-        JsonObject token = Edit(call, new() { ["Type"] = "client", ["Global"] = call.Parsed.GetValue<bool>("--global") });
+        JsonObject token = ApplyOptions(call, new() { ["Type"] = "client", ["Global"] = call.Parsed.GetValue<bool>("--global") });
         if (call.Parsed.GetValue<string?>("--ttl") is { Length: > 0 } ttl)
         {
             token["ExpirationTTL"] = Duration.TryParse(ttl, out _, out string reason)
                 ? ttl
-                : throw UsageException.Whole($"Failed to parse TTL as time duration: {reason}");
+                : throw UsageException.Verbatim($"Failed to parse TTL as time duration: {reason}");
         }
 
         await SaveAsync(call, "token", "Error creating token: ", token);
@@ -139,24 +140,24 @@ internal static class TokenCommands
     private static async Task UpdateAsync(AclCall call)
     {
         const string Failure = "Error updating token: ";
-        JsonObject token = Edit(call, await ReadAsync(call));
-        await SaveAsync(call, PathIn(call, Failure), Failure, token);
+        JsonObject token = ApplyOptions(call, await ReadAsync(call));
+        await SaveAsync(call, GetPath(call, Failure), Failure, token);
     }
 
     // A token may reference a policy that is created later, so a missing policy is only a warning.
     private static async Task SaveAsync(AclCall call, string path, string failure, JsonObject token)
     {
-        AclText.Token(call, await call.OneAsync(path, failure, token));
-        foreach (string policy in PoliciesIn(call))
+        AclText.Token(call, await call.ObjectAsync(path, failure, token));
+        foreach (string policy in GetPolicies(call))
         {
             string warning = $"Error fetching info on {policy} policy: ";
             try
             {
-                await call.OneAsync(PolicyCommands.PathOf(policy, warning), warning);
+                await call.ObjectAsync(PolicyCommands.PathOf(policy, warning), warning);
             }
             catch (UsageException e)
             {
-                await call.Terminal.Error.WriteLineAsync(CommandLine.LineOf(e.Message));
+                await call.Terminal.Error.WriteLineAsync(CommandLine.FormatError(e.Message));
             }
         }
     }
@@ -164,7 +165,7 @@ internal static class TokenCommands
     private static async Task ListAsync(AclCall call)
     {
         AclText.List(
-            call, await call.ListAsync("tokens", "Error listing ACL tokens: "), _listed, "No tokens found",
+            call, await call.ListAsync("tokens", "Error listing ACL tokens: "), _listProperties, "No tokens found",
             ["Name", "Type", "Global", "Accessor ID", "Expired"],
             token => [token["Name"], token["Type"], token["Global"], token["AccessorID"], HasExpired(token) ? "true" : "false"]);
 
@@ -176,23 +177,23 @@ internal static class TokenCommands
     private static Task<JsonObject> ReadAsync(AclCall call)
     {
         const string Failure = "Error fetching token: ";
-        return call.OneAsync(PathIn(call, Failure), Failure);
+        return call.ObjectAsync(GetPath(call, Failure), Failure);
     }
 
     private static async Task SelfAsync(AclCall call)
     {
         if (call.Parsed.GetValue<string?>(ApiOptions.TokenOption) is null or "" && call.Terminal.Variable("NOMAD_TOKEN") is null)
         {
-            throw UsageException.Whole("No token present in the environment or set via the CLI flag");
+            throw UsageException.Verbatim("No token present in the environment or set via the CLI flag");
         }
 
-        AclText.Token(call, await call.OneAsync("token/self", "Error fetching self token: "));
+        AclText.Token(call, await call.ObjectAsync("token/self", "Error fetching self token: "));
     }
 
     private static async Task DeleteAsync(AclCall call)
     {
         const string Failure = "Error deleting token: ";
-        await call.SendAsync(HttpMethod.Delete, PathIn(call, Failure), Failure);
-        call.Terminal.Out.WriteLine($"Token {AccessorIn(call)} successfully deleted");
+        await call.SendAsync(HttpMethod.Delete, GetPath(call, Failure), Failure);
+        call.Terminal.Out.WriteLine($"Token {GetAccessor(call)} successfully deleted");
     }
 }

@@ -9,7 +9,7 @@ internal static class AutopilotCommand
     private static readonly Option<string?> _table = new("--table")
     {
         Description =
-            $"What to evaluate: {string.Join("; ", EvaluationTable.All.Select(table => $"{table.Name} ({table.What})"))}.",
+            $"What to evaluate: {string.Join("; ", EvaluationTable.All.Select(table => $"{table.Name} ({table.Description})"))}.",
         HelpName = "NAME",
     };
 

@@ -26,29 +26,29 @@ internal static class ClusterCommand
             + "  raftsim cluster --engine dotnext --data-dir other\n"
             + "  raftsim cluster --ephemeral --base-port 0");
         SettingOptions options = new(command, KnownSettings.OfCluster);
-        command.SetAction((parsed, _) => ServerOutput.RunAsync(
-            WithErrorsAboveKeys(terminal), own => RunAsync(options.Read(parsed, own), own, new Reload(own))));
+        command.SetAction((parsed, _) => NonBlockingWriter.RunAsync(
+            WithErrorsOnDisplay(terminal), inner => RunAsync(options.Read(parsed, inner), inner, new ReloadHandler(inner))));
         return command;
     }
 
-    private static Terminal WithErrorsAboveKeys(Terminal terminal) =>
-        terminal is { Keys: not null, Screen: not null, Display: { } display }
+    private static Terminal WithErrorsOnDisplay(Terminal terminal) =>
+        terminal is { Keys: not null, ErrorDisplay: not null, Display: { } display }
             ? terminal with { Error = new DisplayWriter(display) }
             : terminal;
 
-    private static async Task<int> RunAsync(SettingValues values, Terminal terminal, Reload reload)
+    private static async Task<int> RunAsync(SettingValues values, Terminal terminal, ReloadHandler reload)
     {
         IAnsiConsole? display = terminal.Keys is null ? null : terminal.Display;
-        using ILoggerFactory loggers = LogLines.CreateFactory(values, terminal, expectsFailures: display is not null);
+        using ILoggerFactory loggers = LineLoggerProvider.CreateFactory(values, terminal, expectsFailures: display is not null);
         using IDisposable? export = MetricsExport.Start(values, terminal);
         await using ClusterRun run = new(values, terminal, loggers);
-        using IDisposable subscription = run.Cluster.Subscribe((server, raised) => run.Events.Add(server.Name, raised));
+        using IDisposable subscription = run.Cluster.Subscribe((server, serverEvent) => run.Events.Add(server.Name, serverEvent));
         await run.StartAsync(reload.Interrupted);
-        _ = IgnoredSettings.WarnOfStoredAsync(values, run.Cluster.Servers[0], terminal.Time, reload.Interrupted);
+        _ = IgnoredSettings.WarnOfStoredOverridesAsync(values, run.Cluster.Servers[0], terminal.Time, reload.Interrupted);
         if (display is not null)
         {
             display.MarkupLine($"Web UI: [bold]{run.Addresses[0].Http}/ui/[/]");
-            display.WriteLine($"Data: {run.Folder ?? "in memory"}");
+            display.WriteLine($"Data: {run.DataDir ?? "in memory"}");
             display.WriteLine($"Engine: {run.Engine}");
             if (run.CaFile is not null)
             {
@@ -56,18 +56,18 @@ internal static class ClusterCommand
             }
 
             run.Begin(reload);
-            await using ClusterKeys keys = new(run, display, terminal);
-            await Ending.WaitAsync(run.Cluster.Completion, reload.Interrupted);
+            await using ClusterConsole keys = new(run, display, terminal);
+            await ShutdownWait.WaitAsync(run.Cluster.Completion, reload.Interrupted);
             return 0;
         }
 
         AddressTable.Print(terminal, run.Addresses);
         terminal.Out.WriteLine($"Engine: {run.Engine}");
-        string trust = run.CaFile is null ? "" : $"--cacert {run.CaFile} ";
+        string caOption = run.CaFile is null ? "" : $"--cacert {run.CaFile} ";
         terminal.Out.WriteLine(
-            $"Try: curl {trust}{run.Addresses[0].Http}/v1/operator/autopilot/health. Ctrl+C stops the cluster.");
+            $"Try: curl {caOption}{run.Addresses[0].Http}/v1/operator/autopilot/health. Ctrl+C stops the cluster.");
         run.Begin(reload);
-        await Ending.WaitAsync(run.Cluster.Completion, reload.Interrupted);
+        await ShutdownWait.WaitAsync(run.Cluster.Completion, reload.Interrupted);
         return 0;
     }
 }

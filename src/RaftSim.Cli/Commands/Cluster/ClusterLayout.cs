@@ -27,36 +27,36 @@ internal sealed record ClusterLayout(
 
     /// <summary>The number of initial servers. Per-server settings such as zones are distributed among them.</summary>
     [JsonIgnore]
-    public int FormedBy => Founders == 0 ? Count : Founders;
+    public int InitialSize => Founders == 0 ? Count : Founders;
 
     /// <summary>
     /// Computes the layout from the settings. A layout stored in the data directory supplies unspecified values. It must not
     /// conflict with explicit ones, because the addresses are part of the Raft configuration. Throws
     /// <see cref="UsageException"/>.
     /// </summary>
-    public static ClusterLayout Decide(SettingValues values, string? folder)
+    public static ClusterLayout Resolve(SettingValues values, string? directory)
     {
         int servers = values.Number(KnownSettings.Servers, 1, LocalCluster.ServersMax);
         int portMax = IPEndPoint.MaxPort - (PortsPerServer * (servers - 1)) - 2;
         int basePort = values.Number(KnownSettings.BasePort, 0, portMax);
-        ClusterLayout wanted = Of(servers, basePort);
-        if (folder is null || Load(folder) is not { } stored)
+        ClusterLayout requested = Of(servers, basePort);
+        if (directory is null || Load(directory) is not { } stored)
         {
-            return wanted;
+            return requested;
         }
 
         // Also accepts the initial count, so that the original command line still works after servers were added.
-        if (values.TextOrNull(KnownSettings.Servers) is not null && servers != stored.Count && servers != stored.FormedBy)
+        if (values.TextOrNull(KnownSettings.Servers) is not null && servers != stored.Count && servers != stored.InitialSize)
         {
-            throw values.Wrong(KnownSettings.Servers,
-                $"the directory {folder} contains a cluster of {stored.Count}; use that number, or another --data-dir");
+            throw values.Invalid(KnownSettings.Servers,
+                $"the directory {directory} contains a cluster of {stored.Count}; use that number, or another --data-dir");
         }
 
-        bool asksForOtherPorts = basePort != 0 && values.TextOrNull(KnownSettings.BasePort) is not null
-            && !Of(stored.FormedBy, basePort).Raft.SequenceEqual(stored.Raft.Take(stored.FormedBy), StringComparer.Ordinal);
-        return asksForOtherPorts
-            ? throw values.Wrong(KnownSettings.BasePort,
-                $"the cluster in the directory {folder} uses addresses starting at {stored.Raft[0]}; omit this option, "
+        bool hasPortConflict = basePort != 0 && values.TextOrNull(KnownSettings.BasePort) is not null
+            && !Of(stored.InitialSize, basePort).Raft.SequenceEqual(stored.Raft.Take(stored.InitialSize), StringComparer.Ordinal);
+        return hasPortConflict
+            ? throw values.Invalid(KnownSettings.BasePort,
+                $"the cluster in the directory {directory} uses addresses starting at {stored.Raft[0]}; omit this option, "
                 + "or use another --data-dir")
             : stored;
     }
@@ -65,27 +65,27 @@ internal sealed record ClusterLayout(
     /// Returns the addresses for an added server: the next ports if the layout is sequential, otherwise any free ports.
     /// </summary>
     /// <param name="position">The zero-based index of the server.</param>
-    public (string Http, string Raft) PlaceOf(int position)
+    public (string Http, string Raft) AddressesOf(int position)
     {
         int first = IPEndPoint.Parse(Http[0]).Port;
         int http = first + (PortsPerServer * position);
         return first > 0 && http < IPEndPoint.MaxPort && IPEndPoint.Parse(Raft[0]).Port == first + 1
-            ? (At(http), At(http + 1))
-            : (At(0), At(0));
+            ? (Loopback(http), Loopback(http + 1))
+            : (Loopback(0), Loopback(0));
     }
 
     /// <summary>Saves the layout in the data directory, so that a restarted cluster reuses its addresses.</summary>
-    public void Save(string folder)
+    public void Save(string directory)
     {
         // Replaces the file atomically: if the process is killed midway, the previous file stays intact.
-        string path = Path.Combine(folder, FileName);
-        string next = path + ".new";
-        using (StreamWriter file = new(PrivateFiles.Create(next)))
+        string path = Path.Combine(directory, FileName);
+        string tempPath = path + ".new";
+        using (StreamWriter file = new(PrivateFiles.Create(tempPath)))
         {
             file.Write(JsonSerializer.Serialize(this, _format) + "\n");
         }
 
-        File.Move(next, path, overwrite: true);
+        File.Move(tempPath, path, overwrite: true);
     }
 
     private static ClusterLayout Of(int servers, int basePort)
@@ -93,14 +93,14 @@ internal sealed record ClusterLayout(
         return new ClusterLayout([.. Ports(0)], [.. Ports(1)]);
 
         IEnumerable<string> Ports(int offset) => Enumerable.Range(0, servers)
-            .Select(i => At(basePort == 0 ? 0 : basePort + (PortsPerServer * i) + offset));
+            .Select(i => Loopback(basePort == 0 ? 0 : basePort + (PortsPerServer * i) + offset));
     }
 
-    private static string At(int port) => string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{port}");
+    private static string Loopback(int port) => string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{port}");
 
-    private static ClusterLayout? Load(string folder)
+    private static ClusterLayout? Load(string directory)
     {
-        string path = Path.Combine(folder, FileName);
+        string path = Path.Combine(directory, FileName);
         if (!File.Exists(path))
         {
             return null;

@@ -15,44 +15,44 @@ internal sealed class ClusterRun : IAsyncDisposable
 {
     private readonly SettingValues _values;
     private readonly Terminal _terminal;
-    private readonly ScratchFolder _scratch = new();
+    private readonly ScratchDirectory _tempDirectory = new();
     private readonly TlsCertificates? _certificates;
     private readonly AccessFile _access;
-    private readonly WebServers _webs;
+    private readonly WebServers _webServers;
     private ClusterLayout _layout;
-    private bool _takesAnyPort;
+    private bool _useAnyPort;
 
     /// <summary>Creates the servers without starting them. Throws <see cref="UsageException"/> for an invalid setting.</summary>
     public ClusterRun(SettingValues values, Terminal terminal, ILoggerFactory loggers)
     {
         _values = values;
         _terminal = terminal;
-        Folder = values.Flag(KnownSettings.Ephemeral)
+        DataDir = values.Flag(KnownSettings.Ephemeral)
             ? null
-            : OptionFile.PathOf(values.Text(KnownSettings.ClusterDataDir), terminal.Folder);
-        _layout = ClusterLayout.Decide(values, Folder);
+            : OptionFile.PathOf(values.Text(KnownSettings.ClusterDataDir), terminal.CurrentDirectory);
+        _layout = ClusterLayout.Resolve(values, DataDir);
 
         // One engine for all servers, including those that are added later or whose directory was emptied.
-        Engine = ServerSettings.EngineOf(values, Directory.Exists(Folder) ? Directory.EnumerateDirectories(Folder, "s?") : []);
+        Engine = ServerSettings.EngineOf(values, Directory.Exists(DataDir) ? Directory.EnumerateDirectories(DataDir, "s?") : []);
         _certificates = TlsSettings.OpenForCluster(
-            values, terminal, loggers, () => Path.Combine(Folder ?? _scratch.Path, "tls"));
+            values, terminal, loggers, () => Path.Combine(DataDir ?? _tempDirectory.Path, "tls"));
         _access = new(values, terminal, loggers.CreateLogger<AccessFile>());
-        _webs = new(_certificates, _access);
-        Events = new EventLines(terminal);
+        _webServers = new(_certificates, _access);
+        Events = new EventPrinter(terminal);
         Cluster = new LocalCluster(new LocalClusterOptions
         {
             Servers = _layout.Count,
-            DataFolder = Folder,
-            Bind = i => IPEndPoint.Parse(i < _layout.Count ? _layout.Raft[i] : PlaceOf(i).Raft),
+            DataFolder = DataDir,
+            Bind = i => IPEndPoint.Parse(i < _layout.Count ? _layout.Raft[i] : AddressesOf(i).Raft),
             Configure = Configure,
             StateMachine = static _ => new VariableStore(),
             Loggers = loggers,
         });
-        Lab = new ClusterLab(Cluster, HttpOf, AddAsync, Acted);
+        Lab = new ClusterLab(Cluster, HttpAddressOf, AddAsync, LogAction);
     }
 
     /// <summary>The parent of the servers' data directories; <see langword="null"/> if everything is in memory.</summary>
-    public string? Folder { get; }
+    public string? DataDir { get; }
 
     /// <summary>The name of the consensus engine.</summary>
     public string Engine { get; }
@@ -64,14 +64,14 @@ internal sealed class ClusterRun : IAsyncDisposable
     public ClusterLab Lab { get; }
 
     /// <summary>Prints the servers' events.</summary>
-    public EventLines Events { get; }
+    public EventPrinter Events { get; }
 
     /// <summary>The addresses and the data directory of each server.</summary>
     public IReadOnlyList<AddressRow> Addresses => [.. Cluster.Servers.Select((server, i) => new AddressRow(
         server.Name,
-        $"{_webs.Scheme}://{_layout.Http[i]}",
+        $"{_webServers.Scheme}://{_layout.Http[i]}",
         _layout.Raft[i],
-        Folder is null ? "memory" : Path.Combine(Folder, server.Name)))];
+        DataDir is null ? "memory" : Path.Combine(DataDir, server.Name)))];
 
     /// <summary>The CA certificate file for the servers' certificates; <see langword="null"/> without HTTPS.</summary>
     public string? CaFile => _certificates is { Options: { Http: true, CaFile.Length: > 0 } options } ? options.CaFile : null;
@@ -81,28 +81,28 @@ internal sealed class ClusterRun : IAsyncDisposable
     {
         for (int i = 0; i < _layout.Count; i++)
         {
-            await _webs.StartAsync(Cluster.Servers[i], _layout.Http[i], _values, _terminal, Lab);
+            await _webServers.StartAsync(Cluster.Servers[i], _layout.Http[i], _values, _terminal, Lab);
         }
 
         await Cluster.StartAsync(cancellationToken);
-        _webs.Admit();
+        _webServers.AcceptRequests();
         SaveLayout();
     }
 
     /// <summary>Starts printing events and handling SIGHUP.</summary>
-    public void Begin(Reload reload)
+    public void Begin(ReloadHandler reload)
     {
         Events.Begin();
-        reload.Begin(ClusterCommand.Name, Events, _certificates, _access);
+        reload.Register(ClusterCommand.Name, Events, _certificates, _access);
     }
 
     /// <summary>Stops the Raft servers first, which completes the requests that the web servers are waiting for.</summary>
     public async ValueTask DisposeAsync()
     {
         await Cluster.DisposeAsync();
-        await _webs.DisposeAsync();
+        await _webServers.DisposeAsync();
         _certificates?.Dispose();
-        _scratch.Delete();
+        _tempDirectory.Delete();
     }
 
     private void Configure(RaftServerOptions server)
@@ -110,44 +110,44 @@ internal sealed class ClusterRun : IAsyncDisposable
         // Servers are named s1, s2, ….
         int position = int.Parse(server.Name.AsSpan(1), CultureInfo.InvariantCulture) - 1;
         ServerSettings.ApplyCommon(_values, server, KnownSettings.OfCluster, Engine);
-        ServerSettings.ApplyTags(_values, position, _layout.FormedBy, server);
+        ServerSettings.ApplyTags(_values, position, _layout.InitialSize, server);
         (server.Certificates, server.SystemTime) = (_certificates, _terminal.Time);
-        _values.Require(server);
+        _values.ThrowIfInvalid(server);
     }
 
-    private string HttpOf(LocalServer server)
+    private string HttpAddressOf(LocalServer server)
     {
-        IReadOnlyList<string> addresses = _webs.Addresses;
+        IReadOnlyList<string> addresses = _webServers.Addresses;
         int position = Cluster.Servers.ToList().IndexOf(server);
         return position >= 0 && position < addresses.Count ? addresses[position] : "";
     }
 
-    private (string Http, string Raft) PlaceOf(int position) =>
-        _takesAnyPort ? ("127.0.0.1:0", "127.0.0.1:0") : _layout.PlaceOf(position);
+    private (string Http, string Raft) AddressesOf(int position) =>
+        _useAnyPort ? ("127.0.0.1:0", "127.0.0.1:0") : _layout.AddressesOf(position);
 
     private async Task AddAsync(CancellationToken cancellationToken)
     {
-        _takesAnyPort = false;
-        LocalServer server = await OnFreePortAsync(() => Cluster.AddServerAsync(cancellationToken));
-        await OnFreePortAsync(async () =>
+        _useAnyPort = false;
+        LocalServer server = await WithPortFallbackAsync(() => Cluster.AddServerAsync(cancellationToken));
+        await WithPortFallbackAsync(async () =>
         {
-            await _webs.StartAsync(server, PlaceOf(_layout.Count).Http, _values, _terminal, Lab);
+            await _webServers.StartAsync(server, AddressesOf(_layout.Count).Http, _values, _terminal, Lab);
             return server;
         });
         SaveLayout();
-        Events.Add(server.Name, $"was added: {_webs.Scheme}://{HttpOf(server)}");
+        Events.Add(server.Name, $"was added: {_webServers.Scheme}://{HttpAddressOf(server)}");
     }
 
     // Another program may be using the next port; in that case, retries on any free port.
-    private async Task<LocalServer> OnFreePortAsync(Func<Task<LocalServer>> start)
+    private async Task<LocalServer> WithPortFallbackAsync(Func<Task<LocalServer>> start)
     {
         try
         {
             return await start();
         }
-        catch (Exception e) when (!_takesAnyPort && e is ServerFailedException or UsageException)
+        catch (Exception e) when (!_useAnyPort && e is ServerFailedException or UsageException)
         {
-            _takesAnyPort = true;
+            _useAnyPort = true;
             return await start();
         }
     }
@@ -155,16 +155,16 @@ internal sealed class ClusterRun : IAsyncDisposable
     private void SaveLayout()
     {
         _layout = new ClusterLayout(
-            _webs.Addresses,
+            _webServers.Addresses,
             [.. Cluster.Servers.Select(static server => server.Address.Value)],
-            _layout.FormedBy == Cluster.Servers.Count ? 0 : _layout.FormedBy);
-        if (Folder is not null)
+            _layout.InitialSize == Cluster.Servers.Count ? 0 : _layout.InitialSize);
+        if (DataDir is not null)
         {
-            _layout.Save(Folder);
+            _layout.Save(DataDir);
         }
     }
 
-    private void Acted(LocalServer server, LabAction action) => Events.Add(server.Name, action switch
+    private void LogAction(LocalServer server, LabAction action) => Events.Add(server.Name, action switch
     {
         LabAction.Kill => "was killed",
         LabAction.Start => "was restarted",

@@ -8,20 +8,20 @@ using Spectre.Console.Rendering;
 namespace RaftSim.Cli.Commands;
 
 /// <summary>Binds a key to an action on the selected server.</summary>
-internal readonly record struct ServerKey(char Key, LabAction Action, string Label);
+internal readonly record struct KeyBinding(char Key, LabAction Action, string Label);
 
 /// <summary>One server as the terminal shows it.</summary>
 /// <param name="Name">Its name.</param>
 /// <param name="Http">Its HTTP address.</param>
 /// <param name="State">Whether it is running, stopped, paused or isolated.</param>
 /// <param name="Role">Its Raft role according to the leader; <see langword="null"/> if it has none.</param>
-/// <param name="Text">The reason for its health status, and autopilot's plan for it.</param>
+/// <param name="Details">The reason for its health status, and autopilot's plan for it.</param>
 /// <param name="IsHealthy">Whether autopilot counts it as healthy.</param>
 internal sealed record ServerRow(
-    string Name, string Http, LocalServerState State, RaftState? Role, string Text, bool IsHealthy)
+    string Name, string Http, LocalServerState State, RaftState? Role, string Details, bool IsHealthy)
 {
     /// <summary>The key bindings that apply in its current state.</summary>
-    public IReadOnlyList<ServerKey> Keys => State switch
+    public IReadOnlyList<KeyBinding> Keys => State switch
     {
         LocalServerState.Stopped => [new('s', LabAction.Start, "start")],
         LocalServerState.Paused => [new('k', LabAction.Kill, "kill"), new('p', LabAction.Resume, "resume")],
@@ -31,12 +31,12 @@ internal sealed record ServerRow(
             new('k', LabAction.Kill, "kill"),
             new('p', LabAction.Pause, "pause"),
             new('c', LabAction.CutOff, "cut off"),
-            .. Role == RaftState.Voter ? new[] { new ServerKey('l', LabAction.Lead, "lead") } : [],
+            .. Role == RaftState.Voter ? new[] { new KeyBinding('l', LabAction.Lead, "lead") } : [],
         ],
     };
 
     /// <summary>A short label for its state or role.</summary>
-    public string Word => (State, Role) switch
+    public string StateLabel => (State, Role) switch
     {
         (LocalServerState.Stopped, _) => "stopped",
         (LocalServerState.Paused, _) => "paused",
@@ -68,16 +68,16 @@ internal sealed record ClusterView(IReadOnlyList<ServerRow> Servers, int Selecte
     [
         .. lab.Servers.Select(server =>
         {
-            ServerExplanation? known = explanation?.Servers.FirstOrDefault(known => known.Id == server.Status.Id);
-            string text = (explanation, known) switch
+            ServerExplanation? explained = explanation?.Servers.FirstOrDefault(explained => explained.Id == server.Status.Id);
+            string text = (explanation, explained) switch
             {
                 (null, _) => "no leader",
                 (_, null) when explanation.Servers.Count == 0 => explanation.Problem,
                 (_, null) => server.State == LocalServerState.Stopped ? "not a member" : "waiting to be admitted",
-                _ => TextOf(known),
+                _ => DetailsOf(explained),
             };
             return new ServerRow(
-                server.Name, lab.HttpOf(server), server.State, known?.State, text, known?.Health.Healthy == true);
+                server.Name, lab.HttpAddressOf(server), server.State, explained?.State, text, explained?.Health.Healthy == true);
         }),
     ];
 
@@ -86,15 +86,15 @@ internal sealed record ClusterView(IReadOnlyList<ServerRow> Servers, int Selecte
     [
         .. Servers.Select(Line),
         .. Notice.Length > 0 ? new Segment[][] { [new(Notice, new Style(Color.Yellow))] } : [],
-        Help(),
+        HelpLine(),
     ];
 
-    private static string TextOf(ServerExplanation known) => known switch
+    private static string DetailsOf(ServerExplanation explained) => explained switch
     {
-        { Health.Healthy: false, Outlook: "nothing to do" } => known.HealthReason,
-        { Health.Healthy: false } => $"{known.HealthReason}; {known.Outlook}",
+        { Health.Healthy: false, Outlook: "nothing to do" } => explained.HealthReason,
+        { Health.Healthy: false } => $"{explained.HealthReason}; {explained.Outlook}",
         { Outlook: "nothing to do" } => "healthy",
-        _ => known.Outlook,
+        _ => explained.Outlook,
     };
 
     private Segment[] Line(ServerRow server, int position)
@@ -111,16 +111,16 @@ internal sealed record ClusterView(IReadOnlyList<ServerRow> Servers, int Selecte
         [
             new(isSelected ? "> " : "  ", _key),
             new(server.Name, isSelected ? _key : _plain),
-            new($"  {server.Word,-9}", state),
+            new($"  {server.StateLabel,-9}", state),
             new($"  {server.Http,-15}  ", _dim),
-            new(server.Text, server.IsHealthy ? _plain : new Style(Color.Yellow)),
+            new(server.Details, server.IsHealthy ? _plain : new Style(Color.Yellow)),
         ];
     }
 
-    private Segment[] Help()
+    private Segment[] HelpLine()
     {
         List<Segment> help = [new($"{Servers[Selected].Name}: ", _key)];
-        foreach (ServerKey key in Servers[Selected].Keys)
+        foreach (KeyBinding key in Servers[Selected].Keys)
         {
             Add($"{key.Key}", key.Label);
         }

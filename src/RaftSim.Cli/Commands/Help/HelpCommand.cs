@@ -15,23 +15,23 @@ internal static class HelpCommand
     /// <summary>Creates the command.</summary>
     public static Command Create(Command root, GroupedHelp help)
     {
-        Argument<string[]> words = new("command") { Arity = ArgumentArity.ZeroOrMore };
-        words.CompletionSources.Add(context => After(root, context).Select(static name => new CompletionItem(name)));
+        Argument<string[]> path = new("command") { Arity = ArgumentArity.ZeroOrMore };
+        path.CompletionSources.Add(context => CompletionsFor(root, context).Select(static name => new CompletionItem(name)));
         Command command = new("help", "Explains a command, or lists checkers, faults, states or metrics.\n\n"
             + "Examples:\n"
             + "  raftsim help cluster\n"
             + "  raftsim help operator raft remove-peer\n"
             + "  raftsim help faults\n"
             + "  raftsim help election-safety\n"
-            + $"  raftsim help {ConnectionTopic}") { words };
+            + $"  raftsim help {ConnectionTopic}") { path };
         command.SetAction(parsed =>
         {
             TextWriter output = parsed.InvocationConfiguration.Output;
-            if (parsed.GetValue(words) is [ConnectionTopic])
+            if (parsed.GetValue(path) is [ConnectionTopic])
             {
                 help.PrintTopic(output, Connection());
             }
-            else if (parsed.GetValue(words) is [string word] && Find(root, word) is null
+            else if (parsed.GetValue(path) is [string word] && Find(root, word) is null
                 && HelpLists.Find(word) is { Count: > 0 } lists)
             {
                 foreach (IGrouping<string, (string, string)> list in lists)
@@ -41,7 +41,7 @@ internal static class HelpCommand
             }
             else
             {
-                help.Print(output, (parsed.GetValue(words) ?? []).Aggregate(root, Require));
+                help.Print(output, (parsed.GetValue(path) ?? []).Aggregate(root, Require));
             }
         });
         return command;
@@ -55,11 +55,11 @@ internal static class HelpCommand
         command?.Subcommands.FirstOrDefault(sub => sub.Aliases.Append(sub.Name).Contains(name, StringComparer.Ordinal));
 
     private static Command Require(Command command, string name) => Find(command, name) ?? throw new UsageException(
-        $"\"{name}\": no such command; " + (Mistakes.NearestCommand(name, command) is { } meant
-            ? $"did you mean \"{meant}\"?"
-            : $"{Mistakes.PathOf(command)} --help shows the usage"));
+        $"\"{name}\": no such command; " + (ParseErrors.NearestCommand(name, command) is { } suggestion
+            ? $"did you mean \"{suggestion}\"?"
+            : $"{ParseErrors.PathOf(command)} --help shows the usage"));
 
-    private static IEnumerable<string> After(Command root, CompletionContext context)
+    private static IEnumerable<string> CompletionsFor(Command root, CompletionContext context)
     {
         string[] typed = [.. context.ParseResult.Tokens.Skip(1).Select(static token => token.Value)];
         Command? command = typed.SkipLast(context.WordToComplete.Length > 0 ? 1 : 0).Aggregate<string, Command?>(root, Find);

@@ -10,10 +10,10 @@ internal static class HelpLists
     public static string[] Names => ["checkers", "faults", "states", "metrics"];
 
     /// <summary>Returns the list with this name, or the entries with this name, grouped by list.</summary>
-    public static ILookup<string, (string Name, string Text)> Find(string word) => Names
+    public static ILookup<string, (string Name, string Text)> Find(string topic) => Names
         .SelectMany(Read, static (list, entry) => (List: list, Entry: entry))
-        .Where(one => word.Equals(one.List, StringComparison.Ordinal) || word.Equals(one.Entry.Name, StringComparison.Ordinal))
-        .ToLookup(static one => one.List, static one => one.Entry, StringComparer.Ordinal);
+        .Where(row => topic.Equals(row.List, StringComparison.Ordinal) || topic.Equals(row.Entry.Name, StringComparison.Ordinal))
+        .ToLookup(static row => row.List, static row => row.Entry, StringComparer.Ordinal);
 
     private static IEnumerable<(string Name, string Text)> Read(string list)
     {

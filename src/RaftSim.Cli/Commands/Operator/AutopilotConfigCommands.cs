@@ -30,7 +30,7 @@ internal static class AutopilotConfigCommands
 
     /// <summary>An option for each setting, with the name of the setting.</summary>
     public static IEnumerable<(string Name, Option<string?> Option)> Options =>
-        _fields.Select(static one => (one.Name, one.Option));
+        _fields.Select(static setting => (setting.Name, setting.Option));
 
     private enum Kind
     {
@@ -72,11 +72,11 @@ internal static class AutopilotConfigCommands
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
         if (parsed.GetValue(_json))
         {
-            terminal.Out.WriteLine(await client.AskAsync(HttpMethod.Get, Path, null, Failure, cancellation));
+            terminal.Out.WriteLine(await client.RequestAsync(HttpMethod.Get, Path, null, Failure, cancellation));
             return 0;
         }
 
-        JsonObject config = await client.AskObjectAsync(HttpMethod.Get, Path, Failure, cancellation);
+        JsonObject config = await client.RequestObjectAsync(HttpMethod.Get, Path, Failure, cancellation);
         foreach (Field field in _fields)
         {
             terminal.Out.WriteLine($"{field.Name} = {config[field.Name]}");
@@ -93,19 +93,19 @@ internal static class AutopilotConfigCommands
                 .Select(field => (field, field.Read(parsed.GetValue(field.Option)!))),
         ];
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
-        JsonObject config = await client.AskObjectAsync(
+        JsonObject config = await client.RequestObjectAsync(
             HttpMethod.Get, Path, "Error querying Autopilot configuration: ", cancellation);
         foreach ((Field field, JsonNode value) in changes)
         {
             config[field.Name] = value;
         }
 
-        JsonNode isDone = await client.AskJsonAsync(
+        JsonNode casResult = await client.RequestJsonAsync(
             HttpMethod.Put, $"{Path}?cas={config["ModifyIndex"]}", config.ToJsonString(),
             "Error setting Autopilot configuration: ", cancellation);
-        if (isDone.ToJsonString() is not "true")
+        if (casResult.ToJsonString() is not "true")
         {
-            throw UsageException.Whole("Configuration could not be atomically updated, please try again");
+            throw UsageException.Verbatim("Configuration could not be atomically updated, please try again");
         }
 
         terminal.Out.WriteLine("Configuration updated!");
@@ -120,13 +120,13 @@ internal static class AutopilotConfigCommands
         public JsonNode Read(string text) => Kind switch
         {
             Kind.Flag when bool.TryParse(text, out bool flag) => flag,
-            Kind.Flag => throw Wrong(text, "must be true or false"),
+            Kind.Flag => throw Invalid(text, "must be true or false"),
             Kind.Count when ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong count) => count,
-            Kind.Count => throw Wrong(text, "must be a whole number"),
+            Kind.Count => throw Invalid(text, "must be a whole number"),
             _ when Duration.TryParse(text, out _, out _) => text,
-            _ => throw Wrong(text, "must be a duration such as 200ms, 10s or 1m30s"),
+            _ => throw Invalid(text, "must be a duration such as 200ms, 10s or 1m30s"),
         };
 
-        private UsageException Wrong(string text, string rule) => new($"--{OptionName} \"{text}\": {rule}");
+        private UsageException Invalid(string text, string rule) => new($"--{OptionName} \"{text}\": {rule}");
     }
 }

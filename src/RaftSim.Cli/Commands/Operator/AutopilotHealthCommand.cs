@@ -13,7 +13,7 @@ namespace RaftSim.Cli.Commands;
 /// </summary>
 internal static class AutopilotHealthCommand
 {
-    private static readonly string[] _order =
+    private static readonly string[] _jsonPropertyOrder =
     [
         "Healthy", "FailureTolerance", "Servers", "Leader", "Voters", "RedundancyZones", "ReadReplicas", "Upgrade",
         "OptimisticFailureTolerance",
@@ -47,7 +47,7 @@ internal static class AutopilotHealthCommand
         command.SetAction(async (parsed, cancellation) =>
         {
             using OperatorClient client = ApiOptions.Connect(parsed, terminal);
-            terminal.Out.Write(await client.AskAsync(
+            terminal.Out.Write(await client.RequestAsync(
                 HttpMethod.Get, "/v1/operator/autopilot/state?pretty", null, "Error querying Autopilot state: ", cancellation));
             return 0;
         });
@@ -57,11 +57,11 @@ internal static class AutopilotHealthCommand
     private static async Task<int> RunAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
-        JsonObject health = await client.AskObjectAsync(
+        JsonObject health = await client.RequestObjectAsync(
             HttpMethod.Get, ClusterHealth.Path, "Error querying Autopilot health: ", cancellation, "Servers");
         if (parsed.GetValue(_json))
         {
-            IEnumerable<KeyValuePair<string, JsonNode?>> ordered = _order.Where(health.ContainsKey)
+            IEnumerable<KeyValuePair<string, JsonNode?>> ordered = _jsonPropertyOrder.Where(health.ContainsKey)
                 .Select(name => KeyValuePair.Create(name, health[name]?.DeepClone()));
             terminal.Out.WriteLine(new JsonObject(ordered).ToJsonString());
             return 0;
@@ -73,7 +73,7 @@ internal static class AutopilotHealthCommand
         terminal.Out.WriteLine(PlainText.Cell($"Leader: {health["Leader"]}"));
         terminal.Out.WriteLine($"Voters:  \n\t{string.Join('\n', voters)}");
         terminal.Out.WriteLine("Servers: ");
-        TextTable.Print(ApiOptions.Show(parsed, terminal), _columns,
+        TextTable.Print(ApiOptions.Output(parsed, terminal), _columns,
             [.. health["Servers"]!.AsArray().Select(server => _columns.Select(name => Cell(server!, name)).ToArray())]);
         return 0;
     }

@@ -5,17 +5,17 @@ namespace RaftSim.Cli.Commands;
 /// <summary>Prints autopilot's explanation: its timing, a row for each server, then the latest events.</summary>
 internal static class ExplanationText
 {
-    private static readonly string[] _titles = ["Server", "State", "Health", "For", "Why", "Next"];
+    private static readonly string[] _headers = ["Server", "State", "Health", "For", "Why", "Next"];
 
     /// <summary>Prints the explanation. Ages are measured by the leader's clock.</summary>
     public static void Print(ExplanationView view, Terminal terminal)
     {
         TextWriter output = terminal.Out;
-        string checkedAt = view.StateTime is { } state ? $"{Span(state, view.Time)} ago" : "none yet";
+        string checkedAt = view.StateTime is { } state ? $"{FormatInterval(state, view.Time)} ago" : "none yet";
         output.WriteLine($"Last health check: {checkedAt}.");
         if (view.NextRound is { } round)
         {
-            output.WriteLine($"Next round of actions: in {Span(view.Time, round)}.");
+            output.WriteLine($"Next round of actions: in {FormatInterval(view.Time, round)}.");
         }
 
         if (view.Problem.Length > 0)
@@ -24,7 +24,7 @@ internal static class ExplanationText
         }
 
         output.WriteLine();
-        TextTable.Print(terminal, _titles, [.. view.Servers.Select(server => Row(server, view.Time))]);
+        TextTable.Print(terminal, _headers, [.. view.Servers.Select(server => Row(server, view.Time))]);
         output.WriteLine();
         if (view.Events.Count == 0)
         {
@@ -32,9 +32,9 @@ internal static class ExplanationText
             return;
         }
 
-        Columns.Print(output, "", [.. view.Events.Select(told => new[]
+        Columns.Print(output, "", [.. view.Events.Select(entry => new[]
         {
-            $"{Span(told.Time, view.Time)} ago", told.Kind, told.Text,
+            $"{FormatInterval(entry.Time, view.Time)} ago", entry.Kind, entry.Text,
         })]);
     }
 
@@ -43,12 +43,12 @@ internal static class ExplanationText
         server.Name.Length > 0 ? server.Name : server.ID,
         server.State,
         server.Healthy ? "healthy" : "unhealthy",
-        server.StableSince is { } since ? Span(since, now) : "",
+        server.StableSince is { } since ? FormatInterval(since, now) : "",
         server.HealthReason,
         server.Outlook,
     ];
 
     // Formats the interval in whole seconds. A negative interval, such as for an overdue round, is clamped to 0.
-    private static string Span(DateTimeOffset from, DateTimeOffset to) =>
+    private static string FormatInterval(DateTimeOffset from, DateTimeOffset to) =>
         Duration.Seconds(Math.Max(0, (to - from).Ticks / TimeSpan.TicksPerSecond)).ToString();
 }

@@ -11,14 +11,14 @@ internal sealed record ExplanationView(
     IReadOnlyList<ServerView> Servers,
     IReadOnlyList<EventView> Events)
 {
-    private static readonly JsonSerializerOptions _exact = new()
+    private static readonly JsonSerializerOptions _strict = new()
     {
         RespectNullableAnnotations = true,
         RespectRequiredConstructorParameters = true,
     };
 
     /// <summary>Parses a response body; throws <see cref="JsonException"/> if it is not an explanation.</summary>
-    public static ExplanationView Parse(string json) => JsonSerializer.Deserialize<ExplanationView>(json, _exact)
+    public static ExplanationView Parse(string json) => JsonSerializer.Deserialize<ExplanationView>(json, _strict)
         ?? throw new JsonException("it is null");
 }
 

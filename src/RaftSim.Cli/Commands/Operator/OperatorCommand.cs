@@ -43,17 +43,18 @@ internal static class OperatorCommand
     private static async Task<int> ExplainAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
-        string answer = await client.AskAsync(HttpMethod.Get, "/v1/operator/autopilot/explain", null, "error: ", cancellation);
+        string response =
+            await client.RequestAsync(HttpMethod.Get, "/v1/operator/autopilot/explain", null, "error: ", cancellation);
         try
         {
-            answer = parsed.GetValue(_server) is { } server ? OnlyAbout(server, answer) : answer;
+            response = parsed.GetValue(_server) is { } server ? FilterByServer(server, response) : response;
             if (parsed.GetValue(_json))
             {
-                terminal.Out.WriteLine(answer);
+                terminal.Out.WriteLine(response);
             }
             else
             {
-                ExplanationText.Print(ExplanationView.Parse(answer), ApiOptions.Show(parsed, terminal));
+                ExplanationText.Print(ExplanationView.Parse(response), ApiOptions.Output(parsed, terminal));
             }
 
             return 0;
@@ -65,11 +66,11 @@ internal static class OperatorCommand
     }
 
     // A server that autopilot has removed appears only in the events, so the lookup falls back to them.
-    private static string OnlyAbout(string server, string answer)
+    private static string FilterByServer(string server, string response)
     {
-        JsonNode? explanation = JsonNode.Parse(answer, documentOptions: new() { AllowDuplicateProperties = false });
+        JsonNode? explanation = JsonNode.Parse(response, documentOptions: new() { AllowDuplicateProperties = false });
         JsonArray[] lists = [.. ((string[])["Servers", "Events"]).Select(name => explanation?[name]).OfType<JsonArray>()];
-        ServerChoice present = new(server, LabelsIn(lists.Take(1)));
+        ServerSelector present = new(server, LabelsIn(lists.Take(1)));
         string id = (present.IsUnknown ? new(server, LabelsIn(lists)) : present).Require("error: ").Id;
         Array.ForEach(lists, list => list.RemoveAll(item => !id.Equals($"{item?["ID"]}", StringComparison.Ordinal)));
         return explanation!.ToJsonString();

@@ -12,7 +12,7 @@ namespace RaftSim.Cli.Commands;
 /// </summary>
 internal static class RaftPeerCommands
 {
-    private static readonly string[] _titles = ["Node", "ID", "Address", "State", "Voter", "RaftProtocol"];
+    private static readonly string[] _headers = ["Node", "ID", "Address", "State", "Voter", "RaftProtocol"];
     private static readonly Option<bool> _stale = ApiOptions.Flag("stale", "Reads the server's own copy, even without a leader.");
     private static readonly Option<string?> _id = ApiOptions.Value("peer-id", "ID", "The id of the server, in place of SERVER.");
     private static readonly Option<string?> _address = ApiOptions.Value("peer-address", "HOST:PORT",
@@ -60,73 +60,73 @@ internal static class RaftPeerCommands
                 ])
                 .OrderBy(static row => row[0], StringComparer.Ordinal),
         ];
-        TextTable.Print(ApiOptions.Show(parsed, terminal), _titles, rows);
+        TextTable.Print(ApiOptions.Output(parsed, terminal), _headers, rows);
         return 0;
     }
 
     private static async Task<int> RemoveAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
         const string Failure = "Error removing peer: ";
-        string text = Named(parsed, Failure) ?? throw UsageException.Whole(Failure + "Missing peer id required");
+        string target = GetTarget(parsed, Failure) ?? throw UsageException.Verbatim(Failure + "Missing peer id required");
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
         bool isId = parsed.GetValue(_id) is not null;
         ServerLabel? server = null;
-        if (!isId || !IsUuid(text))
+        if (!isId || !IsUuid(target))
         {
-            ServerChoice choice = new(text, await KnownServers.InRaftAsync(client, Failure, cancellation), toRemove: true);
+            ServerSelector choice = new(target, await KnownServers.InRaftAsync(client, Failure, cancellation), toRemove: true);
             server = isId && choice.IsUnknown ? null : choice.Require(Failure);
         }
 
-        string id = server?.Id ?? text;
+        string id = server?.Id ?? target;
         await client.CallAsync(Failure, async cluster =>
         {
             await cluster.RemovePeerAsync(id, cancellation);
             return id;
         });
-        terminal.Out.WriteLine($"Removed peer with id \"{id}\"{NameAfter(id, text, server)}");
+        terminal.Out.WriteLine($"Removed peer with id \"{id}\"{NameSuffix(id, target, server)}");
         return 0;
     }
 
     private static async Task<int> TransferAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
         const string Failure = "Error transferring leadership to peer: ";
-        string text = Named(parsed, Failure)
-            ?? throw UsageException.Whole(Failure + "an address or id is required for the destination peer");
+        string target = GetTarget(parsed, Failure)
+            ?? throw UsageException.Verbatim(Failure + "an address or id is required for the destination peer");
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
         bool isOption = parsed.GetValue(_server) is null;
-        (string what, string value) = (parsed.GetValue(_id) is null ? "address" : "id", text);
+        (string idKind, string value) = (parsed.GetValue(_id) is null ? "address" : "id", target);
         ServerLabel? server = null;
-        if (!isOption || !(what is "id" ? IsUuid(text) : text.Contains(':', StringComparison.Ordinal)))
+        if (!isOption || !(idKind is "id" ? IsUuid(target) : target.Contains(':', StringComparison.Ordinal)))
         {
-            ServerChoice choice = new(text, await KnownServers.InRaftAsync(client, Failure, cancellation));
+            ServerSelector choice = new(target, await KnownServers.InRaftAsync(client, Failure, cancellation));
             server = isOption && choice.IsUnknown ? null : choice.Require(Failure);
         }
 
         if (server is not null)
         {
             // Older servers refuse an id that is not a UUID.
-            (what, value) = IsUuid(server.Id) ? ("id", server.Id) : ("address", server.Address);
+            (idKind, value) = IsUuid(server.Id) ? ("id", server.Id) : ("address", server.Address);
         }
 
-        await client.AskAsync(
-            HttpMethod.Put, $"/v1/operator/raft/transfer-leadership?{what}={Uri.EscapeDataString(value)}", null, Failure,
+        await client.RequestAsync(
+            HttpMethod.Put, $"/v1/operator/raft/transfer-leadership?{idKind}={Uri.EscapeDataString(value)}", null, Failure,
             cancellation);
-        terminal.Out.WriteLine($"Transferred leadership to peer with {what} \"{value}\"{NameAfter(value, text, server)}");
+        terminal.Out.WriteLine($"Transferred leadership to peer with {idKind} \"{value}\"{NameSuffix(value, target, server)}");
         return 0;
     }
 
     // Nomad's options keep Nomad's behavior: a value that is well-formed for the option, or matches no server, is sent unchanged.
-    private static string? Named(ParseResult parsed, string failure) =>
+    private static string? GetTarget(ParseResult parsed, string errorPrefix) =>
         (parsed.GetValue(_server), parsed.GetValue(_id), parsed.GetValue(_address)) switch
         {
-            (null, not null, not null) => throw UsageException.Whole(failure + "cannot give both an address and id"),
+            (null, not null, not null) => throw UsageException.Verbatim(errorPrefix + "cannot give both an address and id"),
             (null, var id, var address) => id ?? address,
             (var server, null, null) => server,
-            _ => throw UsageException.Whole(failure + "cannot give both SERVER and -peer-id or -peer-address"),
+            _ => throw UsageException.Verbatim(errorPrefix + "cannot give both SERVER and -peer-id or -peer-address"),
         };
 
-    private static bool IsUuid(string text) => Guid.TryParseExact(text, "D", out _);
+    private static bool IsUuid(string target) => Guid.TryParseExact(target, "D", out _);
 
-    private static string NameAfter(string sent, string typed, ServerLabel? server) =>
+    private static string NameSuffix(string sent, string typed, ServerLabel? server) =>
         server is { Name.Length: > 0 } && !sent.Equals(typed, StringComparison.Ordinal) ? $" ({server.Name})" : "";
 }

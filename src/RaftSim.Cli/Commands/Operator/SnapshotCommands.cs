@@ -40,8 +40,8 @@ internal static class SnapshotCommands
 
     /// <summary>Returns the file path; requires exactly one argument.</summary>
     public static string FileOf(ParseResult parsed, Terminal terminal) => parsed.GetValue(_file) is [var file]
-        ? OptionFile.PathOf(file, terminal.Folder)
-        : throw UsageException.Whole("This command takes one argument: <filename>");
+        ? OptionFile.PathOf(file, terminal.CurrentDirectory)
+        : throw UsageException.Verbatim("This command takes one argument: <filename>");
 
     private static async Task<int> SaveAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
@@ -49,40 +49,40 @@ internal static class SnapshotCommands
         string[] files = parsed.GetValue(_file) ?? [];
         if (files.Length > 1)
         {
-            throw UsageException.Whole("This command takes either no arguments or one: <filename>");
+            throw UsageException.Verbatim("This command takes either no arguments or one: <filename>");
         }
 
         string name = files.Length == 1 ? files[0] : DefaultName(terminal.Time.GetLocalNow());
-        string file = OptionFile.PathOf(name, terminal.Folder);
+        string file = OptionFile.PathOf(name, terminal.CurrentDirectory);
         if (System.IO.Path.Exists(file))
         {
-            throw UsageException.Whole($"Destination file already exists: \"{name}\"");
+            throw UsageException.Verbatim($"Destination file already exists: \"{name}\"");
         }
 
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
         await client.ChooseServerAsync(cancellation);
-        string unfinished = file + ".tmp";
+        string tempFile = file + ".tmp";
         bool isComplete = false;
         try
         {
-            await using (FileStream target = PrivateFiles.Create(unfinished))
+            await using (FileStream target = PrivateFiles.Create(tempFile))
             {
-                using TransferProgress progress = new(ApiOptions.Show(parsed, terminal));
+                using TransferProgress progress = new(ApiOptions.Output(parsed, terminal));
                 SnapshotDownload download = new(target, client.Address, terminal, progress);
                 await client.TransferAsync(
                     Path + (parsed.GetValue(_stale) ? "?stale" : ""), null, Failure,
-                    reply => download.ReceiveAsync(reply, cancellation), cancellation);
+                    response => download.ReceiveAsync(response, cancellation), cancellation);
             }
 
-            File.Move(unfinished, file, overwrite: false);
-            FileSync.SyncFolder(System.IO.Path.GetDirectoryName(file)!);
+            File.Move(tempFile, file, overwrite: false);
+            FileSync.SyncDirectory(System.IO.Path.GetDirectoryName(file)!);
             isComplete = true;
         }
         finally
         {
             if (!isComplete)
             {
-                File.Delete(unfinished);
+                File.Delete(tempFile);
             }
         }
 
@@ -99,11 +99,11 @@ internal static class SnapshotCommands
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
         await client.ChooseServerAsync(cancellation);
         await using FileStream archive = Open(FileOf(parsed, terminal));
-        using (TransferProgress progress = new(ApiOptions.Show(parsed, terminal)))
+        using (TransferProgress progress = new(ApiOptions.Output(parsed, terminal)))
         {
             await client.TransferAsync(
-                Path, progress.Follow("Uploading", archive), "Failed to get restore snapshot: ",
-                reply => FollowAsync(reply, progress, cancellation), cancellation);
+                Path, progress.Track("Uploading", archive), "Failed to get restore snapshot: ",
+                response => TrackRestoreAsync(response, progress, cancellation), cancellation);
         }
 
         terminal.Out.WriteLine("Snapshot Restored");
@@ -111,12 +111,12 @@ internal static class SnapshotCommands
     }
 
     // Nomad and earlier releases send no progress frames: they respond only once the restore is complete.
-    private static async Task<string?> FollowAsync(
-        HttpResponseMessage reply, TransferProgress progress, CancellationToken cancellation)
+    private static async Task<string?> TrackRestoreAsync(
+        HttpResponseMessage response, TransferProgress progress, CancellationToken cancellation)
     {
-        SnapshotFrames frames = new(await reply.Content.ReadAsStreamAsync(cancellation));
-        return OperatorClient.HasFrames(reply)
-            ? await frames.ReadAsync(take: null, (sent, all) => progress.Report("Restoring", sent, all), cancellation)
+        SnapshotFrames frames = new(await response.Content.ReadAsStreamAsync(cancellation));
+        return OperatorClient.HasFrames(response)
+            ? await frames.ReadAsync(onPart: null, (sent, total) => progress.Report("Restoring", sent, total), cancellation)
             : null;
     }
 
@@ -129,7 +129,7 @@ internal static class SnapshotCommands
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw UsageException.Whole($"Error opening snapshot file: {e.Message}");
+            throw UsageException.Verbatim($"Error opening snapshot file: {e.Message}");
         }
     }
 }

@@ -10,38 +10,38 @@ internal sealed class SnapshotDownload(FileStream file, string address, Terminal
 {
     private const string Stage = "Saving";
 
-    private readonly GrowingFile _growing = new(file);
+    private readonly BackgroundFileSync _growing = new(file);
 
     /// <summary>
     /// Returns the server's failure reason, or <see langword="null"/> on success. Throws <see cref="InvalidDataException"/> if
     /// the response is corrupt.
     /// </summary>
-    public async Task<string?> ReceiveAsync(HttpResponseMessage reply, CancellationToken cancellation)
+    public async Task<string?> ReceiveAsync(HttpResponseMessage response, CancellationToken cancellation)
     {
-        Stream body = await reply.Content.ReadAsStreamAsync(cancellation);
+        Stream body = await response.Content.ReadAsStreamAsync(cancellation);
         string? failure = null;
         try
         {
-            if (OperatorClient.HasFrames(reply))
+            if (OperatorClient.HasFrames(response))
             {
                 await using ArchiveWriter writer = new(file, terminal.Time.GetUtcNow());
                 failure = await new SnapshotFrames(body).ReadAsync(
                     async part =>
                     {
                         await writer.AddAsync(part, cancellation);
-                        Advance(writer.StateBytes, null);
+                        ReportProgress(writer.StateBytes, null);
                     },
                     report: null,
                     cancellation);
             }
             else
             {
-                await CopyAsync(reply, body, cancellation);
+                await CopyAsync(response, body, cancellation);
             }
         }
         finally
         {
-            await _growing.Syncing;
+            await _growing.LastSync;
         }
 
         await file.FlushAsync(cancellation);
@@ -50,20 +50,21 @@ internal sealed class SnapshotDownload(FileStream file, string address, Terminal
     }
 
     // Nomad and earlier releases send a complete archive.
-    private async Task CopyAsync(HttpResponseMessage reply, Stream body, CancellationToken cancellation)
+    private async Task CopyAsync(HttpResponseMessage response, Stream body, CancellationToken cancellation)
     {
-        long? length = reply.Content.Headers.ContentLength;
-        DiskSpace.RequireRoom(file, length ?? 0);
+        long? length = response.Content.Headers.ContentLength;
+        DiskSpace.RequireFreeSpace(file, length ?? 0);
         using IncrementalHash hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         byte[] buffer = new byte[1 << 20];
         while (await body.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancellation) is > 0 and int read)
         {
             hash.AppendData(buffer, 0, read);
             await file.WriteAsync(buffer.AsMemory(0, read), cancellation);
-            Advance(file.Position, length);
+            ReportProgress(file.Position, length);
         }
 
-        string digest = reply.Headers.TryGetValues("Digest", out IEnumerable<string>? digests) ? string.Join(',', digests) : "";
+        string digest =
+            response.Headers.TryGetValues("Digest", out IEnumerable<string>? digests) ? string.Join(',', digests) : "";
         string actual = "sha-256=" + Convert.ToBase64String(hash.GetHashAndReset());
         if (!string.Equals(digest, actual, StringComparison.Ordinal))
         {
@@ -71,9 +72,9 @@ internal sealed class SnapshotDownload(FileStream file, string address, Terminal
         }
     }
 
-    private void Advance(long done, long? all)
+    private void ReportProgress(long done, long? total)
     {
-        progress.Report(Stage, done, all);
-        _growing.NoteLength(done);
+        progress.Report(Stage, done, total);
+        _growing.RecordLength(done);
     }
 }

@@ -28,11 +28,11 @@ internal static class SnapshotInspection
         try
         {
             using TransferProgress progress = new(terminal);
-            meta = await SnapshotArchive.ReadAsync(progress.Follow("Checking", archive), Stream.Null, cancellation);
+            meta = await SnapshotArchive.ReadAsync(progress.Track("Checking", archive), Stream.Null, cancellation);
         }
         catch (InvalidDataException e)
         {
-            throw UsageException.Whole($"Error inspecting snapshot: {e.Message}");
+            throw UsageException.Verbatim($"Error inspecting snapshot: {e.Message}");
         }
 
         ArchiveContents contents = meta.Contents;
@@ -56,29 +56,29 @@ internal static class SnapshotInspection
         [
             ["Created", meta.Created?.ToString("yyyy-MM-ddTHH:mm:ssZ", CultureInfo.InvariantCulture) ?? ""],
             ["ID", meta.ID],
-            ["Size", SizeOf(meta.Size)],
-            ["Index", NumberOf(meta.Index)],
-            ["Term", NumberOf(meta.Term)],
-            ["Version", NumberOf((ulong)meta.Version)],
+            ["Size", FormatSize(meta.Size)],
+            ["Index", FormatNumber(meta.Index)],
+            ["Term", FormatNumber(meta.Term)],
+            ["Version", FormatNumber((ulong)meta.Version)],
             ["StateMachine", meta.StateMachine],
         ]);
         terminal.Out.WriteLine();
-        string[] line = ["----", "-----", "----"];
+        string[] separator = ["----", "-----", "----"];
         Columns.Print(terminal.Out, "",
         [
             ["Type", "Count", "Size"],
-            line,
-            .. parts.Select(static part => (string[])[part.Name, NumberOf((ulong)part.Count), SizeOf(part.Sum)]),
-            line,
-            ["Total", "-", SizeOf(parts.Sum(static part => part.Sum))],
+            separator,
+            .. parts.Select(static part => (string[])[part.Name, FormatNumber((ulong)part.Count), FormatSize(part.Sum)]),
+            separator,
+            ["Total", "-", FormatSize(parts.Sum(static part => part.Sum))],
         ]);
         return 0;
     }
 
-    private static string NumberOf(ulong value) => value.ToString(CultureInfo.InvariantCulture);
+    private static string FormatNumber(ulong value) => value.ToString(CultureInfo.InvariantCulture);
 
     // Uses Nomad's format: 512B, 1.5KB, 2MB.
-    private static string SizeOf(long bytes)
+    private static string FormatSize(long bytes)
     {
         string[] units = ["B", "KB", "MB", "GB"];
         int unit = 0;

@@ -29,33 +29,33 @@ internal static class JoinAndLeaveCommands
             "join", "Joins the target server and the servers at the given addresses into one cluster.\n\nExamples:\n  raftsim "
                 + "server join 127.0.0.1:4677") { _addresses });
         join.SetAction((parsed, cancellation) => JoinAsync(parsed, terminal, cancellation));
-        Command force = ApiOptions.AddTo(new Command(
+        Command forceLeave = ApiOptions.AddTo(new Command(
             "force-leave",
                 "Removes a failed server from the cluster.\n\nExamples:\n  raftsim server force-leave s4") { _node, _prune });
-        force.SetAction((parsed, cancellation) => ForceLeaveAsync(parsed, terminal, cancellation));
+        forceLeave.SetAction((parsed, cancellation) => ForceLeaveAsync(parsed, terminal, cancellation));
         Command leave = ApiOptions.AddTo(new Command(
             "leave", "Makes the target server leave its cluster permanently and stop.\n\nExamples:\n  raftsim server leave "
                 + "--address http://127.0.0.1:4676"));
         leave.SetAction((parsed, cancellation) => LeaveAsync(parsed, terminal, cancellation));
-        return [join, force, leave];
+        return [join, forceLeave, leave];
     }
 
     private static async Task<int> JoinAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
         const string Failure = "Error joining: ";
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
-        string[] given = parsed.GetValue(_addresses)!;
-        var members = Array.TrueForAll(given, HasPort) ? [] : await KnownServers.MembersAsync(client, Failure, cancellation);
-        string query = string.Join('&', given.Select(text => "address=" + Uri.EscapeDataString(AddressOf(text))));
-        JsonObject reply = await client.AskObjectAsync(HttpMethod.Put, "/v1/agent/join?" + query, Failure, cancellation);
-        string error = $"{reply["error"]}";
+        string[] targets = parsed.GetValue(_addresses)!;
+        var members = Array.TrueForAll(targets, HasPort) ? [] : await KnownServers.MembersAsync(client, Failure, cancellation);
+        string query = string.Join('&', targets.Select(target => "address=" + Uri.EscapeDataString(AddressOf(target))));
+        JsonObject response = await client.RequestObjectAsync(HttpMethod.Put, "/v1/agent/join?" + query, Failure, cancellation);
+        string error = $"{response["error"]}";
         if (error.Length > 0)
         {
-            throw UsageException.Whole(Failure + error);
+            throw UsageException.Verbatim(Failure + error);
         }
 
-        terminal.Out.WriteLine($"Joined {reply["num_joined"]} servers successfully");
-        string warning = $"{reply["warning"]}";
+        terminal.Out.WriteLine($"Joined {response["num_joined"]} servers successfully");
+        string warning = $"{response["warning"]}";
         if (warning.Length > 0)
         {
             terminal.Error.WriteLine($"Warning: {warning}");
@@ -63,15 +63,15 @@ internal static class JoinAndLeaveCommands
 
         return 0;
 
-        static bool HasPort(string text) => text.Contains(':', StringComparison.Ordinal);
+        static bool HasPort(string target) => target.Contains(':', StringComparison.Ordinal);
 
         // As in Nomad, an argument that matches no member is treated as a host name.
-        string AddressOf(string text)
+        string AddressOf(string target)
         {
-            ServerChoice choice = new(text, members.Select(KnownServers.LabelOf));
-            return HasPort(text) || choice.IsUnknown
-                ? text
-                : members.First(one => KnownServers.LabelOf(one) == choice.Require(Failure)).JoinAddress;
+            ServerSelector choice = new(target, members.Select(KnownServers.LabelOf));
+            return HasPort(target) || choice.IsUnknown
+                ? target
+                : members.First(member => KnownServers.LabelOf(member) == choice.Require(Failure)).JoinAddress;
         }
     }
 
@@ -82,15 +82,15 @@ internal static class JoinAndLeaveCommands
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
         ServerLabel[] members =
             [.. (await KnownServers.MembersAsync(client, failure, cancellation)).Select(KnownServers.LabelOf)];
-        ServerChoice choice = new(node, members);
+        ServerSelector choice = new(node, members);
         if (!choice.IsUnknown)
         {
             // Nomad and older servers know only the member name.
             ServerLabel server = choice.Require(failure);
-            node = new ServerChoice(server.Node, members).Server == server ? server.Node : server.Id;
+            node = new ServerSelector(server.Node, members).Server == server ? server.Node : server.Id;
         }
 
-        await client.AskAsync(
+        await client.RequestAsync(
             HttpMethod.Put,
             $"/v1/agent/force-leave?node={Uri.EscapeDataString(node)}" + (parsed.GetValue(_prune) ? "&prune=1" : ""),
             null,
@@ -100,7 +100,7 @@ internal static class JoinAndLeaveCommands
         // As in Nomad, this is not an error: a script may retry the command after the server was removed.
         if (choice.IsUnknown && members.Length > 0)
         {
-            terminal.Error.WriteLine($"Warning: {CommandLine.LineOf(choice.Problem)}");
+            terminal.Error.WriteLine($"Warning: {CommandLine.FormatError(choice.Problem)}");
         }
 
         return 0;
@@ -109,7 +109,7 @@ internal static class JoinAndLeaveCommands
     private static async Task<int> LeaveAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
         using OperatorClient client = ApiOptions.ConnectToOne(parsed, terminal, "leaves");
-        await client.AskAsync(HttpMethod.Put, "/v1/agent/leave", null, "Error leaving: ", cancellation);
+        await client.RequestAsync(HttpMethod.Put, "/v1/agent/leave", null, "Error leaving: ", cancellation);
         terminal.Out.WriteLine("Graceful leave complete");
         return 0;
     }

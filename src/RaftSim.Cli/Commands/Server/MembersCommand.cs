@@ -10,7 +10,7 @@ namespace RaftSim.Cli.Commands;
 /// </summary>
 internal static class MembersCommand
 {
-    private static readonly string[] _titles =
+    private static readonly string[] _headers =
         ["Name", "Address", "Port", "Status", "Leader", "Raft Version", "Build", "Datacenter", "Region"];
 
     private static readonly Option<bool> _verbose = new("--verbose", "--detailed")
@@ -37,23 +37,23 @@ internal static class MembersCommand
     {
         const string Failure = "Error querying servers: ";
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
-        bool showsHint = ApiOptions.Switch(terminal, "NOMAD_CLI_SHOW_HINTS");
+        bool showsHint = ApiOptions.ReadBoolVariable(terminal, "NOMAD_CLI_SHOW_HINTS");
         if (parsed.GetValue(_json))
         {
-            terminal.Out.WriteLine(await client.AskAsync(HttpMethod.Get, MemberList.Path, null, Failure, cancellation));
+            terminal.Out.WriteLine(await client.RequestAsync(HttpMethod.Get, MemberList.Path, null, Failure, cancellation));
             return 0;
         }
 
         MemberList list = await client.ReadAsync(MemberList.Path, MemberList.Read, Failure, cancellation);
         string leader = "";
-        UsageException? unknown = null;
+        UsageException? leaderError = null;
         try
         {
-            leader = $"{await client.AskJsonAsync(HttpMethod.Get, "/v1/status/leader", null, "", cancellation)}";
+            leader = $"{await client.RequestJsonAsync(HttpMethod.Get, "/v1/status/leader", null, "", cancellation)}";
         }
         catch (UsageException e)
         {
-            unknown = e;
+            leaderError = e;
         }
 
         bool isVerbose = parsed.GetValue(_verbose);
@@ -63,15 +63,15 @@ internal static class MembersCommand
                 .OrderBy(static row => row[0], StringComparer.Ordinal),
         ];
         TextTable.Print(
-            ApiOptions.Show(parsed, terminal), isVerbose ? [.. _titles, "Protocol", "Tags"] : _titles, rows);
+            ApiOptions.Output(parsed, terminal), isVerbose ? [.. _headers, "Protocol", "Tags"] : _headers, rows);
         if (showsHint)
         {
             terminal.Error.WriteLine($"==> View and manage the servers in the Web UI: {client.Address}/ui/");
         }
 
-        return unknown is null
+        return leaderError is null
             ? 0
-            : throw UsageException.Whole($"Error determining leaders: {unknown.Message}");
+            : throw UsageException.Verbatim($"Error determining leaders: {leaderError.Message}");
     }
 
     private static string[] RowOf(ClusterMember member, string leader, bool isVerbose)

@@ -16,7 +16,7 @@ internal static class ServerCommand
     public const string Name = "server";
 
     // Far longer than a write takes if there is a leader.
-    private static readonly TimeSpan _answeredWithin = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _drainTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>Creates the command.</summary>
     public static Command Create(Terminal terminal)
@@ -36,53 +36,53 @@ internal static class ServerCommand
         }
 
         SettingOptions options = new(command, KnownSettings.OfServer);
-        command.SetAction((parsed, _) => ServerOutput.RunAsync(
-            terminal, own => RunAsync(options.Read(parsed, own), own, new Reload(own))));
+        command.SetAction((parsed, _) => NonBlockingWriter.RunAsync(
+            terminal, inner => RunAsync(options.Read(parsed, inner), inner, new ReloadHandler(inner))));
         return command;
     }
 
-    private static async Task<int> RunAsync(SettingValues values, Terminal terminal, Reload reload)
+    private static async Task<int> RunAsync(SettingValues values, Terminal terminal, ReloadHandler reload)
     {
-        string[] directories = !values.Flag(KnownSettings.Ephemeral) && values.TextOrNull(KnownSettings.DataDir) is { } given
-            ? [OptionFile.PathOf(given, terminal.Folder)]
+        string[] directories = !values.Flag(KnownSettings.Ephemeral) && values.TextOrNull(KnownSettings.DataDir) is { } dataDir
+            ? [OptionFile.PathOf(dataDir, terminal.CurrentDirectory)]
             : [];
         string engine = ServerSettings.EngineOf(values, directories);
         RaftServerOptions options = ServerSettings.OfServer(values, engine);
-        options.DataFolder = options.DataFolder is null ? null : OptionFile.PathOf(options.DataFolder, terminal.Folder);
-        using ILoggerFactory loggers = LogLines.CreateFactory(values, terminal);
+        options.DataFolder = options.DataFolder is null ? null : OptionFile.PathOf(options.DataFolder, terminal.CurrentDirectory);
+        using ILoggerFactory loggers = LineLoggerProvider.CreateFactory(values, terminal);
         using TlsCertificates? certificates = TlsSettings.Open(values, terminal, loggers);
         (options.Certificates, options.SystemTime) = (certificates, terminal.Time);
         IPEndPoint http = ServerSettings.EndPoint(values, KnownSettings.Http);
         using IDisposable? export = MetricsExport.Start(values, terminal);
         await using ServerHost server = new(options, new VariableStore(), loggers: loggers);
-        EventLines events = new(terminal);
-        using IDisposable subscription = server.Subscribe(raised => events.Add(server.Name, raised));
+        EventPrinter events = new(terminal);
+        using IDisposable subscription = server.Subscribe(serverEvent => events.Add(server.Name, serverEvent));
         AccessFile access = new(values, terminal, loggers.CreateLogger<AccessFile>());
-        await using WebServers webs = new(certificates, access);
-        await webs.StartAsync(server, http.ToString(), values, terminal);
+        await using WebServers hosts = new(certificates, access);
+        await hosts.StartAsync(server, http.ToString(), values, terminal);
 
         // The server accepts requests while it loads its data directory, which can take a long time.
         Task started = server.StartAsync(reload.Interrupted);
-        webs.Admit();
+        hosts.AcceptRequests();
         await started;
         AddressTable.Print(terminal,
         [
             new AddressRow(
-                server.Name, $"{webs.Scheme}://{webs.Addresses[0]}", server.Address.Value, options.DataFolder ?? "memory"),
+                server.Name, $"{hosts.Scheme}://{hosts.Addresses[0]}", server.Address.Value, options.DataFolder ?? "memory"),
         ]);
         terminal.Out.WriteLine($"Engine: {engine}");
         TlsSettings.Warn(values, terminal, http, options.Bind, certificates);
         events.Begin();
-        reload.Begin(server.Name, events, certificates, access);
-        _ = IgnoredSettings.WarnOfStoredAsync(values, server, terminal.Time, reload.Interrupted);
-        await Ending.WaitAsync(server.Completion, reload.Interrupted);
+        reload.Register(server.Name, events, certificates, access);
+        _ = IgnoredSettings.WarnOfStoredOverridesAsync(values, server, terminal.Time, reload.Interrupted);
+        await ShutdownWait.WaitAsync(server.Completion, reload.Interrupted);
 
         // Closes the HTTP port first, so that clients fail over: this server would reject their requests while it stops. Requests
         // that are still pending after the drain timeout get their responses once it has stopped.
-        Task answered = webs.StopAsync();
-        await answered.WaitAsync(_answeredWithin, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Task drained = hosts.StopAsync();
+        await drained.WaitAsync(_drainTimeout, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await server.StopAsync(CancellationToken.None);
-        await answered;
+        await drained;
         return 0;
     }
 }

@@ -43,20 +43,20 @@ internal static class MergeCommand
 
     private static int Run(string[] files, string? results, string[] require, Terminal terminal)
     {
-        CampaignRecord all = Read(files[0], terminal);
-        SimulationRequest request = new(0, 0, all.Servers, all.Duration, all.Faults, null, null)
+        CampaignRecord merged = Read(files[0], terminal);
+        SimulationRequest request = new(0, 0, merged.Servers, merged.Duration, merged.Faults, null, null)
         {
-            Zones = all.Zones,
-            HasVariables = all.HasVariables,
+            Zones = merged.Zones,
+            HasVariables = merged.HasVariables,
         };
-        if (!SimulateArguments.TryReadRequirements(require, ref request, out string wrong))
+        if (!SimulateArguments.TryReadRequirements(require, ref request, out string requireError))
         {
-            throw new UsageException(wrong);
+            throw new UsageException(requireError);
         }
 
         foreach (string file in files.Skip(1))
         {
-            if (!all.TryAdd(Read(file, terminal), out string error))
+            if (!merged.TryAdd(Read(file, terminal), out string error))
             {
                 throw new UsageException($"{file}: {error}");
             }
@@ -64,21 +64,21 @@ internal static class MergeCommand
 
         if (results is not null)
         {
-            CampaignReport.Save(all, results, terminal.Folder);
+            CampaignReport.Save(merged, results, terminal.CurrentDirectory);
         }
 
-        terminal.Out.WriteLine($"seeds {all.Seeds}");
-        int exit = CampaignReport.Judge(request, all, terminal);
+        terminal.Out.WriteLine($"seeds {merged.Seeds}");
+        int exitCode = CampaignReport.PrintVerdict(request, merged, terminal);
         terminal.Out.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"{all.Campaign.Worlds} seeds, {all.Campaign.Simulated.Nanos / 3.6e12:F1} h simulated"));
-        CampaignReport.Print(all.Campaign, all.Faults, terminal.Out);
-        return exit;
+            $"{merged.Campaign.Worlds} seeds, {merged.Campaign.Simulated.Nanos / 3.6e12:F1} h simulated"));
+        CampaignReport.Print(merged.Campaign, merged.Faults, terminal.Out);
+        return exitCode;
     }
 
     private static CampaignRecord Read(string file, Terminal terminal)
     {
-        string text = OptionFile.Use("merge", file, terminal.Folder, File.ReadAllText);
+        string text = OptionFile.Use("merge", file, terminal.CurrentDirectory, File.ReadAllText);
         return CampaignRecord.TryParse(text, out CampaignRecord record, out string error)
             ? record
             : throw new UsageException($"{file}: {error}");

@@ -13,9 +13,9 @@ namespace RaftSim.Cli.Commands;
 /// <param name="Duration">How long faults are injected.</param>
 /// <param name="Faults">The kinds of faults.</param>
 /// <param name="TraceFile">The file for the trace.</param>
-/// <param name="ShrinkFolder">The output directory for a shrunk failure.</param>
+/// <param name="ShrinkDirectory">The output directory for a shrunk failure.</param>
 internal sealed record SimulationRequest(
-    ulong First, ulong Last, int? Servers, Duration Duration, FaultPlan Faults, string? TraceFile, string? ShrinkFolder)
+    ulong First, ulong Last, int? Servers, Duration Duration, FaultPlan Faults, string? TraceFile, string? ShrinkDirectory)
 {
     private const string TwiceOption = " --twice";
 
@@ -57,20 +57,20 @@ internal sealed record SimulationRequest(
     /// <param name="watch">Called with the second world, if there is one, before it runs.</param>
     public SimulationResult Run(SimWorld world, Action<SimWorld> watch)
     {
-        SimulationResult result = ThisProgram.NameIn(world.Run(Duration));
+        SimulationResult result = ProgramInfo.WithReplayCommand(world.Run(Duration));
         if (!Twice || result.Violation is not null)
         {
             return result;
         }
 
-        SimWorld second = World(world.Seed);
+        SimWorld second = CreateWorld(world.Seed);
         watch(second);
-        UInt128 again = second.Run(Duration).TraceHash;
-        return again == result.TraceHash
+        UInt128 secondHash = second.Run(Duration).TraceHash;
+        return secondHash == result.TraceHash
             ? result
             : result with
             {
-                Violation = new Violation("repeatable", result.Elapsed, $"a second run has the hash {again:x32}"),
+                Violation = new Violation("repeatable", result.Elapsed, $"a second run has the hash {secondHash:x32}"),
                 ReplayCommand = result.ReplayCommand + TwiceOption,
             };
     }
@@ -88,17 +88,17 @@ internal sealed record SimulationRequest(
     };
 
     /// <summary>Returns the command line that runs the world of one seed.</summary>
-    public string Describe(ulong seed)
+    public string CommandFor(ulong seed)
     {
         CultureInfo culture = CultureInfo.InvariantCulture;
         string size = Servers is int servers ? string.Create(culture, $" --servers {servers}") : "";
         size += Zones is int zones ? string.Create(culture, $" --zones {zones}") : "";
-        string more = AdjustOption + (Twice ? TwiceOption : "");
-        return string.Create(culture, $"simulate --seed {seed}{size} --duration {Duration} --faults {Faults}{more}");
+        string extraOptions = AdjustOption + (Twice ? TwiceOption : "");
+        return string.Create(culture, $"simulate --seed {seed}{size} --duration {Duration} --faults {Faults}{extraOptions}");
     }
 
     /// <summary>Creates the world of one seed.</summary>
-    public SimWorld World(ulong seed, TextWriter? trace = null)
+    public SimWorld CreateWorld(ulong seed, TextWriter? trace = null)
     {
         SimWorld world = SwarmWorlds.MakeSwarm(seed, Servers, Zones, Faults, SwarmTraits.None, Adjust ?? (options => options))
             .AdjustedBy(AdjustOption);
@@ -140,13 +140,13 @@ internal sealed record SimulateArguments(
         };
         if (Scenario is not null)
         {
-            bool isAlone = Seed is null && Seeds is null && Servers is null && Zones is null && Duration is null && Faults is null
+            bool isValid = Seed is null && Seeds is null && Servers is null && Zones is null && Duration is null && Faults is null
                 && !Twice && Require.Count == 0 && Hashes is null && Shard is null && Results is null;
-            error = isAlone
+            error = isValid
                 ? ""
                 : $"--scenario {Scenario}: the file defines the whole run; only --trace, --html, --shrink and --variables can be "
                     + "used with it";
-            return isAlone;
+            return isValid;
         }
 
         return TryReadSeeds(ref request, out error)
@@ -253,15 +253,15 @@ internal sealed record SimulateArguments(
         return error.Length == 0;
 
         // Avoids a product that could overflow.
-        UInt128 StartOf(UInt128 share) => (seeds / count * share) + (seeds % count * share / count);
+        UInt128 StartOf(UInt128 shard) => (seeds / count * shard) + (seeds % count * shard / count);
     }
 
     /// <summary>Parses an inclusive seed range <c>A..B</c>, where A must not exceed B.</summary>
     public static bool TryReadRange(string text, out ulong first, out ulong last)
     {
-        string[] ends = text.Split("..");
+        string[] bounds = text.Split("..");
         last = 0;
-        return TryReadSeed(ends[0], out first) && ends.Length == 2 && TryReadSeed(ends[1], out last) && first <= last;
+        return TryReadSeed(bounds[0], out first) && bounds.Length == 2 && TryReadSeed(bounds[1], out last) && first <= last;
     }
 
     private static bool TryReadSeed(string text, out ulong seed) =>

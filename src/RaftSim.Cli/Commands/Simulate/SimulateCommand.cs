@@ -158,7 +158,7 @@ public static class SimulateCommand
             throw new UsageException(error);
         }
 
-        ShrinkFolder.Make(request.ShrinkFolder, terminal);
+        ShrinkOutput.CreateDirectory(request.ShrinkDirectory, terminal);
         if (arguments.Scenario is { } file)
         {
             return RunScenario(file, request, terminal);
@@ -170,80 +170,81 @@ public static class SimulateCommand
 
     private static int RunRange(SimulationRequest request, Terminal terminal)
     {
-        TimelinePage.Require(request.HtmlFile, terminal);
+        TimelinePage.EnsureWritable(request.HtmlFile, terminal);
         using TextWriter? hashes = Open("--hashes", request.HashFile, terminal);
-        return new SeedRange(request, hashes, terminal).Run();
+        return new SeedRangeRunner(request, hashes, terminal).Run();
     }
 
     private static int RunOne(SimulationRequest request, Terminal terminal)
     {
         using TextWriter? trace = Open("--trace", request.TraceFile, terminal);
         using TimelinePage? page = TimelinePage.Open(request.HtmlFile, terminal);
-        TellSeed(request.First, terminal);
-        SimWorld world = request.World(request.First, trace);
+        PrintSeed(request.First, terminal);
+        SimWorld world = request.CreateWorld(request.First, trace);
         page?.Watch(world);
-        LoneWorld lone = new(
+        SingleWorld single = new(
             world,
             watch => request.Run(world, watch),
-            ThisProgram.With(request.Describe(request.First)),
+            ProgramInfo.CommandLineFor(request.CommandFor(request.First)),
             request.Scenario);
-        return RunAlone(lone, request, page, terminal);
+        return RunSingleWorld(single, request, page, terminal);
     }
 
     private static int RunScenario(string file, SimulationRequest request, Terminal terminal)
     {
-        string text = OptionFile.Use("--scenario", file, terminal.Folder, File.ReadAllText);
-        if (!SimScenario.TryRead(text, null, out SimScenario scenario, out ScenarioMistake? mistake))
+        string text = OptionFile.Use("--scenario", file, terminal.CurrentDirectory, File.ReadAllText);
+        if (!SimScenario.TryRead(text, null, out SimScenario scenario, out ScenarioMistake? parseError))
         {
-            throw new UsageException($"--scenario {file}: {WhatIfQuestion.Describe(mistake!)}");
+            throw new UsageException($"--scenario {file}: {ScenarioSource.Describe(parseError!)}");
         }
 
         if (scenario.Cluster.Product != Product.RaftSim)
         {
-            throw new UsageException($"--scenario {file}: product {scenario.Cluster.Product.Word()}: simulate tests only "
-                + $"RaftSim's servers; use {ThisProgram.With($"what-if {ThisProgram.Quote(file)}")}");
+            throw new UsageException($"--scenario {file}: product {scenario.Cluster.Product.Keyword()}: simulate tests only "
+                + $"RaftSim's servers; use {ProgramInfo.CommandLineFor($"what-if {ProgramInfo.Quote(file)}")}");
         }
 
         using TextWriter? trace = Open("--trace", request.TraceFile, terminal);
         using TimelinePage? page = TimelinePage.Open(request.HtmlFile, terminal);
-        TellSeed(scenario.Seed, terminal);
+        PrintSeed(scenario.Seed, terminal);
         SimWorld world = scenario.World(trace, adjust: request.Adjust);
         page?.Watch(world);
-        string replay = ShrinkFolder.Replay(file, request);
-        LoneWorld lone = new(
+        string replay = ShrinkOutput.ReplayCommand(file, request);
+        SingleWorld single = new(
             world, _ => world.Run(scenario.Duration) with { ReplayCommand = replay }, replay, _ => scenario);
-        return RunAlone(lone, request, page, terminal);
+        return RunSingleWorld(single, request, page, terminal);
     }
 
     // Prints the seed before anything runs, so that it is known if the process dies.
-    private static void TellSeed(ulong seed, Terminal terminal)
+    private static void PrintSeed(ulong seed, Terminal terminal)
     {
         terminal.Out.WriteLine(string.Create(CultureInfo.InvariantCulture, $"seed {seed}"));
         terminal.Out.Flush();
     }
 
-    private static int RunAlone(LoneWorld lone, SimulationRequest request, TimelinePage? page, Terminal terminal)
+    private static int RunSingleWorld(SingleWorld single, SimulationRequest request, TimelinePage? page, Terminal terminal)
     {
-        SimWorld running = lone.World;
+        SimWorld running = single.World;
         SimulationResult? result;
         try
         {
-            result = LoneRun.Run(lone.World, watch => lone.Run(watch + (other => running = other)), lone.Replay, terminal);
+            result =
+                SingleRun.Run(single.World, watch => single.Run(watch + (other => running = other)), single.Replay, terminal);
         }
         catch (OperationCanceledException)
         {
-            page?.WriteSoFar(lone.World.Result);
-            terminal.Out.WriteLine(lone.World.Result.Figures);
+            page?.WritePartial(single.World.Result);
+            terminal.Out.WriteLine(single.World.Result.Figures);
             terminal.Error.WriteLine($"interrupted after {running.Now.Rounded()} of virtual time"
-                + (running == lone.World ? ": the run is incomplete" : " of the second run, which is incomplete"));
+                + (running == single.World ? ": the run is incomplete" : " of the second run, which is incomplete"));
             return 1;
         }
 
         page?.Write(result);
-        return Conclude(request, result, lone.Scenario, terminal);
+        return ReportResult(request, result, single.Scenario, terminal);
     }
 
-    private static int Conclude(
+    private static int ReportResult(
         SimulationRequest request, SimulationResult? result, Func<SimulationResult, SimScenario> scenario, Terminal terminal)
     {
         if (result is null)
@@ -252,14 +253,14 @@ public static class SimulateCommand
         }
 
         VerdictText.Print(terminal, result.ToString());
-        ShrinkFolder.Fill(request, scenario(result), result, terminal);
+        ShrinkOutput.ShrinkAndWrite(request, scenario(result), result, terminal);
         terminal.Out.WriteLine($"trace {result.TraceHash:x32}");
         return result.Violation is null ? 0 : 1;
     }
 
     // A world with its run function, replay command and scenario. Run passes every additional world that it runs (the second run
     // of --twice) to its callback.
-    private sealed record LoneWorld(
+    private sealed record SingleWorld(
         SimWorld World,
         Func<Action<SimWorld>, SimulationResult> Run,
         string Replay,
@@ -269,5 +270,5 @@ public static class SimulateCommand
     private static TextWriter? Open(string option, string? file, Terminal terminal) => file is null
         ? null
         : OptionFile.Use(
-            option, file, terminal.Folder, path => TextWriter.Synchronized(new StreamWriter(path) { NewLine = "\n" }));
+            option, file, terminal.CurrentDirectory, path => TextWriter.Synchronized(new StreamWriter(path) { NewLine = "\n" }));
 }

@@ -24,22 +24,23 @@ internal sealed class TimelinePage : IDisposable
     /// <summary>Opens the file; returns null if none was requested.</summary>
     public static TimelinePage? Open(string? file, Terminal terminal) => file is null
         ? null
-        : OptionFile.Use("--html", file, terminal.Folder, path => new TimelinePage(file, new StreamWriter(path), terminal));
+        : OptionFile.Use(
+            "--html", file, terminal.CurrentDirectory, path => new TimelinePage(file, new StreamWriter(path), terminal));
 
     /// <summary>
     /// Checks that the file is writable, for runs that may never write it. Throws the same error as <see cref="Open"/>, and
     /// leaves no new file behind.
     /// </summary>
-    public static void Require(string? file, Terminal terminal)
+    public static void EnsureWritable(string? file, Terminal terminal)
     {
         try
         {
             if (file is not null)
             {
-                string path = OptionFile.PathOf(file, terminal.Folder);
-                bool isThere = File.Exists(path);
+                string path = OptionFile.PathOf(file, terminal.CurrentDirectory);
+                bool existed = File.Exists(path);
                 File.Open(path, FileMode.Append).Dispose();
-                if (!isThere)
+                if (!existed)
                 {
                     File.Delete(path);
                 }
@@ -56,8 +57,8 @@ internal sealed class TimelinePage : IDisposable
 
     /// <summary>Writes the page. A world that hangs has no result and cannot be shown, because it is still running.</summary>
     /// <param name="result">The result of the run.</param>
-    /// <param name="lead">HTML to show above the timeline.</param>
-    public void Write(SimulationResult? result, string lead = "")
+    /// <param name="headerHtml">HTML to show above the timeline.</param>
+    public void Write(SimulationResult? result, string headerHtml = "")
     {
         if (result is null)
         {
@@ -68,7 +69,7 @@ internal sealed class TimelinePage : IDisposable
         }
 
         _record.Result = result;
-        PageWriter.Write(_record, _writer, lead);
+        PageWriter.Write(_record, _writer, headerHtml);
         if (_record.KeptFrom > Duration.Zero)
         {
             _terminal.Error.WriteLine(
@@ -77,18 +78,18 @@ internal sealed class TimelinePage : IDisposable
     }
 
     /// <summary>Writes the page of an interrupted run.</summary>
-    public void WriteSoFar(SimulationResult result)
+    public void WritePartial(SimulationResult result)
     {
         _record.IsWhole = false;
         Write(result);
     }
 
     /// <summary>Runs the world of a seed again and writes its page.</summary>
-    public void Repeat(SimulationRequest request, ulong seed)
+    public void Replay(SimulationRequest request, ulong seed)
     {
-        SimWorld world = request.World(seed);
+        SimWorld world = request.CreateWorld(seed);
         Watch(world);
-        Write(ThisProgram.NameIn(world.Run(request.Duration)));
+        Write(ProgramInfo.WithReplayCommand(world.Run(request.Duration)));
     }
 
     public void Dispose() => _writer.Dispose();

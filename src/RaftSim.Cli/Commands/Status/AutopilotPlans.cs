@@ -8,12 +8,12 @@ namespace RaftSim.Cli.Commands.Status;
 internal static partial class AutopilotPlans
 {
     // Stands in for the server name, so that the plans of several servers can be compared.
-    private const string Place = "\0";
+    private const string Placeholder = "\0";
 
     /// <summary>Returns one sentence per group of servers with the same plan; empty without a health report.</summary>
     public static IReadOnlyList<string> Of(ClusterStatus status)
     {
-        if (!status.IsChecked)
+        if (!status.HasHealthReport)
         {
             return [];
         }
@@ -22,9 +22,9 @@ internal static partial class AutopilotPlans
         [
             .. status.Peers.Select(server => (Server: server, Plan: PlanFor(server, status)))
                 .Where(static one => one.Plan is not ("" or "nothing to do"))
-                .GroupBy(static one => Elapsed().Replace(one.Plan, ""), StringComparer.Ordinal)
-                .Select(static group => Fill(group.First().Plan, StatusServer.NamesOf(group.Select(static one => one.Server))))
-                .Prepend(status.Answers.Explanation?["Problem"].Text ?? "").Where(static plan => plan.Length > 0),
+                .GroupBy(static one => ElapsedPattern().Replace(one.Plan, ""), StringComparer.Ordinal)
+                .Select(static group => Expand(group.First().Plan, StatusServer.NamesOf(group.Select(static one => one.Server))))
+                .Prepend(status.Responses.Explanation?["Problem"].Text ?? "").Where(static plan => plan.Length > 0),
         ];
         return plans.Length > 0 ? plans : ["nothing to do"];
     }
@@ -39,7 +39,7 @@ internal static partial class AutopilotPlans
                 .OrderBy(static version => version.Key, StringComparer.Ordinal)
                 .Select(static version => Invariant($"{version.Value} on {version.Key}")),
         ];
-        string? step = status.Answers.Health?.Json["Upgrade"]["Status"].Text switch
+        string? step = status.Responses.Health?.Json["Upgrade"]["Status"].Text switch
         {
             "await-new-voters" => "waits until there are enough new servers to replace the voters",
             "promoting" => "promotes the new servers",
@@ -51,47 +51,47 @@ internal static partial class AutopilotPlans
         };
         if (step is not null)
         {
-            return $"to {status.Answers.Health!.Json["Upgrade"]["TargetVersion"].Text}: autopilot {step}"
+            return $"to {status.Responses.Health!.Json["Upgrade"]["TargetVersion"].Text}: autopilot {step}"
                 + (versions.Length > 1 ? $" ({string.Join(", ", versions)})" : "");
         }
 
         return versions.Length > 1 ? $"the versions differ: {string.Join(", ", versions)}" : null;
     }
 
-    private static string Fill(string plan, string names) => plan.Contains(Place, StringComparison.Ordinal)
-        ? plan.Replace(Place, names, StringComparison.Ordinal)
+    private static string Expand(string plan, string names) => plan.Contains(Placeholder, StringComparison.Ordinal)
+        ? plan.Replace(Placeholder, names, StringComparison.Ordinal)
         : $"{names} {plan}";
 
     private static string PlanFor(StatusServer server, ClusterStatus status)
     {
-        if (status.Answers.Explanation is not { } explanation)
+        if (status.Responses.Explanation is not { } explanation)
         {
-            return Expected(server, status);
+            return InferPlan(server, status);
         }
 
         JsonFields explained = explanation["Servers"].Items
             .FirstOrDefault(one => one["ID"].Text.Equals(server.Label.Id, StringComparison.Ordinal), JsonFields.None);
         string name = explained["Name"].Text is { Length: > 0 } known ? known : server.Label.Id;
-        return explained["Outlook"].Text.Replace($" {name}", $" {Place}", StringComparison.Ordinal);
+        return explained["Outlook"].Text.Replace($" {name}", $" {Placeholder}", StringComparison.Ordinal);
     }
 
     // Nomad has no explain endpoint, but its basic rules can be inferred from the settings.
-    private static string Expected(StatusServer server, ClusterStatus status)
+    private static string InferPlan(StatusServer server, ClusterStatus status)
     {
-        AutopilotConfiguration? settings = status.Answers.Settings;
+        AutopilotConfiguration? settings = status.Responses.Settings;
         return server switch
         {
             _ when settings is null => "",
-            { IsDown: true } when !settings.CleanupDeadServers => $"kept {Place}: dead server cleanup is off",
+            { IsDown: true } when !settings.CleanupDeadServers => $"kept {Placeholder}: dead server cleanup is off",
             { IsDown: true, IsVoter: true } when (ulong?)status.Voters <= settings.MinQuorum =>
-                Invariant($"kept {Place}: fewer voters than MinQuorum {settings.MinQuorum} would remain"),
-            { IsDown: true } => $"will remove {Place}, if enough voters remain",
-            { Role: "non-voter" } when status.Answers.Health?.Json["RedundancyZones"].Exists != true =>
+                Invariant($"kept {Placeholder}: fewer voters than MinQuorum {settings.MinQuorum} would remain"),
+            { IsDown: true } => $"will remove {Placeholder}, if enough voters remain",
+            { Role: "non-voter" } when status.Responses.Health?.Json["RedundancyZones"].Exists != true =>
                 $"may be promoted after {Duration.FromTimeSpan(settings.ServerStabilizationTime)} of health",
             _ => "",
         };
     }
 
     [GeneratedRegex(@"healthy for \S+", RegexOptions.NonBacktracking)]
-    private static partial Regex Elapsed();
+    private static partial Regex ElapsedPattern();
 }

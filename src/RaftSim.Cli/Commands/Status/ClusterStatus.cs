@@ -7,22 +7,22 @@ namespace RaftSim.Cli.Commands.Status;
 internal sealed class ClusterStatus
 {
     /// <summary>Evaluates the responses of one server.</summary>
-    public ClusterStatus(StatusAnswers answers)
+    public ClusterStatus(StatusResponses responses)
     {
-        Answers = answers;
-        Servers = new StatusServers(answers).List();
+        Responses = responses;
+        Servers = new StatusServerMerger(responses).List();
         Peers = [.. Servers.Where(static server => server.IsPeer)];
-        IsChecked = answers.Health?.Servers.Count > 0;
-        Verdict = (answers.Leader, Peers.Any(static server => server.IsFailing)) switch
+        HasHealthReport = responses.Health?.Servers.Count > 0;
+        Verdict = (responses.Leader, Peers.Any(static server => server.IsFailing)) switch
         {
             ("", _) => Verdict.NoLeader,
             (_, true) => Verdict.Degraded,
-            _ => IsChecked ? Verdict.Healthy : Verdict.Unknown,
+            _ => HasHealthReport ? Verdict.Healthy : Verdict.Unknown,
         };
     }
 
     /// <summary>The responses of the queried server.</summary>
-    public StatusAnswers Answers { get; }
+    public StatusResponses Responses { get; }
 
     /// <summary>The option to append to a suggested command so that it reaches the same server; may be empty.</summary>
     public string AddressOption { get; init; } = "";
@@ -37,13 +37,13 @@ internal sealed class ClusterStatus
     public IReadOnlyList<StatusServer> Peers { get; }
 
     /// <summary>Whether the leader has reported their health.</summary>
-    public bool IsChecked { get; }
+    public bool HasHealthReport { get; }
 
     /// <summary>The name of the leader; null for none.</summary>
-    public string? Leader => Answers.Leader.Length > 0 ? NameAt(Answers.Leader) : null;
+    public string? Leader => Responses.Leader.Length > 0 ? NameAt(Responses.Leader) : null;
 
     /// <summary>The name of the queried server, or a generic description if the name is unknown.</summary>
-    public string Asked => Answers.Members?.ServerName is { Length: > 0 } name ? name : "the queried server";
+    public string Queried => Responses.Members?.ServerName is { Length: > 0 } name ? name : "the queried server";
 
     /// <summary>The number of voters; null if the token may not read which servers vote.</summary>
     public int? Voters => Peers.Count == 0 || Peers.Any(static server => server is { Role: "unknown", Health: not "unchecked" })
@@ -57,23 +57,23 @@ internal sealed class ClusterStatus
     public int WorkingVoters => Peers.Count(static server => server is { IsVoter: true, Health: "healthy" or "alive" });
 
     /// <summary>How many more voters can fail; null without a health report.</summary>
-    public int? FailureTolerance => IsChecked && Quorum is { } quorum ? Math.Max(0, WorkingVoters - quorum) : null;
+    public int? FailureTolerance => HasHealthReport && Quorum is { } quorum ? Math.Max(0, WorkingVoters - quorum) : null;
 
     /// <summary>The verdict with its cause, in one sentence.</summary>
     public string Summary => Verdict switch
     {
-        Verdict.Healthy => $"Healthy: {Count(Peers.Count, "server")}, {Count(Voters ?? 0, "voter")}"
+        Verdict.Healthy => $"Healthy: {Plural(Peers.Count, "server")}, {Plural(Voters ?? 0, "voter")}"
             + (FailureTolerance == 0 ? ", but no voter may fail" : ""),
-        Verdict.Degraded => Invariant($"Degraded: {Peers.Count(static one => one.IsFailing)} of {Count(Peers.Count, "server")} ")
+        Verdict.Degraded => Invariant($"Degraded: {Peers.Count(static one => one.IsFailing)} of {Plural(Peers.Count, "server")} ")
             + $"not healthy ({Causes})",
-        Verdict.NoLeader => $"No leader: {WhyNoLeader}",
-        _ => $"Unknown: {WhyUnknown}",
+        Verdict.NoLeader => $"No leader: {NoLeaderReason}",
+        _ => $"Unknown: {UnknownReason}",
     };
 
     /// <summary>Why there is no health report, although there is a leader.</summary>
-    public string WhyUnknown => Answers switch
+    public string UnknownReason => Responses switch
     {
-        { MissingRight: not null } => "the token may not read the health of the servers",
+        { MissingPermission: not null } => "the token may not read the health of the servers",
         { Health: null } => "the leader did not report the health of the servers",
         _ => "the leader is new, and has not checked the servers yet",
     };
@@ -82,16 +82,16 @@ internal sealed class ClusterStatus
         .CountBy(static server => server.Health, StringComparer.Ordinal)
         .Select(static one => Invariant($"{one.Value} {one.Key}")));
 
-    private string WhyNoLeader => this switch
+    private string NoLeaderReason => this switch
     {
-        { Answers.Peers.Count: 0 } => $"{Asked} is not part of a cluster",
-        { Answers.Followed.Length: > 0 } => $"{NameAt(Answers.Followed)} was the leader, but does not respond as one",
-        { Answers.Members: not null, Quorum: { } quorum } when WorkingVoters < quorum =>
-            Invariant($"{Asked} reaches {WorkingVoters} of {Count(Voters ?? 0, "voter")}, and an election needs {quorum}"),
-        _ => $"{Asked} knows none",
+        { Responses.Peers.Count: 0 } => $"{Queried} is not part of a cluster",
+        { Responses.KnownLeader.Length: > 0 } => $"{NameAt(Responses.KnownLeader)} was the leader, but does not respond as one",
+        { Responses.Members: not null, Quorum: { } quorum } when WorkingVoters < quorum =>
+            Invariant($"{Queried} reaches {WorkingVoters} of {Plural(Voters ?? 0, "voter")}, and an election needs {quorum}"),
+        _ => $"{Queried} knows none",
     };
 
-    private static string Count(int number, string noun) => Invariant($"{number} {noun}{(number == 1 ? "" : "s")}");
+    private static string Plural(int number, string noun) => Invariant($"{number} {noun}{(number == 1 ? "" : "s")}");
 
-    private string NameAt(string address) => Peers.FirstOrDefault(server => server.Label.IsAt(address))?.Name ?? address;
+    private string NameAt(string address) => Peers.FirstOrDefault(server => server.Label.HasAddress(address))?.Name ?? address;
 }

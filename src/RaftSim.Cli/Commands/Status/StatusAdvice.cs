@@ -10,16 +10,16 @@ internal static class StatusAdvice
     public static IEnumerable<string> For(ClusterStatus status)
     {
         IEnumerable<string> steps = status.Verdict == Verdict.NoLeader ? WithoutLeader(status) : WithLeader(status);
-        return status.Answers.MissingRight is { } right
-            ? steps.Append($"To see more, give -token or NOMAD_TOKEN a valid token with the permission {right}.")
+        return status.Responses.MissingPermission is { } permission
+            ? steps.Append($"To see more, give -token or NOMAD_TOKEN a valid token with the permission {permission}.")
             : steps;
     }
 
     private static IEnumerable<string> WithoutLeader(ClusterStatus status)
     {
         StatusServer[] down = [.. status.Peers.Where(static server => server is { IsDown: true, Role: "voter" or "unknown" })];
-        bool isOutside = status.Servers.Any(server => !server.IsPeer && server.Label.IsCalled(status.Asked));
-        if (isOutside || status.Answers.Peers is [])
+        bool isOutside = status.Servers.Any(server => !server.IsPeer && server.Label.HasName(status.Queried));
+        if (isOutside || status.Responses.Peers is [])
         {
             return
             [
@@ -33,45 +33,45 @@ internal static class StatusAdvice
             return
             [
                 "An election may be in progress: retry in a few seconds.",
-                $"If this lasts, too few voters run, or {status.Asked} is isolated: query another server with -address.",
+                $"If this lasts, too few voters run, or {status.Queried} is isolated: query another server with -address.",
             ];
         }
 
         return
         [
             $"Start whichever is stopped: {NamesOf(down)}.",
-            $"If none is, {status.Asked} may be isolated: check the network, and query another server with -address.",
+            $"If none is, {status.Queried} may be isolated: check the network, and query another server with -address.",
             "Only if a majority is permanently lost: raftsim help storage recover",
         ];
     }
 
     private static IEnumerable<string> WithLeader(ClusterStatus status)
     {
-        if (Those(static server => server.IsDown) is [var first, ..] down)
+        if (Matching(static server => server.IsDown) is [var first, ..] down)
         {
             yield return $"Start or reconnect {NamesOf(down)}. To remove a server permanently: "
-                + $"raftsim server force-leave {ThisProgram.Quote(first.Name)}{status.AddressOption}";
+                + $"raftsim server force-leave {ProgramInfo.Quote(first.Name)}{status.AddressOption}";
         }
 
-        if (Those(static server => server.Health is "no-contact" or "lagging" or "unhealthy") is [_, ..] slow)
+        if (Matching(static server => server.Health is "no-contact" or "lagging" or "unhealthy") is [_, ..] slow)
         {
             yield return $"Check the process, network and disk of {NamesOf(slow)}.";
         }
 
-        if (status is { IsChecked: false, Answers.MissingRight: null }
-            || Those(static one => one.Health is "unchecked") is not [])
+        if (status is { HasHealthReport: false, Responses.MissingPermission: null }
+            || Matching(static server => server.Health is "unchecked") is not [])
         {
             yield return "Retry in a few seconds.";
         }
 
         // Autopilot reports a cluster as healthy as soon as it has removed the failed servers, even with too few voters left.
-        if (status is { Verdict: Verdict.Healthy, Voters: < 3 } && Those(static server => server.Role is "non-voter") is [])
+        if (status is { Verdict: Verdict.Healthy, Voters: < 3 } && Matching(static server => server.Role is "non-voter") is [])
         {
-            yield return Those(static server => server.Health is "removed") is [_, ..] removed
+            yield return Matching(static server => server.Health is "removed") is [_, ..] removed
                 ? $"To survive a failure, start {NamesOf(removed)} again, or add a server with --join."
                 : "To survive a failure, add servers with --join until three vote.";
         }
 
-        StatusServer[] Those(Func<StatusServer, bool> fits) => [.. status.Servers.Where(fits)];
+        StatusServer[] Matching(Func<StatusServer, bool> predicate) => [.. status.Servers.Where(predicate)];
     }
 }

@@ -39,15 +39,15 @@ internal static class StatusCommand
         ClusterStatus status;
         try
         {
-            TimeSpan limit = TimeSpan.FromTicks(timeout.Nanos / TimeSpan.NanosecondsPerTick);
-            status = new(await StatusAnswers.AskAsync(client, limit, cancellation))
+            TimeSpan requestTimeout = TimeSpan.FromTicks(timeout.Nanos / TimeSpan.NanosecondsPerTick);
+            status = new(await StatusResponses.FetchAsync(client, requestTimeout, cancellation))
             {
                 AddressOption = parsed.GetValue<string?>("--address") is { Length: > 0 } ? $" -address={client.Address}" : "",
             };
         }
         catch (UsageException e) when (parsed.GetValue(_json))
         {
-            terminal.Out.WriteLine(StatusJson.OfFailure(CommandLine.LineOf(e.Message)));
+            terminal.Out.WriteLine(StatusJson.OfFailure(CommandLine.FormatError(e.Message)));
             throw;
         }
 
@@ -57,11 +57,11 @@ internal static class StatusCommand
         }
         else
         {
-            new StatusScreen(ApiOptions.ShowInColour(parsed, terminal), parsed.GetValue(_verbose)).Print(status);
+            new StatusScreen(ApiOptions.ColourOutput(parsed, terminal), parsed.GetValue(_verbose)).Print(status);
         }
 
         return status.Verdict == Verdict.Unknown
-            ? throw UsageException.Whole(StatusAnswers.Failure + status.WhyUnknown)
+            ? throw UsageException.Verbatim(StatusResponses.ErrorPrefix + status.UnknownReason)
             : (int)status.Verdict;
     }
 }

@@ -22,14 +22,14 @@ internal static class StatusJson
         ["Summary"] = summary,
         ["Leader"] = status?.Leader,
         ["FailureTolerance"] = status?.FailureTolerance,
-        ["Engine"] = status?.Answers.Engine,
+        ["Engine"] = status?.Responses.Engine,
         ["Upgrade"] = status is null ? null : AutopilotPlans.UpgradeOf(status),
-        ["Autopilot"] = Texts(status is null ? [] : AutopilotPlans.Of(status)),
-        ["Next"] = Texts(status is null ? [] : StatusAdvice.For(status)),
+        ["Autopilot"] = StringArray(status is null ? [] : AutopilotPlans.Of(status)),
+        ["Next"] = StringArray(status is null ? [] : StatusAdvice.For(status)),
         ["Servers"] = new JsonArray([.. (status?.Servers ?? []).Select(Describe)]),
     }.ToJsonString(_readable);
 
-    private static JsonArray Texts(IEnumerable<string> texts) => new([.. texts.Select(static text => (JsonNode)text)]);
+    private static JsonArray StringArray(IEnumerable<string> values) => new([.. values.Select(static text => (JsonNode)text)]);
 
     private static JsonObject Describe(StatusServer server) => new()
     {
@@ -40,6 +40,6 @@ internal static class StatusJson
         ["Version"] = server.Version,
         ["Health"] = server.Health,
         ["Lag"] = server.Lag,
-        ["LastContact"] = server.Contact?.ToString(),
+        ["LastContact"] = server.LastContact?.ToString(),
     };
 }

@@ -4,8 +4,8 @@ using static System.FormattableString;
 
 namespace RaftSim.Cli.Commands.Status;
 
-/// <summary>Prints the status so that it fits on one screen, or in full with <paramref name="isWhole"/>.</summary>
-internal sealed class StatusScreen(Terminal terminal, bool isWhole)
+/// <summary>Prints the status so that it fits on one screen, or in full with <paramref name="isVerbose"/>.</summary>
+internal sealed class StatusScreen(Terminal terminal, bool isVerbose)
 {
     // One line of 24 stays free for the prompt.
     private const int Height = 23;
@@ -17,22 +17,22 @@ internal sealed class StatusScreen(Terminal terminal, bool isWhole)
     public void Print(ClusterStatus status)
     {
         string[] verdict = [.. Lines([status.Summary], _width, 2)];
-        string[] facts =
+        string[] details =
         [
             .. Section("Leader", [LeaderOf(status)], 2),
             .. Section("Voters", [VotersOf(status)], 1),
-            .. Section("Engine", [status.Answers.Engine], 1),
+            .. Section("Engine", [status.Responses.Engine], 1),
             .. Section("Upgrade", [AutopilotPlans.UpgradeOf(status)], 2),
             .. Section("Autopilot", AutopilotPlans.Of(status), 4),
         ];
         string[] next = [.. Section("Next", StatusAdvice.For(status), 5)];
         Array.ForEach(verdict, line => Highlight(line, status.Verdict));
-        Array.ForEach(facts, terminal.Out.WriteLine);
+        Array.ForEach(details, terminal.Out.WriteLine);
         if (status.Servers.Count > 0)
         {
             terminal.Out.WriteLine();
-            int height = Height - verdict.Length - facts.Length - next.Length - (next.Length > 0 ? 2 : 1);
-            string[][] rows = isWhole ? StatusTable.Whole(status.Servers) : StatusTable.Within(status.Servers, _width, height);
+            int height = Height - verdict.Length - details.Length - next.Length - (next.Length > 0 ? 2 : 1);
+            string[][] rows = isVerbose ? StatusTable.Full(status.Servers) : StatusTable.Fit(status.Servers, _width, height);
             Output.Columns.Print(terminal.Out, "", rows);
         }
 
@@ -44,7 +44,7 @@ internal sealed class StatusScreen(Terminal terminal, bool isWhole)
     }
 
     private static string? LeaderOf(ClusterStatus status) => status.Leader is { } name
-        ? string.Join(" at ", new[] { name, status.Answers.Leader }.Distinct(StringComparer.Ordinal))
+        ? string.Join(" at ", new[] { name, status.Responses.Leader }.Distinct(StringComparer.Ordinal))
         : null;
 
     private static string? VotersOf(ClusterStatus status) => status.FailureTolerance is { } tolerance
@@ -74,15 +74,15 @@ internal sealed class StatusScreen(Terminal terminal, bool isWhole)
 
     private string[] Lines(IEnumerable<string> sentences, int width, int height)
     {
-        string[] lines = [.. sentences.SelectMany(one => Output.Paragraph.Wrap(Words(PlainText.Cell(one), width), width))];
-        return isWhole || lines.Length <= height ? lines : [.. lines[..(height - 1)], "… -verbose shows the rest"];
+        string[] lines = [.. sentences.SelectMany(one => Output.Paragraph.Wrap(SplitWords(PlainText.Cell(one), width), width))];
+        return isVerbose || lines.Length <= height ? lines : [.. lines[..(height - 1)], "… -verbose shows the rest"];
     }
 
     // A command at the end of a sentence stays in one line, so that it can be copied.
-    private static IEnumerable<string> Words(string sentence, int width)
+    private static IEnumerable<string> SplitWords(string sentence, int width)
     {
         int command = sentence.IndexOf(": raftsim ", StringComparison.Ordinal);
         string[] words = command < 0 ? sentence.Split(' ') : [.. sentence[..(command + 1)].Split(' '), sentence[(command + 2)..]];
-        return words.SelectMany(word => word.Chunk(width)).Select(static letters => new string(letters));
+        return words.SelectMany(word => word.Chunk(width)).Select(static chars => new string(chars));
     }
 }

@@ -21,7 +21,7 @@ internal sealed record StatusServer(ServerLabel Label, string Role, string Healt
     public long? Lag { get; init; }
 
     /// <summary>The time since it last heard from the leader; null if that is not known.</summary>
-    public Duration? Contact { get; init; }
+    public Duration? LastContact { get; init; }
 
     /// <summary>Whether it is in the Raft configuration.</summary>
     public bool IsPeer => Role is not "none";

@@ -8,30 +8,30 @@ internal static class StatusTable
 {
     private const int VersionWidth = 20;
 
-    private static readonly string[] _titles = ["Server", "Role", "Version", "Health", "Lag", "Contact"];
+    private static readonly string[] _headers = ["Server", "Role", "Version", "Health", "Lag", "Contact"];
 
     /// <summary>Returns the header and one row for each server, with all columns.</summary>
-    public static string[][] Whole(IReadOnlyList<StatusServer> servers) =>
+    public static string[][] Full(IReadOnlyList<StatusServer> servers) =>
     [
-        [.. _titles, "Address", "ID"],
+        [.. _headers, "Address", "ID"],
         .. servers.Select(static server => (string[])[server.Name, .. Cells([server]), server.Label.Address, server.Label.Id]),
     ];
 
     /// <summary>
     /// Returns the header and rows that fit the given size. A shared row shows the worst values of its servers.
     /// </summary>
-    public static string[][] Within(IReadOnlyList<StatusServer> servers, int width, int height)
+    public static string[][] Fit(IReadOnlyList<StatusServer> servers, int width, int height)
     {
         StatusServer[][] groups = Group(servers, height - 1);
-        string[][] cells = [_titles[1..], .. groups.Select(Cells)];
-        int room = width - Enumerable.Range(0, cells[0].Length).Sum(column => cells.Max(row => row[column].Length) + 2);
-        IEnumerable<string> names = groups.Select(group => Cut(StatusServer.NamesOf(group, room), room)).Prepend(_titles[0]);
+        string[][] cells = [_headers[1..], .. groups.Select(Cells)];
+        int space = width - Enumerable.Range(0, cells[0].Length).Sum(column => cells.Max(row => row[column].Length) + 2);
+        IEnumerable<string> names = groups.Select(group => Elide(StatusServer.NamesOf(group, space), space)).Prepend(_headers[0]);
         return [.. names.Zip(cells, static (name, rest) => (string[])[name, .. rest])];
     }
 
     private static StatusServer[][] Group(IReadOnlyList<StatusServer> servers, int rows)
     {
-        Func<StatusServer, object>[] steps =
+        Func<StatusServer, object>[] keys =
         [
             static server => server,
             static server => server.IsFailing ? server : (server.Role, server.Version, server.Health),
@@ -39,7 +39,7 @@ internal static class StatusTable
             static server => (server.Role is "leader", server.Health),
             static server => (server.Role is "leader", server.IsFailing),
         ];
-        StatusServer[][][] layouts = [.. steps.Select(key => servers.GroupBy(key).Select(static one => one.ToArray()).ToArray())];
+        StatusServer[][][] layouts = [.. keys.Select(key => servers.GroupBy(key).Select(static one => one.ToArray()).ToArray())];
         return layouts.FirstOrDefault(layout => layout.Length <= rows, layouts[^1]);
     }
 
@@ -49,13 +49,13 @@ internal static class StatusTable
         [
             Common(static server => server.Role), Common(static server => server.Version), Common(static server => server.Health),
             group.Max(static server => server.Lag)?.ToString(CultureInfo.InvariantCulture) ?? "-",
-            group.Max(static server => server.Contact) is { } contact ? Rounded(contact) : "-",
+            group.Max(static server => server.LastContact) is { } contact ? Rounded(contact) : "-",
         ];
 
-        string Common(Func<StatusServer, string> word) => group.Select(word).Distinct(StringComparer.Ordinal).ToArray() switch
+        string Common(Func<StatusServer, string> cell) => group.Select(cell).Distinct(StringComparer.Ordinal).ToArray() switch
         {
             [""] => "-",
-            [var one] => Cut(one, VersionWidth),
+            [var one] => Elide(one, VersionWidth),
             _ => "various",
         };
     }
@@ -67,7 +67,7 @@ internal static class StatusTable
     }
 
     // Elides the middle, because the names in a cluster differ at the beginning or the end.
-    private static string Cut(string text, int width) => PlainText.Cell(text) switch
+    private static string Elide(string text, int width) => PlainText.Cell(text) switch
     {
         var plain when plain.Length > width => $"{plain[..(width / 2)]}…{plain[^((width - 1) / 2)..]}",
         var plain => plain,

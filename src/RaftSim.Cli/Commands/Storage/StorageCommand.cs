@@ -5,7 +5,7 @@ namespace RaftSim.Cli.Commands;
 /// <summary><c>raftsim storage</c>: tools for the data directory of a stopped server.</summary>
 internal static class StorageCommand
 {
-    private static readonly Option<string?> _folder = new("--data-dir")
+    private static readonly Option<string?> _dataDir = new("--data-dir")
     {
         Description = "The data directory of one server, such as ./raftsim-data/s1.",
         HelpName = "DIR",
@@ -46,9 +46,9 @@ internal static class StorageCommand
     private static Command Inspect(Terminal terminal)
     {
         Command command = new("inspect", "Shows the contents of a data folder. Writes nothing.\n\nExample:\n  raftsim storage "
-            + "inspect --data-dir raftsim-data/s1 --entries 1..10") { _folder, _entries, _json };
+            + "inspect --data-dir raftsim-data/s1 --entries 1..10") { _dataDir, _entries, _json };
         command.SetAction(parsed => StorageInspection.Run(
-            new StoredLog(terminal, parsed.GetValue(_folder)),
+            new StoredLog(terminal, parsed.GetValue(_dataDir)),
             parsed.GetValue(_entries),
             parsed.GetValue(_json),
             terminal));
@@ -60,9 +60,9 @@ internal static class StorageCommand
         Command command = new("verify", "Runs a server's startup checks on a data folder, and also checks every entry. Writes "
             + "nothing.\n\n"
             + "Example:\n"
-            + "  raftsim storage verify --data-dir raftsim-data/s1") { _folder };
+            + "  raftsim storage verify --data-dir raftsim-data/s1") { _dataDir };
         command.SetAction(parsed => StorageVerification.Run(
-            new StoredLog(terminal, parsed.GetValue(_folder)), terminal));
+            new StoredLog(terminal, parsed.GetValue(_dataDir)), terminal));
         return command;
     }
 
@@ -71,9 +71,9 @@ internal static class StorageCommand
         Command command = new("recover", "Replaces the membership of a stopped server after its cluster has permanently lost "
             + "its majority. Explains the risks, and asks before it writes.\n\n"
             + "Example:\n"
-            + "  raftsim storage recover --data-dir raftsim-data/s1 --peers s1") { _folder, _peers, _yes };
+            + "  raftsim storage recover --data-dir raftsim-data/s1 --peers s1") { _dataDir, _peers, _yes };
         command.SetAction(parsed => StorageRecovery.Run(
-            new StoredLog(terminal, parsed.GetValue(_folder)),
+            new StoredLog(terminal, parsed.GetValue(_dataDir)),
             parsed.GetValue(_peers),
             parsed.GetValue(_yes),
             terminal));

@@ -11,10 +11,10 @@ internal static class StorageInspection
     /// <summary>Runs the command.</summary>
     public static int Run(StoredLog log, string? entries, bool asJson, Terminal terminal)
     {
-        (ulong First, ulong Last)? range = entries is null ? null : RangeOf(entries);
-        using DataFolder folder = log.OpenToRead();
-        (LogReading reading, LogContents contents) = log.Read(folder);
-        IReadOnlyList<LogEntry>? listed = range is { } wanted ? Listed(reading, wanted, entries!) : null;
+        (ulong First, ulong Last)? range = entries is null ? null : ParseRange(entries);
+        using DataFolder directory = log.OpenToRead();
+        (LogReading reading, LogContents contents) = log.Read(directory);
+        IReadOnlyList<LogEntry>? listed = range is { } requested ? EntriesInRange(reading, requested, entries!) : null;
         StoredLogView view = new(log, reading, contents, listed);
         if (asJson)
         {
@@ -28,22 +28,22 @@ internal static class StorageInspection
         return 0;
     }
 
-    private static (ulong First, ulong Last) RangeOf(string text)
+    private static (ulong First, ulong Last) ParseRange(string text)
     {
-        string[] ends = text.Split("..");
-        return ends.Length == 2
-            && TryRead(ends[0], out ulong first)
-            && TryRead(ends[1], out ulong last)
+        string[] bounds = text.Split("..");
+        return bounds.Length == 2
+            && TryRead(bounds[0], out ulong first)
+            && TryRead(bounds[1], out ulong last)
             && first <= last
             ? (first, last)
             : throw new UsageException(
                 $"--entries \"{text}\": must be A..B, two indexes of at least 1, the smaller one first");
 
-        static bool TryRead(string end, out ulong index) =>
-            ulong.TryParse(end, NumberStyles.None, CultureInfo.InvariantCulture, out index) && index > 0;
+        static bool TryRead(string bound, out ulong index) =>
+            ulong.TryParse(bound, NumberStyles.None, CultureInfo.InvariantCulture, out index) && index > 0;
     }
 
-    private static List<LogEntry> Listed(LogReading reading, (ulong First, ulong Last) range, string text)
+    private static List<LogEntry> EntriesInRange(LogReading reading, (ulong First, ulong Last) range, string text)
     {
         List<LogEntry> listed = [];
         reading.ForEachEntry(
@@ -59,9 +59,9 @@ internal static class StorageInspection
 /// <param name="Log">The log.</param>
 /// <param name="Reading">The segments, snapshot and state that were read.</param>
 /// <param name="Contents">The decoded contents of the log.</param>
-/// <param name="Listed">The entries to list, or <see langword="null"/> if none were requested.</param>
+/// <param name="EntriesInRange">The entries to list, or <see langword="null"/> if none were requested.</param>
 internal sealed record StoredLogView(
-    StoredLog Log, LogReading Reading, LogContents Contents, IReadOnlyList<LogEntry>? Listed)
+    StoredLog Log, LogReading Reading, LogContents Contents, IReadOnlyList<LogEntry>? EntriesInRange)
 {
     /// <summary>The index of the first entry in the log, or 0 if the log is empty.</summary>
     public LogIndex First => Reading.State.LogStart.Index is var start && start < Reading.State.LastIndex ? start.Next : default;

@@ -16,7 +16,7 @@ namespace RaftSim.Cli.Commands;
 /// </summary>
 internal static class StorageRecovery
 {
-    private const string Price = """
+    private const string Risks = """
         Risks:
           1. Entries that were acknowledged by servers that are gone, and that are not in this log, are lost.
           2. Entries of this log that were never committed become committed, even if their clients received
@@ -30,7 +30,7 @@ internal static class StorageRecovery
         """;
 
     /// <summary>Runs the command.</summary>
-    public static int Run(StoredLog log, string? peers, bool isSure, Terminal terminal)
+    public static int Run(StoredLog log, string? peers, bool skipConfirmation, Terminal terminal)
     {
         if (string.IsNullOrEmpty(peers))
         {
@@ -41,19 +41,19 @@ internal static class StorageRecovery
         log.Read();
 
         // From here on no other process can modify the directory, so the recovery applies to the state that it was planned for.
-        using DataFolder folder = log.OpenToAppend();
-        (LogReading reading, LogContents contents) = log.Read(folder);
+        using DataFolder directory = log.OpenToAppend();
+        (LogReading reading, LogContents contents) = log.Read(directory);
         IEnumerable<string> items = peers.Split(',', StringSplitOptions.TrimEntries)
-            .Select(item => WithAddress(item, contents.Configuration, reading.Id, log.Folder, rule => Wrong(peers, rule)));
-        IReadOnlyList<ListedPeer> listed = PeerList.Parse(string.Join(',', items), rule => Wrong(peers, rule));
+            .Select(item => WithAddress(item, contents.Configuration, reading.Id, log.FullPath, rule => Invalid(peers, rule)));
+        IReadOnlyList<ListedPeer> remaining = PeerList.Parse(string.Join(',', items), rule => Invalid(peers, rule));
         Prng prng = new(BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))));
-        ServerAddress[] addresses = [.. listed.Select(peer => peer.Address)];
+        ServerAddress[] addresses = [.. remaining.Select(peer => peer.Address)];
         OfflineRecovery? dotNext = log.DotNext is { } offline
-            ? OfflineRecovery.Prepare(offline, addresses, prng, out string refusal) ?? throw Wrong(peers, refusal)
+            ? OfflineRecovery.Prepare(offline, addresses, prng, out string refusal) ?? throw Invalid(peers, refusal)
             : null;
         MembershipRecovery plan = dotNext?.Plan
-            ?? (MembershipRecovery.Plan(reading, addresses, prng, out string problem) ?? throw Wrong(peers, problem));
-        Explain(plan, contents.Last.Index, listed, log.Folder, terminal.Out);
+            ?? (MembershipRecovery.Plan(reading, addresses, prng, out string problem) ?? throw Invalid(peers, problem));
+        PrintPlan(plan, contents.Last.Index, remaining, log.FullPath, terminal.Out);
         if (dotNext?.IsMajority ?? plan.IsMajority)
         {
             terminal.Out.WriteLine("note: these servers are a majority of the voters: started together, they should elect a "
@@ -65,14 +65,14 @@ internal static class StorageRecovery
             terminal.Out.WriteLine($"note: {note}");
         }
 
-        if (!isSure && !IsConfirmed(reading.Id, terminal))
+        if (!skipConfirmation && !IsConfirmed(reading.Id, terminal))
         {
             throw new UsageException($"the answer is not {reading.Id}: nothing was changed");
         }
 
         if (dotNext is null)
         {
-            folder.Append(reading, plan.Batch);
+            directory.Append(reading, plan.Batch);
         }
         else
         {
@@ -87,7 +87,7 @@ internal static class StorageRecovery
     // Resolves a name or an id to NAME=ADDRESS. The log stores names only for servers that joined by request, so the directory
     // name is also accepted as an alias for its owner, which must be in the list anyway.
     private static string WithAddress(
-        string item, Configuration configuration, ServerId owner, string folder, Func<string, Exception> wrong)
+        string item, Configuration configuration, ServerId owner, string directory, Func<string, Exception> invalid)
     {
         if (item.Length == 0 || item.AsSpan().ContainsAny(':', '='))
         {
@@ -99,36 +99,36 @@ internal static class StorageRecovery
             .. configuration.Servers.ToArray()
                 .Select(static one => new ServerLabel(one.Id.Value, one.JoinedAs, one.Address.Value)),
         ];
-        ServerChoice choice = new(item, servers);
-        if (choice.IsUnknown && item.Equals(new DirectoryInfo(folder).Name, StringComparison.Ordinal))
+        ServerSelector choice = new(item, servers);
+        if (choice.IsUnknown && item.Equals(new DirectoryInfo(directory).Name, StringComparison.Ordinal))
         {
             choice = new(owner.Value, servers);
         }
 
         return choice.Server is { } server
             ? $"{item}={server.Address}"
-            : throw wrong($"{choice.Problem}; the log does not have all names, but NAME=IP:PORT always works");
+            : throw invalid($"{choice.Problem}; the log does not have all names, but NAME=IP:PORT always works");
     }
 
-    private static UsageException Wrong(string peers, string rule) => new($"--peers \"{peers}\": {rule}");
+    private static UsageException Invalid(string peers, string rule) => new($"--peers \"{peers}\": {rule}");
 
     private static bool IsConfirmed(ServerId id, Terminal terminal)
     {
         terminal.Out.Write("Type the server's id to continue: ");
         terminal.Out.Flush();
-        string? answer = terminal.In.ReadLine();
-        if (answer is null)
+        string? input = terminal.In.ReadLine();
+        if (input is null)
         {
             terminal.Out.WriteLine();
         }
 
-        return string.Equals(answer?.Trim(), id.Value, StringComparison.Ordinal);
+        return string.Equals(input?.Trim(), id.Value, StringComparison.Ordinal);
     }
 
-    private static void Explain(
-        MembershipRecovery plan, LogIndex last, IReadOnlyList<ListedPeer> listed, string folder, TextWriter output)
+    private static void PrintPlan(
+        MembershipRecovery plan, LogIndex last, IReadOnlyList<ListedPeer> remaining, string directory, TextWriter output)
     {
-        output.WriteLine($"The directory {folder} belongs to server {plan.Self.Id} at {plan.Self.Address}.");
+        output.WriteLine($"The directory {directory} belongs to server {plan.Self.Id} at {plan.Self.Address}.");
         if (plan.After.TryFind(plan.Self.Id, out ConfiguredServer self) && self.Address != plan.Self.Address)
         {
             output.WriteLine($"It moves to {self.Address}.");
@@ -140,18 +140,18 @@ internal static class StorageRecovery
         List<string[]> rows = [["Server", "Address", "Name", "Now", "Then"]];
         foreach (ref readonly ConfiguredServer server in plan.Before.Servers)
         {
-            ServerAddress address = plan.After.TryFind(server.Id, out ConfiguredServer then) ? then.Address : server.Address;
-            string name = listed.FirstOrDefault(peer => peer.Address.IsSameAs(address)).Name ?? "";
+            ServerAddress address = plan.After.TryFind(server.Id, out ConfiguredServer after) ? after.Address : server.Address;
+            string name = remaining.FirstOrDefault(peer => peer.Address.IsSameAs(address)).Name ?? "";
             string role = plan.After.Contains(server.Id) ? "voter" : "removed";
             rows.Add(
             [
-                server.Id.ToString(), address.ToString(), name, EntryGist.Of(server.Suffrage),
+                server.Id.ToString(), address.ToString(), name, EntrySummary.Of(server.Suffrage),
                 server.Id == plan.Self.Id ? $"{role}, this server" : role,
             ]);
         }
 
         Columns.Print(output, "  ", rows);
         output.WriteLine();
-        output.WriteLine(Price);
+        output.WriteLine(Risks);
     }
 }

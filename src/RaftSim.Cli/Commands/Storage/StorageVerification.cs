@@ -14,7 +14,7 @@ internal static class StorageVerification
     {
         long startedAt = terminal.Time.GetTimestamp();
         (LogReading reading, LogContents contents) = log.Read();
-        TimeSpan took = terminal.Time.GetElapsedTime(startedAt);
+        TimeSpan elapsed = terminal.Time.GetElapsedTime(startedAt);
         foreach (string note in Notes(log, reading, contents))
         {
             terminal.Out.WriteLine($"note: {note}");
@@ -29,7 +29,7 @@ internal static class StorageVerification
         ulong frames = reading.Segments.Aggregate(0UL, (sum, segment) => sum + segment.Frames);
         terminal.Out.WriteLine(string.Create(CultureInfo.InvariantCulture,
             $"ok: {reading.Segments.Count} segments, {frames} frames, {entries} entries, "
-            + $"{snapshot}{megabytes / Math.Max(took.TotalSeconds, 1e-6):F1} MB/s"));
+            + $"{snapshot}{megabytes / Math.Max(elapsed.TotalSeconds, 1e-6):F1} MB/s"));
         return 0;
     }
 
@@ -53,9 +53,9 @@ internal static class StorageVerification
         {
             if (segment.Rest > 0)
             {
-                string what = segment.RestRule.Length > 0 ? segment.RestRule : "it starts with zeros";
+                string cause = segment.RestRule.Length > 0 ? segment.RestRule : "it starts with zeros";
                 yield return $"{segment.File}, offset {segment.End}: the last frame is followed by {segment.Rest} bytes of an "
-                    + $"unacknowledged write that a crash interrupted ({what}); the server discards them at startup";
+                    + $"unacknowledged write that a crash interrupted ({cause}); the server discards them at startup";
             }
         }
 

@@ -11,48 +11,48 @@ namespace RaftSim.Cli.Commands;
 /// </summary>
 internal sealed class StoredLog
 {
-    private static readonly TimeSpan _progressEvery = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan _progressInterval = TimeSpan.FromSeconds(2);
 
     private readonly Terminal _terminal;
-    private readonly string _given;
+    private readonly string _pathArgument;
     private readonly bool _isDotNext;
-    private long _toldAt;
+    private long _reportedAt;
 
     /// <summary>Takes the path of the data directory as the user typed it.</summary>
-    public StoredLog(Terminal terminal, string? folder)
+    public StoredLog(Terminal terminal, string? directory)
     {
-        if (string.IsNullOrEmpty(folder))
+        if (string.IsNullOrEmpty(directory))
         {
             throw new UsageException("--data-dir: must be given");
         }
 
         _terminal = terminal;
-        _given = folder;
-        Folder = OptionFile.PathOf(folder, terminal.Folder);
-        _toldAt = terminal.Time.GetTimestamp();
-        _isDotNext = OfflineLog.IsIn(Folder);
+        _pathArgument = directory;
+        FullPath = OptionFile.PathOf(directory, terminal.CurrentDirectory);
+        _reportedAt = terminal.Time.GetTimestamp();
+        _isDotNext = OfflineLog.IsIn(FullPath);
 
         // That subdirectory looks like a data directory of the built-in engine, but has none of the cluster's entries.
-        if (new DirectoryInfo(Folder) is { Name: EngineMark.ServerFolder, Parent: { } parent }
-            && EngineMark.Read(parent.FullName) is not null)
+        if (new DirectoryInfo(FullPath) is { Name: EngineMarker.ServerDirectory, Parent: { } parent }
+            && EngineMarker.Read(parent.FullName) is not null)
         {
-            throw new UsageException($"--data-dir \"{folder}\": must be the whole data directory, {parent.FullName}");
+            throw new UsageException($"--data-dir \"{directory}\": must be the whole data directory, {parent.FullName}");
         }
     }
 
     /// <summary>The full path of the data directory.</summary>
-    public string Folder { get; }
+    public string FullPath { get; }
 
     /// <summary>After a read: DotNext's log; <see langword="null"/> with the built-in engine.</summary>
     public OfflineLog? DotNext { get; private set; }
 
-    private string ServerFolder => _isDotNext ? Path.Combine(Folder, EngineMark.ServerFolder) : Folder;
+    private string ServerDirectory => _isDotNext ? Path.Combine(FullPath, EngineMarker.ServerDirectory) : FullPath;
 
     /// <inheritdoc cref="DataFolder.OpenToRead"/>
-    public DataFolder OpenToRead() => DataFolder.OpenToRead(ServerFolder);
+    public DataFolder OpenToRead() => DataFolder.OpenToRead(ServerDirectory);
 
     /// <inheritdoc cref="DataFolder.OpenToAppend"/>
-    public DataFolder OpenToAppend() => DataFolder.OpenToAppend(ServerFolder);
+    public DataFolder OpenToAppend() => DataFolder.OpenToAppend(ServerDirectory);
 
     /// <summary>
     /// Reads and decodes the log without modifying it. Throws <see cref="UsageException"/> if a server would reject the log, or
@@ -60,22 +60,22 @@ internal sealed class StoredLog
     /// </summary>
     public (LogReading Reading, LogContents Contents) Read()
     {
-        using DataFolder folder = OpenToRead();
-        return Read(folder);
+        using DataFolder directory = OpenToRead();
+        return Read(directory);
     }
 
     /// <summary>Reads and decodes the log of a data directory that is already open.</summary>
-    public (LogReading Reading, LogContents Contents) Read(DataFolder folder)
+    public (LogReading Reading, LogContents Contents) Read(DataFolder directory)
     {
-        LogReading reading = folder.ReadOutline(TellProgress);
-        if (reading.Damage is { } damage)
+        LogReading reading = directory.ReadPaged(ReportProgress);
+        if (reading.Damage is { } corruption)
         {
-            throw Damaged(_isDotNext ? damage with { File = OfflineLog.InServerFolder(damage.File) } : damage);
+            throw Corrupted(_isDotNext ? corruption with { File = OfflineLog.InServerDirectory(corruption.File) } : corruption);
         }
 
         if (reading.Segments.Count == 0)
         {
-            throw new UsageException($"--data-dir \"{_given}\": {WhatElse()}");
+            throw new UsageException($"--data-dir \"{_pathArgument}\": {DescribeMissingLog()}");
         }
 
         if (_isDotNext)
@@ -85,7 +85,7 @@ internal sealed class StoredLog
 
         LogContents contents = LogContents.Of(reading);
         return contents.Problem is { } problem
-            ? throw Damaged(reading.DamageAt(problem.Index, problem.Rule))
+            ? throw Corrupted(reading.DamageAt(problem.Index, problem.Rule))
             : (reading, contents);
     }
 
@@ -93,38 +93,38 @@ internal sealed class StoredLog
     {
         try
         {
-            DotNext = new OfflineLog(Folder, server);
+            DotNext = new OfflineLog(FullPath, server);
             return (DotNext.Reading, DotNext.Contents);
         }
         catch (ServerFailedException e)
         {
-            throw new UsageException($"--data-dir \"{_given}\": {e.Message}", e);
+            throw new UsageException($"--data-dir \"{_pathArgument}\": {e.Message}", e);
         }
     }
 
-    private UsageException Damaged(LogDamage damage) => new($"--data-dir \"{_given}\": {damage}");
+    private UsageException Corrupted(LogDamage corruption) => new($"--data-dir \"{_pathArgument}\": {corruption}");
 
-    private string WhatElse()
+    private string DescribeMissingLog()
     {
-        string[] servers = [.. Directory.EnumerateDirectories(Folder)
-            .Where(each => Directory.EnumerateFiles(each, "log-*.seg").Any())
+        string[] servers = [.. Directory.EnumerateDirectories(FullPath)
+            .Where(subdirectory => Directory.EnumerateFiles(subdirectory, "log-*.seg").Any())
             .Order(StringComparer.Ordinal)];
         if (servers.Length > 0)
         {
-            return $"must be the directory of one server, such as {Path.Combine(_given, Path.GetFileName(servers[0]))}";
+            return $"must be the directory of one server, such as {Path.Combine(_pathArgument, Path.GetFileName(servers[0]))}";
         }
 
-        return Directory.EnumerateFileSystemEntries(Folder).Any()
+        return Directory.EnumerateFileSystemEntries(FullPath).Any()
             ? "is not a server's data folder: it contains no log segment"
             : "is empty: it contains no log";
     }
 
-    private void TellProgress(LogProgress progress)
+    private void ReportProgress(LogProgress progress)
     {
         long now = _terminal.Time.GetTimestamp();
-        if (_terminal.Time.GetElapsedTime(_toldAt, now) >= _progressEvery)
+        if (_terminal.Time.GetElapsedTime(_reportedAt, now) >= _progressInterval)
         {
-            _toldAt = now;
+            _reportedAt = now;
             _terminal.Error.WriteLine(string.Create(CultureInfo.InvariantCulture,
                 $"{progress.Segments} of {progress.Of} segments read, {progress.Bytes >> 20} MiB"));
         }

@@ -22,7 +22,7 @@ internal static class StoredLogJson
             WriteConfiguration(json, view.Contents);
             WriteAutopilot(json, view.Contents.State);
             WriteSegments(json, view.Reading);
-            if (view.Listed is { } listed)
+            if (view.EntriesInRange is { } listed)
             {
                 WriteEntries(json, listed);
             }
@@ -36,7 +36,7 @@ internal static class StoredLogJson
     private static void WriteServer(Utf8JsonWriter json, StoredLogView view)
     {
         RecoveredState state = view.Reading.State;
-        json.WriteString("Folder", view.Log.Folder);
+        json.WriteString("Folder", view.Log.FullPath);
         json.WriteString("Server", view.Reading.Id.ToString());
         json.WriteString("Disk", view.Reading.Disk.ToString());
         json.WriteString("Cluster", state.Cluster.IsNone ? "" : state.Cluster.ToString());
@@ -101,10 +101,10 @@ internal static class StoredLogJson
         }
 
         json.WriteStartObject("AutopilotIfAllApplied");
-        foreach ((string name, string value, bool isText) in EntryGist.Of(config))
+        foreach ((string name, string value, bool isString) in EntrySummary.Of(config))
         {
             json.WritePropertyName(name);
-            if (isText)
+            if (isString)
             {
                 json.WriteStringValue(value);
             }
@@ -155,7 +155,7 @@ internal static class StoredLogJson
             json.WriteNumber("Term", entry.Term.Value);
             json.WriteString("Kind", entry.Kind.ToString().ToLowerInvariant());
             json.WriteNumber("Bytes", entry.Payload.Length);
-            json.WriteString("What", EntryGist.Of(entry));
+            json.WriteString("What", EntrySummary.Of(entry));
             json.WriteEndObject();
         }
 

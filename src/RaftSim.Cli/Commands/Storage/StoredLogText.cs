@@ -21,7 +21,7 @@ internal static class StoredLogText
             output.WriteLine($"note: {note}");
         }
 
-        if (view.Listed is { } listed)
+        if (view.EntriesInRange is { } listed)
         {
             output.WriteLine();
             output.WriteLine("Entries");
@@ -33,18 +33,18 @@ internal static class StoredLogText
     {
         LogReading reading = view.Reading;
         LogContents contents = view.Contents;
-        HardState hard = reading.State.HardState;
+        HardState hardState = reading.State.HardState;
         string counts = string.Create(CultureInfo.InvariantCulture,
             $"{contents.Noops} noop, {contents.Commands} command ({contents.UserCommands} user), "
             + $"{contents.Configurations} configuration");
         Columns.Print(output, "",
         [
-            ["Folder", view.Log.Folder],
+            ["Folder", view.Log.FullPath],
             ["Server", reading.Id.ToString()],
             ["Disk", reading.Disk.ToString()],
             ["Cluster", reading.State.Cluster.IsNone ? "none yet" : reading.State.Cluster.ToString()],
-            ["Term", hard.Term.ToString()],
-            ["Vote", hard.Vote.IsNone ? "none" : hard.Vote.ToString()],
+            ["Term", hardState.Term.ToString()],
+            ["Vote", hardState.Vote.IsNone ? "none" : hardState.Vote.ToString()],
             ["First entry", view.First == LogIndex.Zero ? "none" : view.First.ToString()],
             ["Last entry", view.Last == LogIndex.Zero ? "none" : $"{view.Last}, of term {contents.LastTerm}"],
             ["Entries", counts],
@@ -75,7 +75,7 @@ internal static class StoredLogText
         {
             rows.Add(
             [
-                server.Id.ToString(), server.Address.ToString(), EntryGist.Of(server.Suffrage),
+                server.Id.ToString(), server.Address.ToString(), EntrySummary.Of(server.Suffrage),
                 server.AddedAt.ToString(), server.Id == view.Reading.Id ? "this server" : "",
             ]);
         }
@@ -99,7 +99,7 @@ internal static class StoredLogText
         output.WriteLine($"Autopilot configuration, if every entry is applied ({commit})");
         Columns.Print(output, "  ",
         [
-            .. EntryGist.Of(config).Select(setting => new[] { setting.Name, setting.Value }),
+            .. EntrySummary.Of(config).Select(setting => new[] { setting.Name, setting.Value }),
             ["CreateIndex", state.CreateIndex.ToString()],
             ["ModifyIndex", state.ModifyIndex.ToString()],
         ]);
@@ -114,7 +114,7 @@ internal static class StoredLogText
             ["File", "Bytes", "Used", "Frames"],
             .. reading.Segments.Select(segment => new[]
             {
-                segment.File.Name, Text(segment.Bytes), Text(segment.End), Text(segment.Frames),
+                segment.File.Name, FormatNumber(segment.Bytes), FormatNumber(segment.End), FormatNumber(segment.Frames),
             }),
         ]);
         output.WriteLine(
@@ -124,8 +124,8 @@ internal static class StoredLogText
     private static string[] RowOf(LogEntry entry) =>
     [
         entry.Index.ToString(), entry.Term.ToString(), entry.Kind.ToString().ToLowerInvariant(),
-        Text(entry.Payload.Length), EntryGist.Of(entry),
+        FormatNumber(entry.Payload.Length), EntrySummary.Of(entry),
     ];
 
-    private static string Text(IFormattable number) => number.ToString(null, CultureInfo.InvariantCulture);
+    private static string FormatNumber(IFormattable number) => number.ToString(null, CultureInfo.InvariantCulture);
 }

@@ -47,17 +47,17 @@ internal static class TlsCommand
     };
 
     private static readonly Option<string?> _ca = ApiOptions.Value(
-        "ca", "FILE", $"The CA certificate. [default: {CertificateFiles.Authority}.pem]");
+        "ca", "FILE", $"The CA certificate. [default: {CertificateFiles.CaName}.pem]");
 
     private static readonly Option<string?> _key = ApiOptions.Value(
-        "key", "FILE", $"The CA's private key. [default: {CertificateFiles.Authority}-key.pem]");
+        "key", "FILE", $"The CA's private key. [default: {CertificateFiles.CaName}-key.pem]");
 
     /// <summary>Creates the command.</summary>
     public static Command Create(Terminal terminal)
     {
-        Command authority = new("create", "Creates a certificate authority: two files in the current directory.\n\n"
+        Command ca = new("create", "Creates a certificate authority: two files in the current directory.\n\n"
             + "Example:\n  raftsim tls ca create") { _commonName, _caDays };
-        authority.SetAction(parsed => CreateAuthority(parsed, terminal));
+        ca.SetAction(parsed => CreateCa(parsed, terminal));
         Command certificate = new("create", "Creates a certificate signed by the CA: two files in the current directory.\n\n"
             + "Examples:\n"
             + "  raftsim tls cert create -server -additional-ipaddress 10.0.0.1\n"
@@ -68,16 +68,16 @@ internal static class TlsCommand
         certificate.SetAction(parsed => CreateCertificate(parsed, terminal));
         return new Command("tls", "Creates certificates for TLS.")
         {
-            new Command("ca", "Creates a certificate authority.") { authority },
+            new Command("ca", "Creates a certificate authority.") { ca },
             new Command("cert", "Creates certificates.") { certificate },
         };
     }
 
-    private static Option<int> Days(int usual) => new("--days")
+    private static Option<int> Days(int defaultDays) => new("--days")
     {
         Description = "How many days it is valid.",
         HelpName = "DAYS",
-        DefaultValueFactory = _ => usual,
+        DefaultValueFactory = _ => defaultDays,
     };
 
     private static int DaysOf(ParseResult parsed, Option<int> option)
@@ -102,12 +102,12 @@ internal static class TlsCommand
         }
     }
 
-    private static int CreateAuthority(ParseResult parsed, Terminal terminal)
+    private static int CreateCa(ParseResult parsed, Terminal terminal)
     {
-        CertificateFiles files = new(terminal.Folder, CertificateFiles.Authority);
+        CertificateFiles files = new(terminal.CurrentDirectory, CertificateFiles.CaName);
         files.Write(CertificateAuthority.Create(
             parsed.GetValue(_commonName)!, DaysOf(parsed, _caDays), terminal.Time.GetUtcNow()));
-        Tell(terminal, files);
+        PrintSaved(terminal, files);
         return 0;
     }
 
@@ -121,25 +121,25 @@ internal static class TlsCommand
 
         string region = parsed.GetValue(_region)!;
         string[] names = parsed.GetValue(_names) ?? [];
-        string word = region.Contains('.', StringComparison.Ordinal) ? "" : region;
-        RequireHost(_region.Name, region, word, "must be a single label of a host name");
+        string label = region.Contains('.', StringComparison.Ordinal) ? "" : region;
+        RequireHost(_region.Name, region, label, "must be a single label of a host name");
         Array.ForEach(names, static name => RequireHost(_names.Name, name, name, "must be a host name"));
         IPAddress[] addresses = [.. (parsed.GetValue(_addresses) ?? []).Select(AddressOf)];
-        CertificateFiles files = new(terminal.Folder, CertificateFiles.NameOf(role, region));
-        using CertificateAuthority authority = OpenAuthority(parsed, terminal);
-        files.Write(authority.Issue(role, region, names, addresses, DaysOf(parsed, _days), terminal.Time.GetUtcNow()));
-        Tell(terminal, files);
+        CertificateFiles files = new(terminal.CurrentDirectory, CertificateFiles.NameOf(role, region));
+        using CertificateAuthority ca = OpenCa(parsed, terminal);
+        files.Write(ca.Issue(role, region, names, addresses, DaysOf(parsed, _days), terminal.Time.GetUtcNow()));
+        PrintSaved(terminal, files);
         return 0;
     }
 
-    private static CertificateAuthority OpenAuthority(ParseResult parsed, Terminal terminal)
+    private static CertificateAuthority OpenCa(ParseResult parsed, Terminal terminal)
     {
-        string ca = parsed.GetValue(_ca) ?? CertificateFiles.Authority + ".pem";
-        string key = parsed.GetValue(_key) ?? CertificateFiles.Authority + "-key.pem";
-        return CertificateAuthority.Open(new(_ca.Name, ca), new(_key.Name, key), terminal.Folder);
+        string ca = parsed.GetValue(_ca) ?? CertificateFiles.CaName + ".pem";
+        string key = parsed.GetValue(_key) ?? CertificateFiles.CaName + "-key.pem";
+        return CertificateAuthority.Open(new(_ca.Name, ca), new(_key.Name, key), terminal.CurrentDirectory);
     }
 
-    private static void Tell(Terminal terminal, CertificateFiles files)
+    private static void PrintSaved(Terminal terminal, CertificateFiles files)
     {
         terminal.Out.WriteLine($"Saved {Path.GetFileName(files.Certificate)}");
         terminal.Out.WriteLine($"Saved {Path.GetFileName(files.Key)}");

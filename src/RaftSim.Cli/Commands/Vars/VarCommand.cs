@@ -22,22 +22,27 @@ internal static class VarCommand
                 + "  raftsim var put app/db host=db1 port=5432\n"
                 + "  raftsim var get app/db")
         {
-            Bind(Put(), "Error creating variable: ", static (run, cancellation) => new VarWrites(run).PutAsync(cancellation)),
-            Bind(Get(), "Error retrieving variable: ", static (run, cancellation) => new VarReads(run).GetAsync(cancellation)),
-            Bind(List(), "Error retrieving vars: ", static (run, cancellation) => new VarReads(run).ListAsync(cancellation)),
-            Bind(Watch(), "Error retrieving variable: ", static (run, _) => new VarReads(run).WatchAsync()),
-            Bind(Purge(), "Error purging variable: ", static (run, cancellation) => new VarWrites(run).PurgeAsync(cancellation)),
-            Bind(Lock(), VarLock.Failure, static (run, _) => VarLock.RunAsync(run)),
+            Bind(Put(), "Error creating variable: ",
+                static (context, cancellation) => new VarWrites(context).PutAsync(cancellation)),
+            Bind(Get(), "Error retrieving variable: ",
+                static (context, cancellation) => new VarReads(context).GetAsync(cancellation)),
+            Bind(List(), "Error retrieving vars: ",
+                static (context, cancellation) => new VarReads(context).ListAsync(cancellation)),
+            Bind(Watch(), "Error retrieving variable: ", static (context, _) => new VarReads(context).WatchAsync()),
+            Bind(Purge(), "Error purging variable: ",
+                static (context, cancellation) => new VarWrites(context).PurgeAsync(cancellation)),
+            Bind(Lock(), VarLock.ErrorPrefix, static (context, _) => VarLock.RunAsync(context)),
         };
 
-        Command Bind(Command command, string failure, Func<VarRun, CancellationToken, Task<int>> action)
+        Command Bind(Command command, string errorPrefix, Func<VarContext, CancellationToken, Task<int>> action)
         {
             AddTo(command).SetAction(async (parsed, cancellation) =>
             {
                 VarOptions options = new(parsed, terminal);
-                options.Check();
+                options.Validate();
                 using ClusterClient client = new(Read(parsed, terminal));
-                return await OperatorClient.ExplainAsync(failure, () => action(new(options, client, terminal), cancellation));
+                return await OperatorClient.WrapErrorsAsync(
+                    errorPrefix, () => action(new(options, client, terminal), cancellation));
             });
             return command;
         }
@@ -64,7 +69,7 @@ internal static class VarCommand
             "out", "How to print the result. By default, a pipe gets json, and a terminal nothing.",
             "table", "json", "hcl", "none"),
         Verbose(),
-        Refused("template"),
+        Unsupported("template"),
     };
 
     private static Command Get() => new(
@@ -76,7 +81,7 @@ internal static class VarCommand
         PathArgument(),
         Value("item", "KEY", "Prints only this value. A file or a program gets it exactly, without a final newline."),
         Choice("out", "The format. The default is table on a terminal, else json.", "table", "json", "hcl", "none"),
-        Refused("template"),
+        Unsupported("template"),
     };
 
     private static Command List() => new(
@@ -89,8 +94,8 @@ internal static class VarCommand
         Choice("out", "The format. The default is table on a terminal, else json.", "table", "json", "terse"),
         Value("per-page", "N", "Lists at most N variables, and prints the token of the next page."),
         Value("page-token", "TOKEN", "Begins at the page with this token."),
-        Refused("template"),
-        Refused("filter"),
+        Unsupported("template"),
+        Unsupported("filter"),
     };
 
     private static Command Watch() => new(
@@ -159,4 +164,4 @@ internal static class VarCommand
 /// <param name="Options">Its options and arguments.</param>
 /// <param name="Client">Its connection to the cluster.</param>
 /// <param name="Terminal">Its console and process environment.</param>
-internal sealed record VarRun(VarOptions Options, ClusterClient Client, Terminal Terminal);
+internal sealed record VarContext(VarOptions Options, ClusterClient Client, Terminal Terminal);

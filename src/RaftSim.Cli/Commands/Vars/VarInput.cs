@@ -10,8 +10,8 @@ namespace RaftSim.Cli.Commands.Vars;
 /// <summary>Reads a variable from arguments, files and the standard input.</summary>
 /// <param name="terminal">Provides standard input and the current directory.</param>
 /// <param name="format">The value of <c>-in</c>, if it was given.</param>
-/// <param name="space">The value of <c>-namespace</c>, if it was given.</param>
-internal sealed class VarInput(Terminal terminal, string? format, string? space)
+/// <param name="namespaceName">The value of <c>-namespace</c>, if it was given.</param>
+internal sealed class VarInput(Terminal terminal, string? format, string? namespaceName)
 {
     // Room for the largest variable with every character escaped.
     private const int BytesMax = 1 << 20;
@@ -25,25 +25,26 @@ internal sealed class VarInput(Terminal terminal, string? format, string? space)
     {
         _ when !isHcl => FromJson<VarData>(text),
         ['{', ..] => HclJson.Read(text).Aggregate(new VarData(), With),
-        _ => HclText.Read(text.Replace("\r\n", "\n", StringComparison.Ordinal)).Aggregate(new VarData(), With),
+        _ => HclParser.Read(text.Replace("\r\n", "\n", StringComparison.Ordinal)).Aggregate(new VarData(), With),
     };
 
     /// <summary>Dequeues PATH, a specification, or both from the front of the arguments.</summary>
     public VarData TakeVariable(Queue<string> arguments)
     {
         string? path = IsReference(arguments.Peek()) ? null : VarData.CleanPath(arguments.Dequeue());
-        VarData given = arguments.TryPeek(out string? next) && IsReference(next) ? ReadSpecification(arguments.Dequeue()) : new();
-        VarData variable = given with
+        VarData specified =
+            arguments.TryPeek(out string? next) && IsReference(next) ? ReadSpecification(arguments.Dequeue()) : new();
+        VarData variable = specified with
         {
-            Namespace = space ?? given.Namespace,
-            Path = path ?? VarData.CleanPath(given.Path is { Length: > 0 } own
-                ? own
+            Namespace = namespaceName ?? specified.Namespace,
+            Path = path ?? VarData.CleanPath(specified.Path is { Length: > 0 } specPath
+                ? specPath
                 : throw new UsageException("the specification has no path: add one, or give PATH before it")),
         };
 
         // A specification's index applies only to the path and namespace in that specification.
-        bool isSame = (path is null || string.Equals(path, given.Path, StringComparison.Ordinal))
-            && string.Equals(variable.Namespace, given.Namespace, StringComparison.Ordinal);
+        bool isSame = (path is null || string.Equals(path, specified.Path, StringComparison.Ordinal))
+            && string.Equals(variable.Namespace, specified.Namespace, StringComparison.Ordinal);
         return isSame ? variable : variable with { ModifyIndex = 0 };
     }
 
@@ -51,10 +52,10 @@ internal sealed class VarInput(Terminal terminal, string? format, string? space)
     public VarData WithItems(VarData variable, IEnumerable<string> arguments)
     {
         Dictionary<string, string> items = new(variable.Items?.ToArray() ?? [], StringComparer.Ordinal);
-        HashSet<string> given = new(StringComparer.Ordinal);
+        HashSet<string> specified = new(StringComparer.Ordinal);
         foreach ((string key, string value) in arguments.SelectMany(ItemsOf))
         {
-            items[key] = given.Add(key) ? value : throw new UsageException($"item \"{key}\": must be given only once");
+            items[key] = specified.Add(key) ? value : throw new UsageException($"item \"{key}\": must be given only once");
             if (string.IsNullOrEmpty(value))
             {
                 items.Remove(key);
@@ -101,7 +102,7 @@ internal sealed class VarInput(Terminal terminal, string? format, string? space)
     private static Dictionary<string, string> Merge(Dictionary<string, string>? items, HclItem block)
     {
         items ??= new(StringComparer.Ordinal);
-        foreach (HclItem item in block.Inside ?? throw new FormatException("items: must be a block"))
+        foreach (HclItem item in block.Children ?? throw new FormatException("items: must be a block"))
         {
             items[item.Name] = TextOf(item);
         }
@@ -170,7 +171,8 @@ internal sealed class VarInput(Terminal terminal, string? format, string? space)
 
     private byte[] ReadBytes(string reference)
     {
-        byte[] bytes = reference is "-" ? ReadInput() : OptionFile.Use("file", reference[1..], terminal.Folder, static path =>
+        byte[] bytes =
+            reference is "-" ? ReadInput() : OptionFile.Use("file", reference[1..], terminal.CurrentDirectory, static path =>
         {
             using FileStream file = File.OpenRead(path);
             return ReadAll(file);

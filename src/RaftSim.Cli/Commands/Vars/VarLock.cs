@@ -10,42 +10,42 @@ namespace RaftSim.Cli.Commands.Vars;
 internal static class VarLock
 {
     /// <summary>The prefix of error messages.</summary>
-    public const string Failure = "Lock error: ";
+    public const string ErrorPrefix = "Lock error: ";
 
     // The fraction of the TTL after which the command gets SIGKILL.
-    private const double KillAt = 0.9;
+    private const double KillAtTtlFraction = 0.9;
 
     /// <summary>Runs the command under the lock, and returns its exit code.</summary>
-    public static async Task<int> RunAsync(VarRun run)
+    public static async Task<int> RunAsync(VarContext context)
     {
-        Queue<string> command = new(run.Options.Arguments);
-        VarData given = run.Options.Input().TakeVariable(command);
-        LockOptions terms = command.Count > 0
-            ? TermsOf(run, given)
+        Queue<string> command = new(context.Options.Arguments);
+        VarData variable = context.Options.Input().TakeVariable(command);
+        LockOptions lockOptions = command.Count > 0
+            ? LockOptionsOf(context, variable)
             : throw new UsageException("var lock: needs a command after the path");
-        ProcessStartInfo start = await CommandStart.OfAsync([.. command], run.Options.Flag("shell"), run.Terminal);
-        await using LockedProcess child = new(run.Terminal);
+        ProcessStartInfo start = await CommandStartInfo.OfAsync([.. command], context.Options.Flag("shell"), context.Terminal);
+        await using LockedProcess child = new(context.Terminal);
         await child.CatchSignalsAsync();
-        int exit = await RunLockedAsync(run, given.Path!, terms, child, start, string.Join(' ', command));
-        child.DieLikeCommand(exit);
+        int exit = await RunLockedAsync(context, variable.Path!, lockOptions, child, start, string.Join(' ', command));
+        child.ReraiseSignal(exit);
         return exit;
     }
 
     private static async Task<int> RunLockedAsync(
-        VarRun run, string path, LockOptions terms, LockedProcess child, ProcessStartInfo start, string commandLine)
+        VarContext context, string path, LockOptions lockOptions, LockedProcess child, ProcessStartInfo start, string commandLine)
     {
         try
         {
-            TimeSpan wait = run.Options.Flag("early-return") ? TimeSpan.Zero : Timeout.InfiniteTimeSpan;
-            await using VariableLock? held = await run.Client.TryLockAsync(path, wait, terms, child.Interrupted);
+            TimeSpan wait = context.Options.Flag("early-return") ? TimeSpan.Zero : Timeout.InfiniteTimeSpan;
+            await using VariableLock? held = await context.Client.TryLockAsync(path, wait, lockOptions, child.Interrupted);
             if (held is null)
             {
                 return 0;
             }
 
-            run.Options.Explain($"Holding the lock; running: {commandLine}");
+            context.Options.LogVerbose($"Holding the lock; running: {commandLine}");
             int exit = await HoldAsync(held, child, start);
-            run.Options.Explain("Releasing the lock");
+            context.Options.LogVerbose("Releasing the lock");
             return exit;
         }
         catch (OperationCanceledException) when (child.Interrupted.IsCancellationRequested)
@@ -54,23 +54,25 @@ internal static class VarLock
         }
     }
 
-    private static LockOptions TermsOf(VarRun run, VarData given)
+    private static LockOptions LockOptionsOf(VarContext context, VarData variable)
     {
-        (VarOptions options, LockOptions usual) = (run.Options, new());
-        Duration ttl = options.Span("ttl", given.Lock?.TTL) ?? usual.Ttl;
-        string taken = $"\"{given.Path}\" is locked; {(options.Flag("early-return") ? "nothing was run" : "waiting")}";
+        (VarOptions options, LockOptions defaults) = (context.Options, new());
+        Duration ttl = options.DurationOf("ttl", variable.Lock?.TTL) ?? defaults.Ttl;
+        string lockedMessage = $"\"{variable.Path}\" is locked; {(options.Flag("early-return") ? "nothing was run" : "waiting")}";
         return new()
         {
             Ttl = ttl <= TimeSpan.FromDays(1)
                 ? ttl.ToTimeSpan()
                 : throw new UsageException($"-ttl \"{ttl}\": must be at most 24h"),
-            Delay = options.Span("delay", given.Lock?.LockDelay)?.ToTimeSpan() ?? usual.Delay,
-            Items = given.Items,
-            Namespace = given.Namespace,
+            Delay = options.DurationOf("delay", variable.Lock?.LockDelay)?.ToTimeSpan() ?? defaults.Delay,
+            Items = variable.Items,
+            Namespace = variable.Namespace,
             IsLossLogged = false,
-            Backoff = Retries.Shorter(options.Span("backoff")?.ToTimeSpan() ?? ttl.ToTimeSpan() * 1.1, TimeSpan.FromSeconds(45)),
+            Backoff =
+                RetryPolicy.Min(options.DurationOf("backoff")?.ToTimeSpan() ?? ttl.ToTimeSpan() * 1.1, TimeSpan.FromSeconds(45)),
             RetriesMax = (int)(options.Number("max-retry", int.MaxValue) ?? int.MaxValue),
-            Taken = run.Terminal.Screen is not null || options.Flag("verbose") ? () => run.Terminal.Error.WriteLine(taken) : null,
+            OnContended = context.Terminal.ErrorDisplay is not null || options.Flag("verbose") ? () =>
+                context.Terminal.Error.WriteLine(lockedMessage) : null,
         };
     }
 
@@ -82,8 +84,8 @@ internal static class VarLock
         }
         catch (OperationCanceledException) when (held.Lost.IsCancellationRequested)
         {
-            await child.StopAsync(Retries.Shorter(held.Claim.Left(KillAt), Retries.AnswerLimit));
-            throw UsageException.Whole($"{Failure}the command was stopped, because {held.LossReason}");
+            await child.StopAsync(RetryPolicy.Min(held.Claim.Remaining(KillAtTtlFraction), RetryPolicy.ResponseTimeout));
+            throw UsageException.Verbatim($"{ErrorPrefix}the command was stopped, because {held.LossReason}");
         }
     }
 }

@@ -19,18 +19,18 @@ internal sealed class VarOptions(ParseResult parsed, Terminal terminal)
     public ulong? CheckIndex => Number("check-index", ulong.MaxValue);
 
     /// <summary>Creates an option with a fixed set of values.</summary>
-    public static Option<string?> Choice(string name, string description, params string[] words)
+    public static Option<string?> Choice(string name, string description, params string[] choices)
     {
-        Option<string?> option = ApiOptions.Value(name, string.Join('|', words), description);
-        option.CompletionSources.Add(words);
+        Option<string?> option = ApiOptions.Value(name, string.Join('|', choices), description);
+        option.CompletionSources.Add(choices);
         return option;
     }
 
     /// <summary>Creates a hidden placeholder for an unsupported Nomad option, so that the error can name it.</summary>
-    public static Option<string?> Refused(string name) => new("--" + name) { Hidden = true };
+    public static Option<string?> Unsupported(string name) => new("--" + name) { Hidden = true };
 
     /// <summary>Rejects unsupported Nomad options, and a wildcard namespace outside <c>var list</c>.</summary>
-    public void Check()
+    public void Validate()
     {
         if (Text("template") is not null || Text("out") is "go-template")
         {
@@ -56,25 +56,25 @@ internal sealed class VarOptions(ParseResult parsed, Terminal terminal)
     public bool Flag(string name) => Find(name) is Option<bool> option && parsed.GetValue(option);
 
     /// <summary>Returns the value of an option that <see cref="Choice"/> has created.</summary>
-    public string? Word(string name) => Text(name) is var word && Find(name)?.HelpName?.Split('|') is { } words
-        && word is not null && !words.Contains(word, StringComparer.Ordinal)
-            ? throw new UsageException($"-{name} \"{word}\": must be {string.Join(", ", words[..^1])} or {words[^1]}")
-            : word;
+    public string? ChoiceValue(string name) => Text(name) is var choice && Find(name)?.HelpName?.Split('|') is { } choices
+        && choice is not null && !choices.Contains(choice, StringComparer.Ordinal)
+            ? throw new UsageException($"-{name} \"{choice}\": must be {string.Join(", ", choices[..^1])} or {choices[^1]}")
+            : choice;
 
     /// <summary>Returns the output format. Redirected output defaults to JSON.</summary>
-    public string Format(string onTerminal) => Word("out") ?? (terminal.Display is null ? "json" : onTerminal);
+    public string Format(string onTerminal) => ChoiceValue("out") ?? (terminal.Display is null ? "json" : onTerminal);
 
     /// <summary>Returns the value of a non-negative integer option.</summary>
-    public ulong? Number(string name, ulong most) => Text(name) switch
+    public ulong? Number(string name, ulong max) => Text(name) switch
     {
         null => null,
         string text when ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number)
-            && number <= most => number,
-        string text => throw new UsageException($"-{name} \"{text}\": must be a whole number from 0 to {most}"),
+            && number <= max => number,
+        string text => throw new UsageException($"-{name} \"{text}\": must be a whole number from 0 to {max}"),
     };
 
     /// <summary>Parses a duration from the option, or from the fallback string if the option is missing.</summary>
-    public Duration? Span(string name, string? otherwise = null) => (Text(name) ?? otherwise) switch
+    public Duration? DurationOf(string name, string? fallback = null) => (Text(name) ?? fallback) switch
     {
         null or "" => null,
         string text when Duration.TryParse(text, out Duration span, out _) && span >= Duration.Zero =>
@@ -83,10 +83,10 @@ internal sealed class VarOptions(ParseResult parsed, Terminal terminal)
     };
 
     /// <summary>Returns a reader of specifications and items.</summary>
-    public VarInput Input() => new(terminal, Word("in"), Text("namespace"));
+    public VarInput Input() => new(terminal, ChoiceValue("in"), Text("namespace"));
 
     /// <summary>Prints a line to standard error if <c>-verbose</c> is set.</summary>
-    public void Explain(string line)
+    public void LogVerbose(string line)
     {
         if (Flag("verbose"))
         {

@@ -3,43 +3,44 @@ using RaftSim.Client;
 namespace RaftSim.Cli.Commands.Vars;
 
 /// <summary><c>raftsim var put</c> and <c>purge</c>.</summary>
-internal sealed class VarWrites(VarRun run)
+internal sealed class VarWrites(VarContext context)
 {
     /// <summary>Writes a variable, and prints it.</summary>
     public async Task<int> PutAsync(CancellationToken cancellation)
     {
-        string format = run.Options.Format(onTerminal: "none");
-        ulong? index = run.Options.CheckIndex;
-        Queue<string> arguments = new(run.Options.Arguments);
-        VarInput input = run.Options.Input();
-        VarData wanted = input.WithItems(input.TakeVariable(arguments), arguments);
-        index = run.Options.Flag("force") ? null : index ?? wanted.ModifyIndex;
-        run.Options.Explain($"Writing to path \"{wanted.Path}\"");
+        string format = context.Options.Format(onTerminal: "none");
+        ulong? index = context.Options.CheckIndex;
+        Queue<string> arguments = new(context.Options.Arguments);
+        VarInput input = context.Options.Input();
+        VarData desired = input.WithItems(input.TakeVariable(arguments), arguments);
+        index = context.Options.Flag("force") ? null : index ?? desired.ModifyIndex;
+        context.Options.LogVerbose($"Writing to path \"{desired.Path}\"");
 
         VarData stored;
         try
         {
-            stored = await run.Client.Variables.PutAsync(wanted, index, cancellation);
+            stored = await context.Client.Variables.PutAsync(desired, index, cancellation);
         }
-        catch (ClusterException e) when (e.Kind is ClusterErrorKind.OutcomeUnknown && VarData.HaveSameItems(e.Met, wanted))
+        catch (ClusterException e) when (e.Kind is ClusterErrorKind.OutcomeUnknown
+            && VarData.HaveSameItems(e.Conflicting, desired))
         {
             // A retried write conflicts with its own first attempt if that attempt was applied.
-            stored = e.Met!;
+            stored = e.Conflicting!;
         }
         catch (ClusterException e) when (e.Kind is ClusterErrorKind.Conflict && index is not null)
         {
-            throw WithRemedy(e, index, " or -force");
+            throw WithHint(e, index, " or -force");
         }
 
-        string done = $"Created variable \"{stored.Path}\" with modify index {stored.ModifyIndex}";
+        string message = $"Created variable \"{stored.Path}\" with modify index {stored.ModifyIndex}";
         if (format is "none")
         {
-            run.Terminal.Out.WriteLine(done);
+            context.Terminal.Out.WriteLine(message);
         }
         else
         {
-            run.Options.Explain(done);
-            VarText.Print(run.Terminal, stored, format);
+            context.Options.LogVerbose(message);
+            VarFormatter.Print(context.Terminal, stored, format);
         }
 
         return 0;
@@ -48,22 +49,23 @@ internal sealed class VarWrites(VarRun run)
     /// <summary>Deletes a variable.</summary>
     public async Task<int> PurgeAsync(CancellationToken cancellation)
     {
-        (string path, ulong? index) = (run.Options.Path, run.Options.CheckIndex);
+        (string path, ulong? index) = (context.Options.Path, context.Options.CheckIndex);
         try
         {
-            await run.Client.DeleteVariableAsync(path, index, cancellation);
+            await context.Client.DeleteVariableAsync(path, index, cancellation);
         }
         catch (ClusterException e) when (e.Kind is ClusterErrorKind.Conflict && index is not null)
         {
-            throw WithRemedy(e, index, "");
+            throw WithHint(e, index, "");
         }
 
-        run.Terminal.Out.WriteLine($"Successfully purged variable \"{path}\"!");
+        context.Terminal.Out.WriteLine($"Successfully purged variable \"{path}\"!");
         return 0;
     }
 
-    private static UsageException WithRemedy(ClusterException conflict, ulong? index, string other) => UsageException.Whole(
-        conflict.Met?.ModifyIndex is > 0 and ulong stored
-            ? $"{conflict.Message}; to change it{(index is 0 ? "" : " anyway")}, use -check-index={stored}{other}"
+    private static UsageException WithHint(ClusterException conflict, ulong? index, string alternative) =>
+        UsageException.Verbatim(
+        conflict.Conflicting?.ModifyIndex is > 0 and ulong stored
+            ? $"{conflict.Message}; to change it{(index is 0 ? "" : " anyway")}, use -check-index={stored}{alternative}"
             : conflict.Message);
 }

@@ -4,15 +4,16 @@ namespace RaftSim.Cli.Commands.WhatIf;
 internal static class SeedList
 {
     /// <summary>The default range for a single scenario.</summary>
-    public const string OfQuestion = "1..200";
+    public const string ScenarioDefault = "1..200";
 
     /// <summary>The default range for each scenario of a check-up.</summary>
-    public const string OfCheckUp = "1..20";
+    public const string CheckUpDefault = "1..20";
 
     private const int RunsMax = 100_000;
 
     /// <summary>Returns the seeds for what-if's auxiliary runs, which are independent of the command line.</summary>
-    public static ulong[] Own(int count = 100) => [.. Enumerable.Range(1_000_001, count).Select(static seed => (ulong)seed)];
+    public static ulong[] Auxiliary(int count = 100) =>
+        [.. Enumerable.Range(1_000_001, count).Select(static seed => (ulong)seed)];
 
     /// <summary>Returns the seeds of a command line.</summary>
     public static ulong[] Of(WhatIfArguments arguments)
@@ -24,7 +25,7 @@ internal static class SeedList
             throw new UsageException($"--seed {seed}: cannot be used with --seeds {seeds}");
         }
 
-        string range = seed is not null ? $"{seed}..{seed}" : seeds ?? OfQuestion;
+        string range = seed is not null ? $"{seed}..{seed}" : seeds ?? ScenarioDefault;
         if (!SimulateArguments.TryReadRange(range, out ulong first, out ulong last) || last - first >= RunsMax)
         {
             throw new UsageException(seed is not null

@@ -9,11 +9,11 @@ namespace RaftSim.Cli.Commands.WhatIf;
 /// <summary><c>raftsim what-if</c>: simulates a scenario, and prints a verdict, a report and advice.</summary>
 internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
 {
-    private readonly string? _page = parsed.GetValue(WhatIfOptions.Html);
+    private readonly string? _htmlPath = parsed.GetValue(WhatIfOptions.Html);
 
     // Null with --json, which prints nothing until the end.
-    private readonly WhatIfReport? _report =
-        parsed.GetValue(WhatIfOptions.Json) ? null : new(ApiOptions.ShowInColour(parsed, terminal));
+    private readonly WhatIfPrinter? _printer =
+        parsed.GetValue(WhatIfOptions.Json) ? null : new(ApiOptions.ColourOutput(parsed, terminal));
 
     /// <summary>Creates the command.</summary>
     public static Command Create(Terminal terminal)
@@ -30,7 +30,7 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
             + "  raftsim what-if --from http://127.0.0.1:4646 --stop leader\n"
             + "  raftsim what-if --from http://127.0.0.1:4646 --html check-up.html")
         {
-            WhatIfOptions.Question,
+            WhatIfOptions.ScenarioSource,
         };
         foreach (Option option in WhatIfOptions.All)
         {
@@ -47,56 +47,57 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
         if (parsed.GetValue(WhatIfOptions.List))
         {
             string[][] rows = [.. WhatIfExamples.Names.Select(static name =>
-                (string[])[name, new WhatIfQuestion(name, WhatIfExamples.Read(name)).Title])];
+                (string[])[name, new ScenarioSource(name, WhatIfExamples.Read(name)).Title])];
             Output.Columns.Print(terminal.Out, "", rows);
             return 0;
         }
 
-        (WhatIfArguments arguments, bool isCheckUp) = Complete(WhatIfArguments.Of(parsed));
+        (WhatIfArguments arguments, bool isCheckUp) = ApplyDefaults(WhatIfArguments.Of(parsed));
         _ = SeedList.Of(arguments);
         WhatIfSubject subject = await ReadAsync(arguments, cancellation);
-        AskedQuestion question = subject.Ask(arguments);
-        if (question.HasEvents == isCheckUp)
+        WhatIfScenario scenario = subject.BuildScenario(arguments);
+        if (scenario.HasEvents == isCheckUp)
         {
             throw new UsageException(isCheckUp
                 ? $"--check-up: {subject.Source} must describe only a cluster, without events or 'expect' lines"
                 : $"{subject.Source}: contains no events: add a line such as 'at 10s stop any 1', or use --check-up");
         }
 
-        TimelinePage.Require(_page, terminal);
-        Save(subject, question);
-        _report?.Print(subject);
-        WhatIfRuns runs = new(ApiOptions.Show(parsed, terminal));
-        string? error = isCheckUp ? Examine(subject, question, runs) : Answer(subject, question, runs);
+        TimelinePage.EnsureWritable(_htmlPath, terminal);
+        Save(subject, scenario);
+        _printer?.Print(subject);
+        WhatIfRunner runs = new(ApiOptions.Output(parsed, terminal));
+        string? error = isCheckUp ? RunCheckUp(subject, scenario, runs) : RunScenario(subject, scenario, runs);
         return error is null ? 0 : throw new UsageException(error);
     }
 
     // Chooses between a single scenario and the check-up, and makes that mode's defaults explicit.
-    private static (WhatIfArguments, bool IsCheckUp) Complete(WhatIfArguments arguments)
+    private static (WhatIfArguments, bool IsCheckUp) ApplyDefaults(WhatIfArguments arguments)
     {
         bool hasEvent = WhatIfOptions.Events.Any(option => arguments.ValueOf(option) is not null);
-        Option? asking = WhatIfOptions.Events.Append(WhatIfOptions.RestartAfter)
+        Option? eventOption = WhatIfOptions.Events.Append(WhatIfOptions.RestartAfter)
             .FirstOrDefault(option => arguments.ValueOf(option) is not null);
         bool isCheckUp = arguments.Has(WhatIfOptions.CheckUp)
-            || (arguments.Question is null && asking is null && arguments.ValueOf(WhatIfOptions.From) is not null);
+            || (arguments.ScenarioSource is null && eventOption is null && arguments.ValueOf(WhatIfOptions.From) is not null);
         if (!isCheckUp)
         {
-            return (hasEvent || arguments.Question is not null ? arguments : arguments.With(WhatIfOptions.Stop, "1"), false);
+            return (hasEvent || arguments.ScenarioSource is not null ? arguments : arguments.With(WhatIfOptions.Stop, "1"),
+                false);
         }
 
-        if (asking is not null)
+        if (eventOption is not null)
         {
-            throw new UsageException($"--check-up: runs its own scenarios, so it cannot be used with {asking.Name}");
+            throw new UsageException($"--check-up: runs its own scenarios, so it cannot be used with {eventOption.Name}");
         }
 
         bool hasSeeds = (arguments.ValueOf(WhatIfOptions.Seed) ?? arguments.ValueOf(WhatIfOptions.Seeds)) is not null;
         arguments = arguments.Without(WhatIfOptions.CheckUp);
-        return (hasSeeds ? arguments : arguments.With(WhatIfOptions.Seeds, SeedList.OfCheckUp), true);
+        return (hasSeeds ? arguments : arguments.With(WhatIfOptions.Seeds, SeedList.CheckUpDefault), true);
     }
 
     private async Task<WhatIfSubject> ReadAsync(WhatIfArguments arguments, CancellationToken cancellation)
     {
-        WhatIfSubject subject = WhatIfSubject.Open(arguments.Question, terminal);
+        WhatIfSubject subject = WhatIfSubject.Open(arguments.ScenarioSource, terminal);
         if (arguments.ValueOf(WhatIfOptions.From) is not { } address)
         {
             return subject;
@@ -106,70 +107,71 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
             .Where(option => arguments.ValueOf(option) is not null)
             .Select(static option => $"{option.Name} is ignored, because the servers were read; --more-servers adds some.");
         using OperatorClient client = ApiOptions.Connect(parsed, terminal, "--from", address);
-        WhatIfCluster read = await WhatIfCluster.ReadAsync(client, cancellation);
+        WhatIfCluster imported = await WhatIfCluster.ReadAsync(client, cancellation);
         return subject with
         {
-            Cluster = read.Cluster,
-            Servers = read.Servers,
-            MayHideDeath = read.MayHideDeath,
-            Found = read.Found,
-            Assumed = [.. read.Assumed, .. ignored],
+            Cluster = imported.Cluster,
+            Servers = imported.Servers,
+            MayMissRecentFailure = imported.MayHideFailure,
+            Findings = imported.Found,
+            Assumptions = [.. imported.Assumed, .. ignored],
         };
     }
 
-    private void Save(WhatIfSubject subject, AskedQuestion question)
+    private void Save(WhatIfSubject subject, WhatIfScenario scenario)
     {
         if (parsed.GetValue(WhatIfOptions.Save) is { } file)
         {
-            string title = question.Title.Length > 0 ? question.Title : "A saved cluster";
-            string[] comments = [title, .. subject.Doubt, .. subject.Found, .. subject.Assumed];
-            string lines = question.Scenario.ToString().Replace("\nsettled\n", "\n", StringComparison.Ordinal);
-            string head = string.Concat(comments.Select(static text => $"# {Output.PlainText.Cell(text)}\n"));
-            Write("--save", file, $"{head}settled\n{lines}");
+            string title = scenario.Title.Length > 0 ? scenario.Title : "A saved cluster";
+            string[] comments = [title, .. subject.SuspectWarning, .. subject.Findings, .. subject.Assumptions];
+            string lines = scenario.Scenario.ToString().Replace("\nsettled\n", "\n", StringComparison.Ordinal);
+            string header = string.Concat(comments.Select(static text => $"# {Output.PlainText.Cell(text)}\n"));
+            Write("--save", file, $"{header}settled\n{lines}");
         }
     }
 
     // Returns the error message that the command exits with, or null on success.
-    private string? Answer(WhatIfSubject subject, AskedQuestion question, WhatIfRuns runs)
+    private string? RunScenario(WhatIfSubject subject, WhatIfScenario scenario, WhatIfRunner runs)
     {
-        if (WhatIfOutcome.Of(subject, question, runs, "") is not { } outcome)
+        if (WhatIfOutcome.Of(subject, scenario, runs, "") is not { } outcome)
         {
-            return $"interrupted after 0 of {SeedList.Of(question.Arguments).Length} runs";
+            return $"interrupted after 0 of {SeedList.Of(scenario.Arguments).Length} runs";
         }
 
-        _report?.Print(outcome);
-        outcome = outcome.Advised(subject, runs);
-        if (_report is null)
+        _printer?.Print(outcome);
+        outcome = outcome.WithAdvice(subject, runs);
+        if (_printer is null)
         {
             terminal.Out.WriteLine(WhatIfJson.Of(subject, outcome));
         }
         else if (outcome.Advice is { } advice)
         {
-            _report.Print(advice, "Advice");
+            _printer.Print(advice, "Advice");
         }
 
         WritePage(subject, outcome);
-        int broken = outcome.Answer.FromBest.Count(static story => story.Broken.Count > 0 || story.Result.Violation is not null);
+        int failedRuns =
+            outcome.Result.FromBest.Count(static report => report.Broken.Count > 0 || report.Result.Violation is not null);
         return outcome switch
         {
-            { IsPartial: true } => $"interrupted after {outcome.Answer.Count} of {outcome.Planned} runs",
+            { IsPartial: true } => $"interrupted after {outcome.Result.Count} of {outcome.Planned} runs",
             { Advice.IsPartial: true } => "interrupted before all remedies were tried",
-            _ => broken > 0 ? $"{broken} of {outcome.Answer.Count} runs did not go as expected" : null,
+            _ => failedRuns > 0 ? $"{failedRuns} of {outcome.Result.Count} runs did not go as expected" : null,
         };
     }
 
-    private string? Examine(WhatIfSubject subject, AskedQuestion cluster, WhatIfRuns runs)
+    private string? RunCheckUp(WhatIfSubject subject, WhatIfScenario cluster, WhatIfRunner runs)
     {
         CheckUp checkUp = CheckUp.Run(subject, cluster, runs);
-        if (_report is null)
+        if (_printer is null)
         {
             terminal.Out.WriteLine(WhatIfJson.Of(subject, checkUp));
         }
 
-        _report?.Print(checkUp);
-        if (_page is not null)
+        _printer?.Print(checkUp);
+        if (_htmlPath is not null)
         {
-            Write("--html", _page, WhatIfPage.Of(subject, checkUp));
+            Write("--html", _htmlPath, WhatIfPage.Of(subject, checkUp));
         }
 
         return checkUp switch
@@ -183,20 +185,21 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
     // The model of Nomad records no timeline.
     private void WritePage(WhatIfSubject subject, WhatIfOutcome outcome)
     {
-        if (_page is not null && outcome.Question.Product != Product.RaftSim)
+        if (_htmlPath is not null && outcome.WhatIf.Product != Product.RaftSim)
         {
-            Write("--html", _page, WhatIfPage.Of(subject, outcome));
+            Write("--html", _htmlPath, WhatIfPage.Of(subject, outcome));
         }
-        else if (_page is not null)
+        else if (_htmlPath is not null)
         {
-            using TimelinePage page = TimelinePage.Open(_page, terminal)!;
-            RunStory worst = outcome.Question.Scenario.Tell(outcome.Answer.Worst.Seed, page.Watch);
-            page.Write(worst.Result, WhatIfPage.Above(subject, outcome, worst));
-            terminal.Error.WriteLine($"--html {_page}: on that page the scenario starts at {RunStory.Round(worst.StartedAt)}");
+            using TimelinePage page = TimelinePage.Open(_htmlPath, terminal)!;
+            RunStory worst = outcome.WhatIf.Scenario.Tell(outcome.Result.Worst.Seed, page.Watch);
+            page.Write(worst.Result, WhatIfPage.TimelineHeader(subject, outcome, worst));
+            terminal.Error.WriteLine(
+                $"--html {_htmlPath}: on that page the scenario starts at {RunStory.Round(worst.StartedAt)}");
         }
     }
 
-    private void Write(string option, string file, string text) => OptionFile.Use(option, file, terminal.Folder, path =>
+    private void Write(string option, string file, string text) => OptionFile.Use(option, file, terminal.CurrentDirectory, path =>
     {
         File.WriteAllText(path, text);
         return true;

@@ -13,12 +13,12 @@ internal static class WhatIfJson
 
     /// <summary>Serializes the result of one scenario.</summary>
     public static string Of(WhatIfSubject subject, WhatIfOutcome outcome) =>
-        Encode(outcome, Begin(subject, outcome.Question)).ToJsonString(_indented);
+        Encode(outcome, CommonFields(subject, outcome.WhatIf)).ToJsonString(_indented);
 
     /// <summary>Serializes the result of a check-up.</summary>
     public static string Of(WhatIfSubject subject, CheckUp checkUp)
     {
-        JsonObject json = Begin(subject, checkUp.Cluster);
+        JsonObject json = CommonFields(subject, checkUp.Cluster);
         json["Verdict"] = checkUp.Verdict;
         json["Passed"] = checkUp.Passes;
         json["Partial"] = checkUp.IsPartial;
@@ -45,34 +45,34 @@ internal static class WhatIfJson
         return json.ToJsonString(_indented);
     }
 
-    private static JsonObject Begin(WhatIfSubject subject, AskedQuestion question) => new()
+    private static JsonObject CommonFields(WhatIfSubject subject, WhatIfScenario scenario) => new()
     {
-        ["Product"] = question.Product.Word(),
-        ["Found"] = ArrayOf(subject.Found),
-        ["Assumed"] = ArrayOf(subject.Assumed),
-        ["InDoubt"] = ArrayOf(subject.Servers.Where(static server => server.IsInDoubt).Select(static server => server.Name)),
+        ["Product"] = scenario.Product.Keyword(),
+        ["Found"] = ArrayOf(subject.Findings),
+        ["Assumed"] = ArrayOf(subject.Assumptions),
+        ["InDoubt"] = ArrayOf(subject.Servers.Where(static server => server.IsSuspect).Select(static server => server.Name)),
     };
 
     private static JsonObject Encode(WhatIfOutcome outcome, JsonObject json)
     {
-        WhatIfAnswer answer = outcome.Answer;
-        json["Question"] = outcome.Question.Title;
-        json["Grade"] = Grade.WordOf(outcome.Level);
+        WhatIfAnswer result = outcome.Result;
+        json["Question"] = outcome.WhatIf.Title;
+        json["Grade"] = Grade.LabelOf(outcome.Level);
         json["Headline"] = outcome.Headline;
-        json["LowestFailureTolerance"] = answer.Grade.LowestTolerance;
+        json["LowestFailureTolerance"] = result.Grade.LowestTolerance;
         json["Caveat"] = outcome.Caveat;
-        json["Verdict"] = answer.Verdict;
+        json["Verdict"] = result.Verdict;
         json["Survives"] = outcome is { Survives: true, IsUncertain: false };
-        json["Runs"] = answer.Count;
-        json["SurvivedRuns"] = answer.SurvivorCount;
-        json["BrokenRuns"] = answer.BrokenCount;
+        json["Runs"] = result.Count;
+        json["SurvivedRuns"] = result.SurvivorCount;
+        json["BrokenRuns"] = result.UnmetExpectationCount;
         json["PlannedRuns"] = outcome.Planned;
         json["Partial"] = outcome.IsPartial || outcome.Advice is { IsPartial: true };
-        json["WritesStop"] = Encode(answer.Standstills);
-        json["Summary"] = ArrayOf(answer.Summary);
-        json["Usual"] = Encode(outcome.Question, answer, answer.Usual);
-        json["UsualRuns"] = answer.UsualCount;
-        json["Worst"] = Encode(outcome.Question, answer, answer.Worst);
+        json["WritesStop"] = Encode(result.Outages);
+        json["Summary"] = ArrayOf(result.Summary);
+        json["Usual"] = Encode(outcome.WhatIf, result, result.Usual);
+        json["UsualRuns"] = result.UsualCount;
+        json["Worst"] = Encode(outcome.WhatIf, result, result.Worst);
         json["Advice"] = outcome.Advice is { } advice ? Encode(advice) : null;
         return json;
     }
@@ -83,30 +83,30 @@ internal static class WhatIfJson
         {
             ["Text"] = remedy.Text,
             ["Cost"] = remedy.Cost,
-            ["Grade"] = remedy.Outcome.Answer.Grade.Word,
-            ["Verdict"] = remedy.Outcome.Answer.Verdict,
-            ["Command"] = remedy.Outcome.Question.Arguments.ToString(),
+            ["Grade"] = remedy.Outcome.Result.Grade.Label,
+            ["Verdict"] = remedy.Outcome.Result.Verdict,
+            ["Command"] = remedy.Outcome.WhatIf.Arguments.ToString(),
         }),
         ["Tried"] = ArrayOf(advice.Tried),
         ["Notes"] = ArrayOf(advice.Notes),
     };
 
-    private static JsonObject Encode(AskedQuestion question, WhatIfAnswer answer, RunStory story) => new()
+    private static JsonObject Encode(WhatIfScenario scenario, WhatIfAnswer result, RunStory report) => new()
     {
-        ["Seed"] = story.Seed,
-        ["Replay"] = question.Replay(story.Seed).ToString(),
-        ["Survives"] = story.Survives,
-        ["WritesWaited"] = ShownStory.TimeOf(story.Standstill),
-        ["Leaderless"] = ShownStory.TimeOf(story.Leaderless),
-        ["HealthyFrom"] = story.HealthyFrom is { } from ? ShownStory.TimeOf(from) : null,
-        ["Leader"] = story.Leader is int leader ? question.Scenario.Cluster.NameOf(leader) : null,
-        ["Voters"] = ArrayOf(story.Voters.Select(question.Scenario.Cluster.NameOf)),
-        ["Broken"] = ArrayOf(story.Broken),
-        ["Lines"] = ArrayOf(story.Lines, line => new JsonObject
+        ["Seed"] = report.Seed,
+        ["Replay"] = scenario.Replay(report.Seed).ToString(),
+        ["Survives"] = report.Survives,
+        ["WritesWaited"] = ReportTable.TimeOf(report.Standstill),
+        ["Leaderless"] = ReportTable.TimeOf(report.Leaderless),
+        ["HealthyFrom"] = report.HealthyFrom is { } from ? ReportTable.TimeOf(from) : null,
+        ["Leader"] = report.Leader is int leader ? scenario.Scenario.Cluster.NameOf(leader) : null,
+        ["Voters"] = ArrayOf(report.Voters.Select(scenario.Scenario.Cluster.NameOf)),
+        ["Broken"] = ArrayOf(report.Broken),
+        ["Lines"] = ArrayOf(report.Lines, line => new JsonObject
         {
-            ["At"] = ShownStory.TimeOf(line.At),
-            ["Range"] = Encode(answer.TimesOf(line)),
-            ["Health"] = ShownStory.WordOf(line.Health),
+            ["At"] = ReportTable.TimeOf(line.At),
+            ["Range"] = Encode(result.TimesOf(line)),
+            ["Health"] = ReportTable.LabelOf(line.Health),
             ["FailureTolerance"] = line.FailureTolerance,
             ["Text"] = line.Text,
         }),
@@ -114,9 +114,9 @@ internal static class WhatIfJson
 
     private static JsonObject? Encode(TimeRange? range) => range is not { } times ? null : new()
     {
-        ["Min"] = ShownStory.TimeOf(times.Earliest),
-        ["Median"] = ShownStory.TimeOf(times.Median),
-        ["Max"] = ShownStory.TimeOf(times.Latest),
+        ["Min"] = ReportTable.TimeOf(times.Earliest),
+        ["Median"] = ReportTable.TimeOf(times.Median),
+        ["Max"] = ReportTable.TimeOf(times.Latest),
     };
 
     private static JsonArray ArrayOf(IEnumerable<string> texts) => ArrayOf(texts, static text => text);

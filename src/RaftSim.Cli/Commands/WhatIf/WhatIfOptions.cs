@@ -9,7 +9,7 @@ namespace RaftSim.Cli.Commands.WhatIf;
 /// <summary>The argument and the options of <c>raftsim what-if</c>. docs/WHAT_IF.md explains them.</summary>
 internal static class WhatIfOptions
 {
-    public static Argument<string?> Question { get; } = new("question")
+    public static Argument<string?> ScenarioSource { get; } = new("question")
     {
         Description = "A scenario file, or the name of an example. docs/WHAT_IF.md describes the language.",
         HelpName = "FILE|NAME",
@@ -28,7 +28,7 @@ internal static class WhatIfOptions
             + "that it should survive.");
 
     public static Option<string?> Product { get; } = Choice("product", "NAME",
-        "The product to simulate: raftsim, nomad or nomad-enterprise. Default: that of --from, or raftsim.", Products.Words);
+        "The product to simulate: raftsim, nomad or nomad-enterprise. Default: that of --from, or raftsim.", Products.Keywords);
 
     public static Option<string?> Servers { get; } = ApiOptions.Value("servers", "N", "How many servers. Default: 3.");
 
@@ -85,7 +85,7 @@ internal static class WhatIfOptions
         "duration", "TIME", "How long each run lasts. Default: 60s, and 3m for Nomad.");
 
     public static Option<string?> Seeds { get; } = ApiOptions.Value(
-        "seeds", "A..B", $"The seeds to run. Default: {SeedList.OfQuestion}, and {SeedList.OfCheckUp} in a check-up.");
+        "seeds", "A..B", $"The seeds to run. Default: {SeedList.ScenarioDefault}, and {SeedList.CheckUpDefault} in a check-up.");
 
     public static Option<string?> Seed { get; } = ApiOptions.Value(
         "seed", "N", "Runs only this seed, and prints all its events.");
@@ -112,10 +112,10 @@ internal static class WhatIfOptions
         .. AutopilotConfigCommands.Options.Select(static setting => setting.Option),
     ];
 
-    private static Option<string?> Choice(string name, string helpName, string description, IReadOnlyList<string> words)
+    private static Option<string?> Choice(string name, string helpName, string description, IReadOnlyList<string> choices)
     {
         Option<string?> option = ApiOptions.Value(name, helpName, description);
-        option.CompletionSources.Add([.. words]);
+        option.CompletionSources.Add([.. choices]);
         return option;
     }
 }

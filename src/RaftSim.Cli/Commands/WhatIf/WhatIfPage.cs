@@ -22,16 +22,16 @@ internal sealed class WhatIfPage
         Add("title", $"RaftSim: {title}");
         _html.Append(Style("report")).Append(Style("lanes")).Append("<main>\n");
         Add("h1", title);
-        Add("p", subject.Doubt, "verdict bad");
+        Add("p", subject.SuspectWarning, "verdict bad");
     }
 
     /// <summary>Returns the page for one scenario.</summary>
     public static string Of(WhatIfSubject subject, WhatIfOutcome outcome)
     {
-        WhatIfPage page = new(outcome.Question.Title, subject);
-        page.Add("p", $"Product: {outcome.Question.Product.Title()}");
+        WhatIfPage page = new(outcome.WhatIf.Title, subject);
+        page.Add("p", $"Product: {outcome.WhatIf.Product.Title()}");
         page.Add(outcome, "h2");
-        page.Add(subject.Lists);
+        page.Add(subject.Sections);
         return page.End();
     }
 
@@ -41,18 +41,18 @@ internal sealed class WhatIfPage
         WhatIfPage page = new(checkUp.Title, subject);
         page.Add("p", checkUp.Changes);
         page.Add("p", checkUp.Verdict, checkUp.Passes ? "verdict good" : "verdict bad");
-        page.AddTable("checks", CheckUp.Titles, checkUp.Checks.Select(static (check, place) => (string[])
+        page.AddTable("checks", CheckUp.Titles, checkUp.Checks.Select(static (check, index) => (string[])
         [
-            check.Outcome is null ? Encode(check.Title) : $"<a href=\"#q{place + 1}\">{Encode(check.Title)}</a>",
-            Badge(check.Result), Encode(check.Graded), Encode(check.WritesStop),
+            check.Outcome is null ? Encode(check.Title) : $"<a href=\"#q{index + 1}\">{Encode(check.Title)}</a>",
+            Badge(check.Result), Encode(check.GradedVerdict), Encode(check.Downtime),
         ]));
-        page.Add("p", CheckUp.Pace, "dim");
-        page.Add(checkUp.Lists.Concat(subject.Lists));
-        foreach ((int place, Check check) in checkUp.Checks.Index().Where(static check => check.Item.Outcome is not null))
+        page.Add("p", CheckUp.PacingNote, "dim");
+        page.Add(checkUp.Sections.Concat(subject.Sections));
+        foreach ((int index, Check check) in checkUp.Checks.Index().Where(static check => check.Item.Outcome is not null))
         {
-            page._html.Append(CultureInfo.InvariantCulture, $"<section id=\"q{place + 1}\">\n");
+            page._html.Append(CultureInfo.InvariantCulture, $"<section id=\"q{index + 1}\">\n");
             page.Add("h2", check.Title);
-            page.Add("p", check.Outcome!.Question.Title, "dim");
+            page.Add("p", check.Outcome!.WhatIf.Title, "dim");
             page.Add(check.Outcome, "h3");
             page._html.Append("</section>\n");
         }
@@ -61,15 +61,15 @@ internal sealed class WhatIfPage
     }
 
     /// <summary>Returns the verdict and the lane chart, shown above the timeline of the worst run.</summary>
-    public static string Above(WhatIfSubject subject, WhatIfOutcome outcome, RunStory worst)
+    public static string TimelineHeader(WhatIfSubject subject, WhatIfOutcome outcome, RunStory worst)
     {
-        string verdict = Encode(string.Join(' ', [.. subject.Doubt, VerdictOf(outcome)]));
-        string picture = new LanePicture(worst, outcome.Question.Scenario.Cluster)
+        string verdict = Encode(string.Join(' ', [.. subject.SuspectWarning, VerdictOf(outcome)]));
+        string chart = new LaneChart(worst, outcome.WhatIf.Scenario.Cluster)
             .Draw($"The worst run. On the timeline below, it starts at {RunStory.Round(worst.StartedAt)}.");
 
         // Hide the timeline's own "passed": it only means that no invariant was violated, and would contradict a lost cluster.
         string styles = Style("lanes") + (worst.Result.Violation is null ? "<style>#result { display: none; }</style>" : "");
-        return $"{styles}<details open=\"open\"><summary><strong>{verdict}</strong></summary>\n{picture}</details>\n";
+        return $"{styles}<details open=\"open\"><summary><strong>{verdict}</strong></summary>\n{chart}</details>\n";
     }
 
     /// <summary>Escapes a string for HTML.</summary>
@@ -88,41 +88,41 @@ internal sealed class WhatIfPage
 
     private void Add(IEnumerable<(string, IReadOnlyList<string>)> lists)
     {
-        foreach ((string heading, IReadOnlyList<string> sentences) in lists)
+        foreach ((string heading, IReadOnlyList<string> items) in lists)
         {
             Add("h2", heading);
             _html.Append("<ul>\n");
-            Add("li", sentences);
+            Add("li", items);
             _html.Append("</ul>\n");
         }
     }
 
     private void Add(WhatIfOutcome outcome, string heading)
     {
-        WhatIfAnswer answer = outcome.Answer;
+        WhatIfAnswer summary = outcome.Result;
         Add("p", VerdictOf(outcome),
-            $"verdict {(outcome is { Passes: true, IsUncertain: false } ? ToneOf(answer.Grade.Word) : "bad")}");
-        Add("p", answer.Verdict);
-        _html.Append(new LanePicture(answer.Worst, outcome.Question.Scenario.Cluster).Draw("The worst run."));
-        Add("pre", outcome.Question.Arguments.ToString());
-        foreach (ShownStory story in outcome.Stories)
+            $"verdict {(outcome is { Passes: true, IsUncertain: false } ? CssClassOf(summary.Grade.Label) : "bad")}");
+        Add("p", summary.Verdict);
+        _html.Append(new LaneChart(summary.Worst, outcome.WhatIf.Scenario.Cluster).Draw("The worst run."));
+        Add("pre", outcome.WhatIf.Arguments.ToString());
+        foreach (ReportTable report in outcome.Reports)
         {
             _html.Append("<details>");
-            Add("summary", story.Heading);
-            AddTable("story", story.Titles, story.Rows.Select(
-                row => row.Select((cell, column) => column == story.HealthColumn ? Badge(cell) : Encode(cell)).ToArray()));
+            Add("summary", report.Heading);
+            AddTable("story", report.Titles, report.Rows.Select(
+                row => row.Select((cell, column) => column == report.HealthColumn ? Badge(cell) : Encode(cell)).ToArray()));
             _html.Append("</details>\n");
         }
 
-        Add("p", outcome.Answer.Summary);
+        Add("p", outcome.Result.Summary);
         if (outcome.Advice is { } advice)
         {
             Add(heading, "Advice");
             foreach ((string text, string cost, WhatIfOutcome remedied) in advice.Working)
             {
-                string result = Encode($"Cost: {cost}. {remedied.Answer.Grade.Headline}");
+                string result = Encode($"Cost: {cost}. {remedied.Result.Grade.Headline}");
                 _html.Append($"<p><strong>{Encode(text)}</strong> {result}</p>\n");
-                Add("pre", remedied.Question.Arguments.ToString());
+                Add("pre", remedied.WhatIf.Arguments.ToString());
             }
 
             Add("p", advice.Notes);
@@ -156,13 +156,13 @@ internal sealed class WhatIfPage
 
     private string End()
     {
-        Add("p", $"Simulated by RaftSim {ThisProgram.Version}. No real server was changed.", "dim");
+        Add("p", $"Simulated by RaftSim {ProgramInfo.Version}. No real server was changed.", "dim");
         return _html.Append("</main>\n</html>\n").ToString();
     }
 
-    private static string Badge(string word) => $"<span class=\"badge {ToneOf(word)}\">{word}</span>";
+    private static string Badge(string label) => $"<span class=\"badge {CssClassOf(label)}\">{label}</span>";
 
-    private static string ToneOf(string word) => word switch
+    private static string CssClassOf(string label) => label switch
     {
         "healthy" or "passed" or "unharmed" => "good",
         "no leader" or Check.Failed => "bad",

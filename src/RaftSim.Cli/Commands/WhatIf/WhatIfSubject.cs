@@ -26,124 +26,125 @@ internal sealed record WhatIfSubject(string Source, string Text)
     public IReadOnlyList<ReportedServer> Servers { get; init; } = [];
 
     /// <summary>What the running cluster reported, one sentence per finding.</summary>
-    public IReadOnlyList<string> Found { get; init; } = [];
+    public IReadOnlyList<string> Findings { get; init; } = [];
 
     /// <summary>Assumptions about what it did not report or what cannot be simulated, one sentence each.</summary>
-    public IReadOnlyList<string> Assumed { get; init; } = [];
+    public IReadOnlyList<string> Assumptions { get; init; } = [];
 
     /// <summary>Whether a server that failed just before the import could have gone undetected.</summary>
-    public bool MayHideDeath { get; init; }
+    public bool MayMissRecentFailure { get; init; }
 
     /// <summary>
     /// The warning about unresponsive or leaving servers, which comes first in every result; empty if there are none.
     /// </summary>
-    public IEnumerable<string> Doubt => new[]
+    public IEnumerable<string> SuspectWarning => new[]
     {
-        ClusterFindings.About(Servers.Where(static one => one.IsSilent), "does not respond", "do not respond"),
+        ClusterFindings.About(Servers.Where(static one => one.IsUnresponsive), "does not respond", "do not respond"),
         ClusterFindings.About(Servers.Where(static one => one.IsLeaving), "is leaving", "are leaving"),
     }.Where(static part => part.Length > 0).ToArray() is [_, ..] parts
         ? [$"In doubt, and treated as down: {string.Join("; ", parts)}."]
         : [];
 
     /// <summary>The findings and assumptions with their headings. Empty lists are omitted.</summary>
-    public IEnumerable<(string Heading, IReadOnlyList<string> Sentences)> Lists =>
-        new[] { ("Found", Found), ("Assumed", Assumed) }.Where(static list => list.Item2.Count > 0);
+    public IEnumerable<(string Heading, IReadOnlyList<string> Sentences)> Sections =>
+        new[] { ("Found", Findings), ("Assumed", Assumptions) }.Where(static list => list.Item2.Count > 0);
 
     /// <summary>Reads a file or an example, if one is named.</summary>
-    public static WhatIfSubject Open(string? named, Terminal terminal)
+    public static WhatIfSubject Open(string? nameOrPath, Terminal terminal)
     {
-        if (named is null)
+        if (nameOrPath is null)
         {
             return new("", "");
         }
 
-        if (terminal.Folder is "" ? File.Exists(named) : OptionFile.Use("what-if", named, terminal.Folder, File.Exists))
+        if (terminal.CurrentDirectory is "" ? File.Exists(nameOrPath) : OptionFile.Use(
+            "what-if", nameOrPath, terminal.CurrentDirectory, File.Exists))
         {
-            return new(named, OptionFile.Use("what-if", named, terminal.Folder, File.ReadAllText));
+            return new(nameOrPath, OptionFile.Use("what-if", nameOrPath, terminal.CurrentDirectory, File.ReadAllText));
         }
 
-        if (WhatIfExamples.Names.Contains(named, StringComparer.Ordinal))
+        if (WhatIfExamples.Names.Contains(nameOrPath, StringComparer.Ordinal))
         {
-            return new(named, WhatIfExamples.Read(named));
+            return new(nameOrPath, WhatIfExamples.Read(nameOrPath));
         }
 
-        string hint = Mistakes.Nearest(named, WhatIfExamples.Names) is { } meant
-            ? $"did you mean \"{meant}\"?"
+        string hint = ParseErrors.Nearest(nameOrPath, WhatIfExamples.Names) is { } match
+            ? $"did you mean \"{match}\"?"
             : "--list shows the examples";
-        throw new UsageException($"\"{named}\": no such file or example; {hint}");
+        throw new UsageException($"\"{nameOrPath}\": no such file or example; {hint}");
     }
 
     /// <summary>Builds the scenario for a command line. An error names the option or the position in the file.</summary>
-    public AskedQuestion Ask(WhatIfArguments arguments)
+    public WhatIfScenario BuildScenario(WhatIfArguments arguments)
     {
-        WhatIfQuestion lines = new(Source, Text);
-        AddCluster(lines, arguments);
-        AddEvents(lines, arguments);
-        AskedQuestion question = new(arguments, lines.Title, lines.Read(Cluster));
+        ScenarioSource builder = new(Source, Text);
+        AddCluster(builder, arguments);
+        AddEvents(builder, arguments);
+        WhatIfScenario scenario = new(arguments, builder.Title, builder.Read(Cluster));
         if (arguments.ValueOf(WhatIfOptions.MoreServers) is { } more)
         {
-            question = Enlargement.Apply(question, more);
+            scenario = ScaleOut.Apply(scenario, more);
         }
 
         if (arguments.ValueOf(WhatIfOptions.Rolling) is { } rolling)
         {
-            question = RollingPlan.Apply(question, rolling, TimeOf(arguments, WhatIfOptions.RestartAfter));
+            scenario = RollingPlan.Apply(scenario, rolling, TimeOf(arguments, WhatIfOptions.RestartAfter));
         }
 
         bool isSplit = arguments.Has(WhatIfOptions.OneAtATime);
         if (TimeOf(arguments, WhatIfOptions.Spacing) is { } spacing)
         {
-            question = Pacing.Space(question, spacing, isSplit);
+            scenario = Pacing.Space(scenario, spacing, isSplit);
         }
         else if (isSplit)
         {
             throw new UsageException("--one-at-a-time: needs the time between two servers, such as --spacing 1m");
         }
 
-        return arguments.Has(WhatIfOptions.RemoveDead) ? Pacing.RemoveDeadFirst(question) : question;
+        return arguments.Has(WhatIfOptions.RemoveDead) ? Pacing.RemoveDeadFirst(scenario) : scenario;
     }
 
-    private static void AddCluster(WhatIfQuestion lines, WhatIfArguments arguments)
+    private static void AddCluster(ScenarioSource builder, WhatIfArguments arguments)
     {
-        (Option Option, string Word)[] replacing =
+        (Option Option, string Word)[] overrides =
         [
             (WhatIfOptions.Product, "product"), (WhatIfOptions.Servers, "servers"), (WhatIfOptions.Zones, "zones"),
             (WhatIfOptions.Length, "for"),
         ];
-        foreach ((Option option, string word) in replacing)
+        foreach ((Option option, string token) in overrides)
         {
-            lines.Add(option.Name, arguments.ValueOf(option), $"{word} {arguments.ValueOf(option)}", word);
+            builder.Add(option.Name, arguments.ValueOf(option), $"{token} {arguments.ValueOf(option)}", token);
         }
 
         foreach (string setting in arguments.ValuesOf(WhatIfOptions.Timing))
         {
-            lines.Add(WhatIfOptions.Timing.Name, setting, $"timing {setting}");
+            builder.Add(WhatIfOptions.Timing.Name, setting, $"timing {setting}");
         }
 
         foreach ((string name, Option<string?> option) in AutopilotConfigCommands.Options)
         {
-            lines.Add(option.Name, arguments.ValueOf(option), $"autopilot {name}={arguments.ValueOf(option)}");
+            builder.Add(option.Name, arguments.ValueOf(option), $"autopilot {name}={arguments.ValueOf(option)}");
         }
     }
 
-    private void AddEvents(WhatIfQuestion lines, WhatIfArguments arguments)
+    private void AddEvents(ScenarioSource builder, WhatIfArguments arguments)
     {
         string? version = arguments.ValueOf(WhatIfOptions.NewVersion);
-        Add(WhatIfOptions.Stop, who => $"at {Start} stop {Who(who)}");
-        Add(WhatIfOptions.Kill, who => $"at {Start} kill {Who(who)}");
-        Add(WhatIfOptions.Isolate, who => $"at {Start} isolate {Who(who)}");
+        Add(WhatIfOptions.Stop, selector => $"at {Start} stop {SelectorOf(selector)}");
+        Add(WhatIfOptions.Kill, selector => $"at {Start} kill {SelectorOf(selector)}");
+        Add(WhatIfOptions.Isolate, selector => $"at {Start} isolate {SelectorOf(selector)}");
         Add(WhatIfOptions.Delay, delay => delay.LastIndexOf('=') is > 0 and int sign
-            ? $"at {Start} delay {Who(delay[..sign])} {delay[(sign + 1)..]}"
+            ? $"at {Start} delay {SelectorOf(delay[..sign])} {delay[(sign + 1)..]}"
             : $"at {Start} delay all {delay}");
-        Add(WhatIfOptions.Upgrade, who => $"at {Start} upgrade {Who(who)} {version ?? "newer"}");
+        Add(WhatIfOptions.Upgrade, selector => $"at {Start} upgrade {SelectorOf(selector)} {version ?? "newer"}");
         Add(WhatIfOptions.Add, count => $"at 20s add {count}{(version is null ? "" : $" version {version}")}");
         if (arguments.ValueOf(WhatIfOptions.Rolling) is not RollingPlan.Reboot
-            && TimeOf(arguments, WhatIfOptions.RestartAfter) is { } away)
+            && TimeOf(arguments, WhatIfOptions.RestartAfter) is { } downtime)
         {
-            Add(WhatIfOptions.RestartAfter, _ => $"at {Start + away} restart all");
+            Add(WhatIfOptions.RestartAfter, _ => $"at {Start + downtime} restart all");
             if (arguments.ValueOf(WhatIfOptions.Isolate) is not null)
             {
-                Add(WhatIfOptions.RestartAfter, _ => $"at {Start + away} heal");
+                Add(WhatIfOptions.RestartAfter, _ => $"at {Start + downtime} heal");
             }
         }
 
@@ -151,7 +152,7 @@ internal sealed record WhatIfSubject(string Source, string Text)
         {
             if (arguments.ValueOf(option) is { } value)
             {
-                lines.Add(option.Name, value, line(value));
+                builder.Add(option.Name, value, line(value));
             }
         }
     }
@@ -165,12 +166,14 @@ internal sealed record WhatIfSubject(string Source, string Text)
     };
 
     // A number N selects any N servers.
-    private string Who(string who) => int.TryParse(who, NumberStyles.None, CultureInfo.InvariantCulture, out int count)
+    private string SelectorOf(string selector) =>
+        int.TryParse(selector, NumberStyles.None, CultureInfo.InvariantCulture, out int count)
         ? string.Create(CultureInfo.InvariantCulture, $"any {count}")
-        : string.Join(' ', who.Split(',', ' ').Select(NameInQuestion));
+        : string.Join(' ', selector.Split(',', ' ').Select(NameInScenario));
 
-    private string NameInQuestion(string word) =>
-        !ScenarioWho.IsReserved(word) && new ServerChoice(word, Servers.Select(static one => one.Label)).Server is { } meant
-            ? Servers.First(server => server.Label == meant).Name
-            : word;
+    private string NameInScenario(string token) =>
+        !ServerResolver.IsReserved(token)
+            && new ServerSelector(token, Servers.Select(static one => one.Label)).Server is { } match
+            ? Servers.First(server => server.Label == match).Name
+            : token;
 }

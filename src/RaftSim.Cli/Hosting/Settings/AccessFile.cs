@@ -16,12 +16,12 @@ internal sealed partial class AccessFile(SettingValues values, Terminal terminal
     };
 
     private readonly string? _file = values.TextOrNull(KnownSettings.AclFile);
-    private readonly Lock _changing = new();
-    private readonly List<AccessOptions> _users = [];
-    private Contents? _inUse;
+    private readonly Lock _gate = new();
+    private readonly List<AccessOptions> _targets = [];
+    private Contents? _current;
 
     /// <summary>Whether the settings name a file.</summary>
-    public bool IsGiven => _file is not null;
+    public bool IsConfigured => _file is not null;
 
     /// <summary>
     /// Configures the access control of a server. The first call reads the file, and throws <see cref="UsageException"/> if it
@@ -29,12 +29,12 @@ internal sealed partial class AccessFile(SettingValues values, Terminal terminal
     /// </summary>
     public void Apply(AccessOptions access)
     {
-        access.Enabled = values.Flag(KnownSettings.Acl) || IsGiven;
-        if (IsGiven)
+        access.Enabled = values.Flag(KnownSettings.Acl) || IsConfigured;
+        if (IsConfigured)
         {
-            lock (_changing)
+            lock (_gate)
             {
-                _users.Add(Fill(access, _inUse ??= Read()));
+                _targets.Add(Fill(access, _current ??= Read()));
             }
         }
     }
@@ -42,11 +42,11 @@ internal sealed partial class AccessFile(SettingValues values, Terminal terminal
     /// <summary>Reloads the file. Returns whether all servers now use the new contents; otherwise logs the reason.</summary>
     public bool Reload()
     {
-        lock (_changing)
+        lock (_gate)
         {
             try
             {
-                _inUse = Read();
+                _current = Read();
             }
             catch (UsageException e)
             {
@@ -54,8 +54,8 @@ internal sealed partial class AccessFile(SettingValues values, Terminal terminal
                 return false;
             }
 
-            AccessOptions next = Fill(new(), _inUse);
-            _users.ForEach(access => access.Replace(next));
+            AccessOptions next = Fill(new(), _current);
+            _targets.ForEach(access => access.Replace(next));
             return true;
         }
     }
@@ -64,14 +64,15 @@ internal sealed partial class AccessFile(SettingValues values, Terminal terminal
     private static partial void LogKept(ILogger logger, string problem);
 
     // Reads the file as text, so that a byte order mark selects the encoding.
-    private Contents Read() => OptionFile.Use(KnownSettings.AclFile.Option, _file!, terminal.Folder, static path =>
+    private Contents Read() => OptionFile.Use(KnownSettings.AclFile.Option, _file!, terminal.CurrentDirectory, static path =>
     {
         Contents contents = JsonSerializer.Deserialize<Contents>(File.ReadAllText(path), _json) ?? new(null, null);
         bool hasNull = contents.Policies?.ContainsValue(null!) is true
             || contents.Tokens?.Any(static token => token is null || token.Policies?.Contains(null) is true) is true;
         string? problem = hasNull ? "must not have null in place of a token or a policy" : null;
-        problem ??= contents.Tokens?.FirstOrDefault(static token => token.Kind is not ("" or "CLIENT" or "MANAGEMENT")) is { } odd
-            ? $"Type \"{odd.Type}\": must be client or management"
+        problem ??= contents.Tokens?.FirstOrDefault(
+            static token => token.Kind is not ("" or "CLIENT" or "MANAGEMENT")) is { } invalid
+            ? $"Type \"{invalid.Type}\": must be client or management"
             : null;
         problem ??= Fill(new(), contents).Problems() is [{ } first, ..] ? first : null;
         return problem is null ? contents : throw new JsonException(problem);
@@ -86,7 +87,7 @@ internal sealed partial class AccessFile(SettingValues values, Terminal terminal
 
         foreach (Token token in contents.Tokens ?? [])
         {
-            AccessToken known = new()
+            AccessToken accessToken = new()
             {
                 Name = token.Name ?? "",
                 Secret = token.Secret ?? "",
@@ -94,8 +95,8 @@ internal sealed partial class AccessFile(SettingValues values, Terminal terminal
                 IsManagement = token.Kind is "MANAGEMENT",
                 ExpirationTime = token.ExpirationTime,
             };
-            Array.ForEach(token.Policies ?? [], known.Policies.Add);
-            access.Tokens.Add(known);
+            Array.ForEach(token.Policies ?? [], accessToken.Policies.Add);
+            access.Tokens.Add(accessToken);
         }
 
         return access;

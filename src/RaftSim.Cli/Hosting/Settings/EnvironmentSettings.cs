@@ -9,20 +9,20 @@ namespace RaftSim.Cli.Settings;
 internal static class EnvironmentSettings
 {
     /// <summary>Returns the settings. An unknown variable is only a warning, because other programs may use the prefix.</summary>
-    public static List<GivenSetting> Read(IReadOnlyDictionary<string, string> environment, Action<string> warn)
+    public static List<SourcedSetting> Read(IReadOnlyDictionary<string, string> environment, Action<string> warn)
     {
-        List<(GivenSetting Given, int? Item)> found = [];
+        List<(SourcedSetting Sourced, int? Item)> found = [];
         foreach ((string name, string value) in environment.OrderBy(static variable => variable.Key, StringComparer.Ordinal))
         {
-            string[] words = name.Split(['_', ':'], StringSplitOptions.RemoveEmptyEntries);
-            bool isOfHost = words is [var prefix, ..] && (Is(prefix, "DOTNET") || Is(prefix, "ASPNETCORE"));
-            if (words.AsSpan(isOfHost ? 1 : 0) is not [var section, _, ..] || !Is(section, Setting.Section))
+            string[] segments = name.Split(['_', ':'], StringSplitOptions.RemoveEmptyEntries);
+            bool hasHostPrefix = segments is [var prefix, ..] && (Is(prefix, "DOTNET") || Is(prefix, "ASPNETCORE"));
+            if (segments.AsSpan(hasHostPrefix ? 1 : 0) is not [var section, _, ..] || !Is(section, Setting.Section))
             {
                 continue;
             }
 
-            int? item = int.TryParse(words[^1], NumberStyles.None, CultureInfo.InvariantCulture, out int index) ? index : null;
-            Setting? setting = isOfHost ? null : KnownSettings.Find(string.Concat(words[1..(item is null ? ^0 : ^1)]));
+            int? item = int.TryParse(segments[^1], NumberStyles.None, CultureInfo.InvariantCulture, out int index) ? index : null;
+            Setting? setting = hasHostPrefix ? null : KnownSettings.Find(string.Concat(segments[1..(item is null ? ^0 : ^1)]));
             if (setting is null || (item is not null && setting.Value is not Setting.List))
             {
                 warn($"the environment variable {name} is not a setting and is ignored");
@@ -33,39 +33,39 @@ internal static class EnvironmentSettings
             }
         }
 
-        return [.. found.GroupBy(static one => one.Given.Setting).Select(spellings => Choose([.. spellings], warn))];
+        return [.. found.GroupBy(static one => one.Sourced.Setting).Select(variants => ResolveVariants([.. variants], warn))];
     }
 
     private static bool Is(string word, string expected) => string.Equals(word, expected, StringComparison.OrdinalIgnoreCase);
 
     // Precedence: the documented name is highest, a list in indexed variables lowest.
-    private static GivenSetting Choose((GivenSetting Given, int? Item)[] spellings, Action<string> warn)
+    private static SourcedSetting ResolveVariants((SourcedSetting Sourced, int? Item)[] variants, Action<string> warn)
     {
-        GivenSetting[] items =
-            [.. spellings.Where(static one => one.Item is not null).OrderBy(static one => one.Item)
-                .Select(static one => one.Given)];
+        SourcedSetting[] items =
+            [.. variants.Where(static one => one.Item is not null).OrderBy(static one => one.Item)
+                .Select(static one => one.Sourced)];
 
         // In .NET, an indexed variable replaces one item of a lower-priority source. Here the indexed variables replace the whole
         // list, so a gap would lose items.
-        int[] numbers = [.. spellings.Select(static one => one.Item).OfType<int>().Order()];
+        int[] numbers = [.. variants.Select(static one => one.Item).OfType<int>().Order()];
         if (numbers.Index().Where(static one => one.Index != one.Item).Select(one => items[one.Index])
-            .FirstOrDefault() is { } odd)
+            .FirstOrDefault() is { } misnumbered)
         {
             throw new UsageException(
-                $"{odd.Name}: the variables of a list must give all its items, numbered from 0 without gaps");
+                $"{misnumbered.Name}: the variables of a list must give all its items, numbered from 0 without gaps");
         }
 
-        GivenSetting[] all =
+        SourcedSetting[] all =
         [
-            .. spellings.Where(static one => one.Item is null).Select(static one => one.Given)
+            .. variants.Where(static one => one.Item is null).Select(static one => one.Sourced)
                 .OrderBy(static given => !string.Equals(given.Name, given.Setting.Variable, StringComparison.Ordinal)),
             .. items.Take(1).Select(first => first with
             {
                 Text = string.Join(',', items.Select(static item => item.Text)),
-                IsNumbered = true,
+                IsIndexed = true,
             }),
         ];
-        foreach (GivenSetting other in all.Where(one => !string.Equals(one.Text, all[0].Text, StringComparison.Ordinal)))
+        foreach (SourcedSetting other in all.Where(one => !string.Equals(one.Text, all[0].Text, StringComparison.Ordinal)))
         {
             warn($"the environment variable {other.Name} is ignored, because {all[0].Name} has another value");
         }

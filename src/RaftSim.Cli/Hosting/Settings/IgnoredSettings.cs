@@ -32,19 +32,20 @@ internal static class IgnoredSettings
     }
 
     /// <summary>Waits for a leader, and warns of autopilot settings that differ from the cluster's stored ones.</summary>
-    public static async Task WarnOfStoredAsync(
+    public static async Task WarnOfStoredOverridesAsync(
         SettingValues values, IOperator server, TimeProvider time, CancellationToken stopping)
     {
-        Setting[] given =
+        Setting[] configured =
         [
             .. KnownSettings.Common.Where(one => one.Property?.DeclaringType == typeof(AutopilotConfig)
                 && values.TextOrNull(one) is not null && values.Value(one) is not (0UL or Duration { Nanos: 0 })),
         ];
-        while (given.Length > 0)
+        while (configured.Length > 0)
         {
             if (await server.RequestAsync(new GetAutopilotConfigRequest(Stale: false), stopping) is AutopilotConfigReply stored)
             {
-                foreach (Setting setting in given.Where(one => !values.Value(one).Equals(one.Property!.GetValue(stored.Config))))
+                foreach (Setting setting in configured.Where(
+                    one => !values.Value(one).Equals(one.Property!.GetValue(stored.Config))))
                 {
                     values.WarnIgnored(setting, FormattableString.Invariant(
                         $"the cluster has stored {setting.Property!.GetValue(stored.Config)}; ")

@@ -210,14 +210,14 @@ public static class KnownSettings
     public static IReadOnlyList<Setting> OfCluster { get; } =
     [
         Servers, BasePort, ClusterDataDir, RedundancyZones, UpgradeVersions, NonVotingServers, ClusterTls,
-        .. Common.Select(ForOneMachine),
+        .. Common.Select(WithSharedHostDefaults),
     ];
 
     /// <summary>The settings of the command <c>server</c>.</summary>
     public static IReadOnlyList<Setting> OfServer { get; } =
     [
         Name, DataDir, Http, Rpc, Peers, Join, Advertise, Id, RedundancyZone, UpgradeVersion, NonVotingServer,
-        .. Common.Select(ForOwnProcess),
+        .. Common.Select(WithStandaloneDefaults),
     ];
 
     /// <summary>The settings of both commands.</summary>
@@ -229,7 +229,7 @@ public static class KnownSettings
 
     // All servers of a local cluster share one machine with other workloads, so a healthy server may get no CPU time for a
     // second.
-    private static Setting ForOneMachine(Setting setting) => setting.Property?.Name switch
+    private static Setting WithSharedHostDefaults(Setting setting) => setting.Property?.Name switch
     {
         nameof(RaftServerOptions.ElectionTimeout) => setting with { Default = "2s" },
         nameof(AutopilotConfig.LastContactThreshold) => setting with { Default = "2s" },
@@ -237,7 +237,7 @@ public static class KnownSettings
     };
 
     // A service manager restarts a server with the same command after disk loss, so it must first listen for its former cluster.
-    private static Setting ForOwnProcess(Setting setting) =>
+    private static Setting WithStandaloneDefaults(Setting setting) =>
         setting.Property?.Name is nameof(RaftServerOptions.FormationDelay) ? setting with { Default = "3s" } : setting;
 
     private static Setting Flag(string name, string group, string description, bool value) =>
@@ -276,20 +276,21 @@ public static class KnownSettings
     private static Setting Of(
         PropertyInfo property, object defaults, string group, string description, string? value = null, string? name = null)
     {
-        object usual = property.GetValue(defaults)!;
-        string kind = usual switch
+        object defaultValue = property.GetValue(defaults)!;
+        string kind = defaultValue switch
         {
             bool => "",
             Duration => "DURATION",
             string => "FILE",
             _ => "COUNT",
         };
-        return new(name ?? OptionOf(property.Name), group, value ?? kind, description, TextOf(usual)) { Property = property };
+        return new(
+            name ?? OptionOf(property.Name), group, value ?? kind, description, TextOf(defaultValue)) { Property = property };
     }
 
     // Converts ElectionTimeout to election-timeout.
-    private static string OptionOf(string property) => string.Concat(property.Select((letter, i) =>
-        char.IsUpper(letter) ? $"{(i > 0 ? "-" : "")}{char.ToLowerInvariant(letter)}" : $"{letter}"));
+    private static string OptionOf(string property) => string.Concat(property.Select((character, i) =>
+        char.IsUpper(character) ? $"{(i > 0 ? "-" : "")}{char.ToLowerInvariant(character)}" : $"{character}"));
 
     private static string TextOf(object value) => value switch
     {

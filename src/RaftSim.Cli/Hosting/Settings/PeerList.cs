@@ -9,19 +9,20 @@ namespace RaftSim.Cli.Settings;
 internal static class PeerList
 {
     /// <summary>
-    /// Parses the list. If it is invalid, throws the exception that <paramref name="wrong"/> creates from the violated rule.
+    /// Parses the list. If it is invalid, throws the exception that <paramref name="createError"/> creates from the violated
+    /// rule.
     /// </summary>
-    public static IReadOnlyList<ListedPeer> Parse(string text, Func<string, Exception> wrong)
+    public static IReadOnlyList<ListedPeer> Parse(string text, Func<string, Exception> createError)
     {
         List<ListedPeer> peers = [];
         foreach (string item in text.Split(',', StringSplitOptions.TrimEntries))
         {
-            ListedPeer peer = Peer(item, wrong);
+            ListedPeer peer = Peer(item, createError);
             foreach (ListedPeer other in peers)
             {
                 if (other.Address.IsSameAs(peer.Address) || (peer.Name.Length > 0 && IsNamed(other, peer.Name)))
                 {
-                    throw wrong($"must not list {item} twice");
+                    throw createError($"must not list {item} twice");
                 }
             }
 
@@ -32,10 +33,10 @@ internal static class PeerList
     }
 
     /// <summary>Reads addresses without names: IP:PORT,…</summary>
-    public static IEnumerable<ServerAddress> ParseAddresses(string text, Func<string, Exception> wrong) =>
+    public static IEnumerable<ServerAddress> ParseAddresses(string text, Func<string, Exception> createError) =>
         text.Split(',', StringSplitOptions.TrimEntries).Select(item => Canonical(item) is { } address
             ? new ServerAddress(address)
-            : throw wrong($"\"{item}\" must be IP:PORT or HOST:PORT"));
+            : throw createError($"\"{item}\" must be IP:PORT or HOST:PORT"));
 
     /// <summary>Whether a server is listed under this name.</summary>
     public static bool IsNamed(ListedPeer peer, string name) =>
@@ -54,13 +55,13 @@ internal static class PeerList
         }
     }
 
-    private static ListedPeer Peer(string item, Func<string, Exception> wrong)
+    private static ListedPeer Peer(string item, Func<string, Exception> createError)
     {
         int equals = item.IndexOf('=', StringComparison.Ordinal);
         string? address = Canonical(item[(equals + 1)..]);
         return address is not null && equals != 0
             ? new ListedPeer(equals < 0 ? "" : item[..equals], new ServerAddress(address))
-            : throw wrong($"\"{item}\" must be NAME=IP:PORT or IP:PORT");
+            : throw createError($"\"{item}\" must be NAME=IP:PORT or IP:PORT");
     }
 
     // Normalizes an address, because servers compare addresses as strings. Host names are not resolved, because their IP

@@ -30,7 +30,7 @@ internal static class ServerSettings
         {
             "builtin" => null,
             "dotnext" => new DotNextEngine(),
-            _ => throw values.Wrong(KnownSettings.Engine, "must be builtin or dotnext"),
+            _ => throw values.Invalid(KnownSettings.Engine, "must be builtin or dotnext"),
         };
     }
 
@@ -80,7 +80,7 @@ internal static class ServerSettings
 
         ApplyJoin(values, options);
         ApplyPeers(values, options);
-        values.Require(options);
+        values.ThrowIfInvalid(options);
         return options;
     }
 
@@ -120,7 +120,7 @@ internal static class ServerSettings
     private static string[] Versions(SettingValues values, Setting setting, int servers) =>
         Items(values, setting, servers, UpgradeVersion.IsCustom, "must be X, X.Y or X.Y.Z, such as 1.4.0");
 
-    private static string[] Items(SettingValues values, Setting setting, int servers, Predicate<string> isFine, string rule)
+    private static string[] Items(SettingValues values, Setting setting, int servers, Predicate<string> isValid, string rule)
     {
         if (values.TextOrNull(setting) is not { } text)
         {
@@ -130,24 +130,24 @@ internal static class ServerSettings
         string[] items = setting.Value is Setting.List ? text.Split(',', StringSplitOptions.TrimEntries) : [text];
         if (items.Length > servers)
         {
-            throw values.Wrong(setting, string.Create(
+            throw values.Invalid(setting, string.Create(
                 CultureInfo.InvariantCulture, $"must not list more values than there are servers ({servers})"));
         }
 
-        return Array.Find(items, item => !isFine(item)) is not { } wrong
+        return Array.Find(items, item => !isValid(item)) is not { } invalid
             ? items
-            : throw values.Wrong(setting, items.Length > 1 ? $"\"{wrong}\" {rule}" : rule);
+            : throw values.Invalid(setting, items.Length > 1 ? $"\"{invalid}\" {rule}" : rule);
     }
 
     /// <summary>Reads an address to listen on. Port 0 selects a free port.</summary>
     public static IPEndPoint EndPoint(SettingValues values, Setting setting) =>
         PeerList.ParseAddress(values.Text(setting))
-        ?? throw values.Wrong(setting, "must be an IP address and port such as 127.0.0.1:4646");
+        ?? throw values.Invalid(setting, "must be an IP address and port such as 127.0.0.1:4646");
 
     private static void ApplyPeers(SettingValues values, RaftServerOptions options)
     {
-        ServerAddress advertised = values.TextOrNull(KnownSettings.Advertise) is { } own
-            ? PeerList.ParseAddresses(own, rule => values.Wrong(KnownSettings.Advertise, rule)).First()
+        ServerAddress advertised = values.TextOrNull(KnownSettings.Advertise) is { } advertise
+            ? PeerList.ParseAddresses(advertise, rule => values.Invalid(KnownSettings.Advertise, rule)).First()
             : default;
         if (values.TextOrNull(KnownSettings.Advertise)?.Contains(',', StringComparison.Ordinal) == true)
         {
@@ -155,28 +155,28 @@ internal static class ServerSettings
         }
 
         foreach (ListedPeer peer in values.TextOrNull(KnownSettings.Peers) is { } text
-            ? PeerList.Parse(text, rule => values.Wrong(KnownSettings.Peers, rule)) : [])
+            ? PeerList.Parse(text, rule => values.Invalid(KnownSettings.Peers, rule)) : [])
         {
             options.Peers.Add(peer);
         }
 
         if ((options.WaitToJoin && options.Peers.Count > 0) || (options.Join.Count > 0 && options.Peers.Count == 1))
         {
-            throw values.Wrong(KnownSettings.Join, options.WaitToJoin
+            throw values.Invalid(KnownSettings.Join, options.WaitToJoin
                 ? "must not be given together with --peers: a server waits for a cluster or forms one"
                 : "must not be given together with --peers of only one server");
         }
 
-        bool isListed = options.Join.Count == 0
+        bool isInitialPeer = options.Join.Count == 0
             ? options.Peers.Count > 0
             : options.Peers.Any(peer => PeerList.IsNamed(peer, options.Name));
-        options.Address = isListed ? OwnAddress(values, options) : advertised;
+        options.Address = isInitialPeer ? LocalAddress(values, options) : advertised;
         if (!advertised.IsNone && !advertised.IsSameAs(options.Address))
         {
-            throw values.Wrong(KnownSettings.Advertise, $"must be this server's address in --peers, {options.Address}");
+            throw values.Invalid(KnownSettings.Advertise, $"must be this server's address in --peers, {options.Address}");
         }
 
-        RefuseWildcard(values, options);
+        RejectWildcard(values, options);
     }
 
     private static void ApplyJoin(SettingValues values, RaftServerOptions options)
@@ -184,7 +184,7 @@ internal static class ServerSettings
         string text = values.TextOrNull(KnownSettings.Join) ?? "";
         options.WaitToJoin = text is "none";
         foreach (ServerAddress member in text is "" or "none"
-            ? [] : PeerList.ParseAddresses(text, rule => values.Wrong(KnownSettings.Join, rule)))
+            ? [] : PeerList.ParseAddresses(text, rule => values.Invalid(KnownSettings.Join, rule)))
         {
             options.Join.Add(member);
         }
@@ -192,19 +192,19 @@ internal static class ServerSettings
 
     // Finds this server in the peer list, by name or by address. Its peer address may differ from its bind address only if it
     // binds to all interfaces or is listed by host name. Any other mismatch is probably a typo.
-    private static ServerAddress OwnAddress(SettingValues values, RaftServerOptions options)
+    private static ServerAddress LocalAddress(SettingValues values, RaftServerOptions options)
     {
         ServerAddress bound = new(options.Bind.ToString());
         ListedPeer byName = options.Peers.FirstOrDefault(peer => PeerList.IsNamed(peer, options.Name));
         ListedPeer byAddress = options.Peers.FirstOrDefault(peer => peer.Address.IsSameAs(bound));
         if (byName.Address.IsNone && byAddress.Address.IsNone)
         {
-            throw values.Wrong(KnownSettings.Peers, $"must include this server: {options.Name}={bound}");
+            throw values.Invalid(KnownSettings.Peers, $"must include this server: {options.Name}={bound}");
         }
 
         if (byName.Address.IsNone && byAddress.Name.Length > 0)
         {
-            throw values.Wrong(
+            throw values.Invalid(
                 KnownSettings.Peers, $"calls this server {byAddress.Name}, but --name is {options.Name}");
         }
 
@@ -216,15 +216,15 @@ internal static class ServerSettings
         bool mayDiffer = IsWildcard(options.Bind.Address) || PeerList.ParseAddress(byName.Address.Value) is null;
         return byName.Address.IsSameAs(bound) || mayDiffer
             ? byName.Address
-            : throw values.Wrong(
+            : throw values.Invalid(
                 KnownSettings.Peers, $"says that {options.Name} is at {byName.Address}, but --rpc is {bound}");
     }
 
-    private static void RefuseWildcard(SettingValues values, RaftServerOptions options)
+    private static void RejectWildcard(SettingValues values, RaftServerOptions options)
     {
         if (IsWildcard(options.Bind.Address) && options.Address.IsNone)
         {
-            throw values.Wrong(KnownSettings.Rpc,
+            throw values.Invalid(KnownSettings.Rpc,
                 "is not an address that other servers can reach: specify one in --peers or --advertise");
         }
     }

@@ -21,17 +21,17 @@ internal sealed class SettingOptions
     /// <summary>Reads the values from the command line and all other sources.</summary>
     public SettingValues Read(ParseResult parsed, Terminal terminal)
     {
-        List<KeyValuePair<Setting, string>> given = [];
+        List<KeyValuePair<Setting, string>> specified = [];
         foreach ((Setting setting, Option<string?> option) in _options)
         {
             if (parsed.GetResult(option) is { Implicit: false })
             {
                 // A flag without a value is on.
-                given.Add(new(setting, parsed.GetValue(option) ?? "true"));
+                specified.Add(new(setting, parsed.GetValue(option) ?? "true"));
             }
         }
 
-        SettingValues values = SettingValues.Read(given, terminal);
+        SettingValues values = SettingValues.Read(specified, terminal);
         IgnoredSettings.WarnAtStart(values, parsed.CommandResult.Command.Name, [.. _options.Select(static option => option.Key)]);
         return values;
     }

@@ -16,7 +16,7 @@ public sealed class SettingValues
     private static readonly TypeConverter _durations = TypeDescriptor.GetConverter(typeof(Duration));
 
     // In order of precedence, highest first.
-    private readonly List<GivenSetting> _given = [];
+    private readonly List<SourcedSetting> _entries = [];
     private readonly TextWriter _warnings;
     private readonly SortedSet<string> _warned = new(StringComparer.Ordinal);
 
@@ -26,16 +26,17 @@ public sealed class SettingValues
     /// Reads all sources. Throws <see cref="UsageException"/> if appsettings.json cannot be read or contains an unknown
     /// setting. An unknown environment variable only causes a warning, because other programs may use the same prefix.
     /// </summary>
-    /// <param name="given">The values from the command line.</param>
+    /// <param name="specified">The values from the command line.</param>
     /// <param name="terminal">The terminal of the process.</param>
-    public static SettingValues Read(IEnumerable<KeyValuePair<Setting, string>> given, Terminal terminal)
+    public static SettingValues Read(IEnumerable<KeyValuePair<Setting, string>> specified, Terminal terminal)
     {
         ArgumentNullException.ThrowIfNull(terminal);
         SettingValues values = new(terminal.Error);
-        values._given.AddRange(given.Select(static option => new GivenSetting(option.Key, option.Key.Option, option.Value)));
-        values._given.AddRange(EnvironmentSettings.Read(terminal.Environment, values.Warn));
-        values._given.AddRange(SettingsFile.Read(terminal, values.Warn));
-        values.WarnOfShortenedLists();
+        values._entries.AddRange(
+            specified.Select(static option => new SourcedSetting(option.Key, option.Key.Option, option.Value)));
+        values._entries.AddRange(EnvironmentSettings.Read(terminal.Environment, values.Warn));
+        values._entries.AddRange(SettingsFile.Read(terminal, values.Warn));
+        values.WarnOfTruncatedLists();
         return values;
     }
 
@@ -56,11 +57,11 @@ public sealed class SettingValues
         TypeCode.Int64 => Number(setting, 0L, long.MaxValue),
         TypeCode.UInt64 => Number(setting, 0UL, ulong.MaxValue),
         TypeCode.String => Text(setting),
-        _ => Span(setting),
+        _ => DurationOf(setting),
     };
 
     /// <summary>Whether a flag is on.</summary>
-    public bool Flag(Setting setting) => First(
+    public bool Flag(Setting setting) => Resolve(
         setting, "must be true or false", static text => bool.TryParse(text, out bool value) ? value : default(bool?));
 
     /// <summary>Returns the value of a numeric setting.</summary>
@@ -69,22 +70,22 @@ public sealed class SettingValues
     /// <param name="min">The smallest valid value.</param>
     /// <param name="max">The largest valid value.</param>
     public T Number<T>(Setting setting, T min, T max)
-        where T : struct, INumber<T> => First(
+        where T : struct, INumber<T> => Resolve(
             setting,
             string.Create(CultureInfo.InvariantCulture, $"must be a number from {min} to {max}"),
             text => T.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out T value)
                 && value >= min && value <= max ? value : default(T?));
 
-    private Duration Span(Setting setting) => First(
+    private Duration DurationOf(Setting setting) => Resolve(
         setting,
         "must be a duration such as 200ms, 10s or 1m30s",
         static text => _durations.IsValid(text) ? (Duration)_durations.ConvertFromInvariantString(text)! : default(Duration?));
 
     /// <summary>Validates a server's options and throws the first error, using the setting's name in its source.</summary>
-    public void Require(RaftServerOptions options) => Require(options.Problems());
+    public void ThrowIfInvalid(RaftServerOptions options) => ThrowIfInvalid(options.Problems());
 
     /// <summary>Throws the first validation error, if any, using the setting's name in its source.</summary>
-    public void Require(IReadOnlyList<string> problems)
+    public void ThrowIfInvalid(IReadOnlyList<string> problems)
     {
         if (problems is not [string problem, ..])
         {
@@ -96,11 +97,11 @@ public sealed class SettingValues
         int rule = problem.IndexOf(": must", StringComparison.Ordinal);
         Setting? setting = KnownSettings.All.FirstOrDefault(known =>
             string.Equals(known.Property?.Name ?? known.Key, name, StringComparison.Ordinal));
-        throw setting is null || rule < 0 ? new UsageException(problem) : Wrong(setting, problem[(rule + 2)..]);
+        throw setting is null || rule < 0 ? new UsageException(problem) : Invalid(setting, problem[(rule + 2)..]);
     }
 
     /// <summary>Creates an error with the setting's name in its source, its value, and the violated rule.</summary>
-    public UsageException Wrong(Setting setting, string rule) => new($"{Describe(setting)}: {rule}");
+    public UsageException Invalid(Setting setting, string rule) => new($"{Describe(setting)}: {rule}");
 
     /// <summary>Warns that a setting has no effect, if a source sets it.</summary>
     internal void WarnIgnored(Setting setting, string reason) =>
@@ -109,27 +110,27 @@ public sealed class SettingValues
     private string Describe(Setting setting) =>
         $"{SourcesOf(setting).FirstOrDefault()?.Name ?? setting.Option} \"{Text(setting)}\"";
 
-    private void WarnOfShortenedLists()
+    private void WarnOfTruncatedLists()
     {
-        foreach (GivenSetting list in _given.Where(static given => given.IsNumbered))
+        foreach (SourcedSetting list in _entries.Where(static specified => specified.IsIndexed))
         {
-            if (_given.SkipWhile(given => given != list).FirstOrDefault(given => given.Setting == list.Setting
-                && given.Text.AsSpan().Count(',') > list.Text.AsSpan().Count(',')) is { } longer)
+            if (_entries.SkipWhile(specified => specified != list).FirstOrDefault(specified => specified.Setting == list.Setting
+                && specified.Text.AsSpan().Count(',') > list.Text.AsSpan().Count(',')) is { } longer)
             {
                 Warn($"{longer.Name} is ignored, because {list.Name} replaces the whole list");
             }
         }
     }
 
-    private IEnumerable<GivenSetting> SourcesOf(Setting setting) =>
-        _given.Where(given => string.Equals(given.Setting.Key, setting.Key, StringComparison.Ordinal));
+    private IEnumerable<SourcedSetting> SourcesOf(Setting setting) =>
+        _entries.Where(specified => string.Equals(specified.Setting.Key, setting.Key, StringComparison.Ordinal));
 
     // Returns the value from the highest-priority source. If a zero is skipped as unset, warns unless the result is the same.
-    private T First<T>(Setting setting, string rule, Func<string, T?> read)
+    private T Resolve<T>(Setting setting, string rule, Func<string, T?> read)
         where T : struct, IEquatable<T>
     {
         string warning = "";
-        foreach (GivenSetting source in SourcesOf(setting))
+        foreach (SourcedSetting source in SourcesOf(setting))
         {
             string named = $"{source.Name} \"{source.Text}\"";
             T value = read(source.Text) ?? throw new UsageException($"{named}: {rule}");
@@ -142,10 +143,10 @@ public sealed class SettingValues
             warning = warning.Length > 0 ? warning : $"{named}: 0 means not set; only the API can set it to 0";
         }
 
-        string otherwise = setting.Default ?? throw new UsageException($"{setting.Option}: must be given");
-        T standard = read(otherwise) ?? throw new UsageException($"{setting.Option} \"{otherwise}\": {rule}");
-        Warn(standard.Equals(default) ? "" : warning);
-        return standard;
+        string defaultText = setting.Default ?? throw new UsageException($"{setting.Option}: must be given");
+        T defaultValue = read(defaultText) ?? throw new UsageException($"{setting.Option} \"{defaultText}\": {rule}");
+        Warn(defaultValue.Equals(default) ? "" : warning);
+        return defaultValue;
     }
 
     private void Warn(string warning)
@@ -154,7 +155,7 @@ public sealed class SettingValues
         {
             if (warning.Length > 0 && _warned.Add(warning))
             {
-                _warnings.WriteLine($"warning: {CommandLine.LineOf(warning)}");
+                _warnings.WriteLine($"warning: {CommandLine.FormatError(warning)}");
             }
         }
     }

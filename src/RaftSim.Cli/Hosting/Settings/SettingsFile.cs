@@ -9,24 +9,24 @@ internal static class SettingsFile
     /// Returns the settings, those of the higher-priority file first. Throws <see cref="UsageException"/> if a file cannot be
     /// read or its section has an unknown key.
     /// </summary>
-    public static IEnumerable<GivenSetting> Read(Terminal terminal, Action<string> warn)
+    public static IEnumerable<SourcedSetting> Read(Terminal terminal, Action<string> warn)
     {
         string environment =
             terminal.Variable("DOTNET_ENVIRONMENT") ?? terminal.Variable("ASPNETCORE_ENVIRONMENT") ?? "Production";
-        return Directory.Exists(terminal.Folder)
-            ? [.. Read(terminal.Folder, $"appsettings.{environment}.json", warn),
-                .. Read(terminal.Folder, "appsettings.json", warn)]
+        return Directory.Exists(terminal.CurrentDirectory)
+            ? [.. Read(terminal.CurrentDirectory, $"appsettings.{environment}.json", warn),
+                .. Read(terminal.CurrentDirectory, "appsettings.json", warn)]
             : [];
     }
 
-    private static List<GivenSetting> Read(string folder, string file, Action<string> warn)
+    private static List<SourcedSetting> Read(string directory, string file, Action<string> warn)
     {
-        string path = Path.Combine(folder, file);
+        string path = Path.Combine(directory, file);
         if (!File.Exists(path))
         {
             EnumerationOptions anyCase = new() { MatchCasing = MatchCasing.CaseInsensitive, IgnoreInaccessible = true };
             bool isPlainName = string.Equals(Path.GetFileName(path), file, StringComparison.Ordinal);
-            foreach (string other in isPlainName ? Directory.GetFiles(folder, file, anyCase) : [])
+            foreach (string other in isPlainName ? Directory.GetFiles(directory, file, anyCase) : [])
             {
                 warn($"{Path.GetFileName(other)} is not read: it must be a file named {file}");
             }
@@ -41,7 +41,8 @@ internal static class SettingsFile
             WarnOfMisplaced(root, file, warn);
             return root[Setting.Section] is { Length: > 0 } text
                 ? throw new UsageException($"{file}: {Setting.Section} \"{text}\": must be an object with settings")
-                : [.. root.GetSection(Setting.Section).GetChildren().Select(key => Read(key, file, warn)).OfType<GivenSetting>()];
+                : [.. root.GetSection(Setting.Section).GetChildren().Select(key => Read(key, file, warn))
+                    .OfType<SourcedSetting>()];
         }
         catch (Exception e) when (e is not (UsageException or IOException or UnauthorizedAccessException))
         {
@@ -50,7 +51,7 @@ internal static class SettingsFile
     }
 
     // A JSON null is treated as unset.
-    private static GivenSetting? Read(IConfigurationSection key, string file, Action<string> warn)
+    private static SourcedSetting? Read(IConfigurationSection key, string file, Action<string> warn)
     {
         Setting setting = KnownSettings.Find(key.Key) ?? throw new UsageException(
             $"{file}: {key.Path} is not a setting; the settings are "
@@ -78,9 +79,9 @@ internal static class SettingsFile
         foreach (string key in root.GetChildren().Select(static section => section.Key))
         {
             string letters = string.Concat(key.Where(char.IsAsciiLetter)).ToUpperInvariant();
-            bool isOurs = letters is "RAFT" || letters.StartsWith("RAFTSIM", StringComparison.Ordinal)
+            bool isRaftSimKey = letters is "RAFT" || letters.StartsWith("RAFTSIM", StringComparison.Ordinal)
                 || KnownSettings.Find(letters) is not null;
-            if (isOurs && !string.Equals(key, Setting.Section, StringComparison.OrdinalIgnoreCase))
+            if (isRaftSimKey && !string.Equals(key, Setting.Section, StringComparison.OrdinalIgnoreCase))
             {
                 warn($"{file}: {key} is ignored: settings must be in the section {Setting.Section}");
             }

@@ -20,7 +20,7 @@ internal static class TlsSettings
         options.CertFile = PathOf(options.CertFile, terminal);
         options.KeyFile = PathOf(options.KeyFile, terminal);
         string region = values.Text(KnownSettings.Region);
-        values.Require(options.Problems(region));
+        values.ThrowIfInvalid(options.Problems(region));
         return options.CertFile.Length > 0 ? TlsCertificates.Open(options, region, loggers) : null;
     }
 
@@ -28,9 +28,9 @@ internal static class TlsSettings
     /// <param name="values">The settings.</param>
     /// <param name="terminal">The terminal.</param>
     /// <param name="loggers">Creates the logger.</param>
-    /// <param name="folder">Returns the directory for generated certificates.</param>
+    /// <param name="getDirectory">Returns the directory for generated certificates.</param>
     public static TlsCertificates? OpenForCluster(
-        SettingValues values, Terminal terminal, ILoggerFactory loggers, Func<string> folder)
+        SettingValues values, Terminal terminal, ILoggerFactory loggers, Func<string> getDirectory)
     {
         if (!values.Flag(KnownSettings.ClusterTls))
         {
@@ -39,13 +39,13 @@ internal static class TlsSettings
 
         if (values.TextOrNull(KnownSettings.TlsCertFile) is not null)
         {
-            throw values.Wrong(KnownSettings.TlsCertFile,
+            throw values.Invalid(KnownSettings.TlsCertFile,
                 "must not be given together with --tls, which generates its own certificates");
         }
 
         string region = values.Text(KnownSettings.Region);
-        TlsOptions options = ClusterCertificates.Make(folder(), region, terminal.Time.GetUtcNow());
-        values.Require(options.Problems(region));
+        TlsOptions options = ClusterCertificates.GetOrCreate(getDirectory(), region, terminal.Time.GetUtcNow());
+        values.ThrowIfInvalid(options.Problems(region));
         return TlsCertificates.Open(options, region, loggers);
     }
 
@@ -55,20 +55,21 @@ internal static class TlsSettings
     public static void Warn(
         SettingValues values, Terminal terminal, IPEndPoint http, IPEndPoint rpc, TlsCertificates? certificates)
     {
-        bool isHttpOpen = !IPAddress.IsLoopback(http.Address);
-        bool isRpcOpen = !IPAddress.IsLoopback(rpc.Address);
-        bool isPlain = (isHttpOpen && certificates is not { Options.Http: true })
-            || (isRpcOpen && certificates is not { Options: { Rpc: true, RpcUpgradeMode: false } });
-        bool isForAll = isHttpOpen && !values.Flag(KnownSettings.Acl) && values.TextOrNull(KnownSettings.AclFile) is null;
+        bool isHttpExposed = !IPAddress.IsLoopback(http.Address);
+        bool isRpcExposed = !IPAddress.IsLoopback(rpc.Address);
+        bool isPlaintext = (isHttpExposed && certificates is not { Options.Http: true })
+            || (isRpcExposed && certificates is not { Options: { Rpc: true, RpcUpgradeMode: false } });
+        bool isUnauthenticated =
+            isHttpExposed && !values.Flag(KnownSettings.Acl) && values.TextOrNull(KnownSettings.AclFile) is null;
         List<string> missing = [];
-        if (isPlain)
+        if (isPlaintext)
         {
             missing.Add(certificates is null
                 ? "TLS (--tls-cert-file)"
                 : "TLS on every port (--tls-http, --tls-rpc, --tls-rpc-upgrade-mode)");
         }
 
-        if (isForAll)
+        if (isUnauthenticated)
         {
             missing.Add("access control (--acl)");
         }
@@ -81,5 +82,5 @@ internal static class TlsSettings
     }
 
     private static string PathOf(string file, Terminal terminal) =>
-        file.Length == 0 ? file : OptionFile.PathOf(file, terminal.Folder);
+        file.Length == 0 ? file : OptionFile.PathOf(file, terminal.CurrentDirectory);
 }

@@ -11,24 +11,24 @@ namespace RaftSim.Server;
 internal sealed class Applier
 {
     // After a restart, the whole log has to be applied, so it is submitted in batches.
-    private const int SubmittedMax = 1_000;
+    private const int SubmitBatchMax = 1_000;
 
     private readonly ThisServer _self;
     private readonly Reporter _events;
-    private readonly Callers _callers;
-    private readonly LostWrites _lostWrites;
+    private readonly ClientRequests _callers;
+    private readonly InDoubtWrites _lostWrites;
     private readonly ReplicatedState _replicated = new();
     private readonly WireDecoder _decoder = new();
-    private readonly Queue<(LogIndex Index, CommandId Command, ulong Shift)> _resultsWanted = new();
+    private readonly Queue<(LogIndex Index, CommandId Command, ulong Shift)> _pendingResults = new();
     private readonly List<AppliedEntry> _forStateMachine = [];
     private string? _foreign;
     private bool _isApplying;
-    private LogIndex _lastHandedOver;
+    private LogIndex _lastDispatched;
     private LogIndex _applied;
-    private SnapshotHandle? _adopting;
+    private SnapshotHandle? _pendingSnapshot;
     private (LogIndex Index, TimeSpan? At) _wake;
 
-    public Applier(ThisServer self, Reporter events, Callers callers, LostWrites lostWrites, IApplyStage apply)
+    public Applier(ThisServer self, Reporter events, ClientRequests callers, InDoubtWrites lostWrites, IApplyStage apply)
     {
         _self = self;
         _events = events;
@@ -53,7 +53,7 @@ internal sealed class Applier
     public LogIndex Submitted { get; private set; }
 
     /// <summary><see cref="Submitted"/> plus the index shift, as the state machine and its clients see it.</summary>
-    public LogIndex SubmittedForCallers => Submitted + State.IndexShift;
+    public LogIndex SubmittedShifted => Submitted + State.IndexShift;
 
     /// <summary>The last entry that the state machine has applied, or that was not for it.</summary>
     public LogIndex Applied => _applied;
@@ -68,13 +68,13 @@ internal sealed class Applier
     public long BytesCommitted { get; private set; }
 
     /// <summary>Whether a durable snapshot waits for the state machine to reach its index.</summary>
-    public bool IsAdopting => _adopting is not null;
+    public bool HasPendingSnapshot => _pendingSnapshot is not null;
 
     /// <summary>
     /// Why the server must stop, if its state machine is too old, or the log belongs to another program. Nothing is applied after
     /// that.
     /// </summary>
-    public string? Outdated => State.UsedVersion > 0 && State.UsedVersion > _self.CodeVersion
+    public string? FatalError => State.UsedVersion > 0 && State.UsedVersion > _self.CodeVersion
         ? $"{_self.Options.Name} has version {_self.CodeVersion} of the state machine, but the cluster has used version "
             + $"{State.UsedVersion}: upgrade this server"
         : _foreign;
@@ -84,7 +84,7 @@ internal sealed class Applier
     {
         foreach (ref readonly LogEntry entry in entries)
         {
-            if (Outdated is null)
+            if (FatalError is null)
             {
                 Commit(entry);
             }
@@ -103,14 +103,14 @@ internal sealed class Applier
         {
             _applied = Submitted;
             _self.Raft.Applied(_applied, now);
-            AdoptIfApplied(now);
+            ReportSnapshotIfApplied(now);
         }
     }
 
     /// <summary>Handles the results of the state machine.</summary>
     public void HandleApplied(LogIndex through, IReadOnlyList<ApplyResult> results, MonoTime now)
     {
-        Restores.NoteApplied(through, results);
+        Restores.RecordApplied(through, results);
         if (Events.Add(results))
         {
             // Readers on followers should not wait for the next heartbeat.
@@ -119,31 +119,31 @@ internal sealed class Applier
 
         if (results.Count > 0)
         {
-            NoteWakeAt(results[^1].Index, results[^1].WakeAt);
+            RecordWakeAt(results[^1].Index, results[^1].WakeAt);
         }
 
         int next = 0;
-        while (_resultsWanted.TryPeek(out (LogIndex Index, CommandId Command, ulong Shift) wanted) && wanted.Index <= through)
+        while (_pendingResults.TryPeek(out (LogIndex Index, CommandId Command, ulong Shift) awaited) && awaited.Index <= through)
         {
-            _resultsWanted.Dequeue();
-            while (next < results.Count && results[next].Index < wanted.Index)
+            _pendingResults.Dequeue();
+            while (next < results.Count && results[next].Index < awaited.Index)
             {
                 next++;
             }
 
-            ApplyResult result = next < results.Count && results[next].Index == wanted.Index
+            ApplyResult result = next < results.Count && results[next].Index == awaited.Index
                 ? results[next]
-                : throw new InvariantException($"the apply stage has no result for index {wanted.Index}");
-            if (_callers.Pending.Find(wanted.Command) is { } pending)
+                : throw new InvariantException($"the apply stage has no result for index {awaited.Index}");
+            if (_callers.Pending.Find(awaited.Command) is { } pending)
             {
-                _callers.Complete(pending, CommandReplies.Of(pending.Request, result, wanted.Shift));
+                _callers.Complete(pending, CommandReplies.Of(pending.Request, result, awaited.Shift));
             }
         }
 
-        _isApplying = through < _lastHandedOver;
+        _isApplying = through < _lastDispatched;
         _applied = LogIndex.Max(_applied, _isApplying ? through : LogIndex.Max(through, Submitted));
         _self.Raft.Applied(_applied, now);
-        AdoptIfApplied(now);
+        ReportSnapshotIfApplied(now);
     }
 
     /// <summary>Returns the built-in state's part of a snapshot that ends at <see cref="Submitted"/>.</summary>
@@ -162,15 +162,15 @@ internal sealed class Applier
     /// <summary>
     /// Records the wake-up time that the state machine requested as of an index, unless one from a later index is known.
     /// </summary>
-    public void NoteWakeAt(LogIndex index, TimeSpan? at) => _wake = index >= _wake.Index ? (index, at) : _wake;
+    public void RecordWakeAt(LogIndex index, TimeSpan? at) => _wake = index >= _wake.Index ? (index, at) : _wake;
 
-    public void NoteSnapshotBegun() => BytesSinceSnapshot = 0;
+    public void RecordSnapshotStarted() => BytesSinceSnapshot = 0;
 
     /// <summary>Reports a durable snapshot to the consensus module, as soon as the state machine has reached its index.</summary>
-    public void Adopt(SnapshotHandle snapshot, MonoTime now)
+    public void ReportSnapshot(SnapshotHandle snapshot, MonoTime now)
     {
-        _adopting = snapshot;
-        AdoptIfApplied(now);
+        _pendingSnapshot = snapshot;
+        ReportSnapshotIfApplied(now);
     }
 
     /// <summary>At startup: continues from a snapshot that the state machine has restored.</summary>
@@ -178,8 +178,8 @@ internal sealed class Applier
     {
         State.Restore(manifest);
         Gate.Restore(manifest.Skips, last);
-        Events.NoteReplacement(last, State.IndexShift);
-        Submitted = _applied = _lastHandedOver = last;
+        Events.RecordReplacement(last, State.IndexShift);
+        Submitted = _applied = _lastDispatched = last;
     }
 
     /// <summary>Continues from a fetched snapshot, which the state machine restores before any later entry.</summary>
@@ -187,8 +187,8 @@ internal sealed class Applier
     {
         State.Restore(manifest);
         Gate.Restore(manifest.Skips, last.Index);
-        Events.NoteReplacement(last.Index, State.IndexShift);
-        Submitted = _lastHandedOver = last.Index;
+        Events.RecordReplacement(last.Index, State.IndexShift);
+        Submitted = _lastDispatched = last.Index;
         DropRestoreBefore(new Term(ulong.MaxValue), last.Index);
         _isApplying = true;
         BytesSinceSnapshot = 0;
@@ -197,18 +197,18 @@ internal sealed class Applier
             if (pending.Index <= last.Index)
             {
                 // It is no longer possible to find out which entry was committed at this index.
-                _callers.Complete(pending, Callers.OutcomeUnknown);
+                _callers.Complete(pending, ClientRequests.OutcomeUnknown);
             }
         }
 
-        _lostWrites.NoteHidden(last.Term);
+        _lostWrites.RecordSnapshotInstall(last.Term);
     }
 
     private void Commit(in LogEntry entry)
     {
         Submitted = entry.Index;
         BytesCommitted += entry.Payload.Length;
-        _lostWrites.NoteCommittedTerm(entry.Term);
+        _lostWrites.RecordCommittedTerm(entry.Term);
         DropRestoreBefore(entry.Term, entry.Index.Previous);
         BytesSinceSnapshot += entry.Payload.Length;
         PendingRequest? proposed = _callers.Pending.FindProposed(entry.Index);
@@ -233,7 +233,7 @@ internal sealed class Applier
                 _callers.Complete(proposed, new DoneReply());
                 break;
             case EntryKind.Configuration:
-                _lostWrites.NoteConfigurationOf(entry.Term);
+                _lostWrites.RecordConfiguration(entry.Term);
                 break;
             case EntryKind.Noop:
                 break;
@@ -257,22 +257,22 @@ internal sealed class Applier
         }
 
         CommandEffect effect = _replicated.Apply(command, entry.Index, entry.Term, out AppliedEntry forStateMachine);
-        if (effect == CommandEffect.ForStateMachine && AddedMachine.IsForeign(_self.Machine, forStateMachine))
+        if (effect == CommandEffect.ForStateMachine && AddedMachineAdapter.IsForeign(_self.Machine, forStateMachine))
         {
             ReportForeign(forStateMachine);
         }
 
-        if (Outdated is not null)
+        if (FatalError is not null)
         {
             return;
         }
 
         if (effect == CommandEffect.ForStateMachine)
         {
-            HandOver(forStateMachine, pending);
+            QueueForStateMachine(forStateMachine, pending);
             if (command is RestoreCommand step)
             {
-                Restores.NoteStep(step, entry.Index);
+                Restores.RecordStep(step, entry.Index);
                 ReportSettings(step.Step.Verb == RestoreVerb.Commit && State.ModifyIndex == entry.Index);
             }
 
@@ -290,7 +290,7 @@ internal sealed class Applier
         {
             _callers.Complete(pending, effect switch
             {
-                CommandEffect.RestoreRefused => Restores.Gone,
+                CommandEffect.RestoreRefused => Restores.AbortedReply,
                 CommandEffect.RecordsWritten => new WriteRecordsReply(true, entry.Index) { IndexShift = State.IndexShift },
                 CommandEffect.RecordsKept => new WriteRecordsReply(false, entry.Index),
                 _ => new SetAutopilotConfigReply(effect == CommandEffect.SettingsWritten),
@@ -308,25 +308,25 @@ internal sealed class Applier
             return;
         }
 
-        _events.RefuseOnce(EventAction.None, ReasonCode.CommandRefused,
+        _events.ReportRefusal(EventAction.None, ReasonCode.CommandRefused,
             $"{problem}: they are ignored, as by a server without a state machine, and the next snapshot drops them", default);
     }
 
-    private void HandOver(in AppliedEntry entry, PendingRequest? pending)
+    private void QueueForStateMachine(in AppliedEntry entry, PendingRequest? pending)
     {
         _forStateMachine.Add(entry);
         if (entry.Restore is { Verb: RestoreVerb.Commit } commit)
         {
             _forStateMachine[^1] = entry with { Restore = commit with { Checkpoint = DescribeCheckpoint() } };
-            Events.NoteReplacement(entry.Index, entry.IndexShift);
+            Events.RecordReplacement(entry.Index, entry.IndexShift);
         }
 
         if (pending is not null)
         {
-            _resultsWanted.Enqueue((entry.Index, entry.Command, entry.Restore is null ? entry.IndexShift : 0));
+            _pendingResults.Enqueue((entry.Index, entry.Command, entry.Restore is null ? entry.IndexShift : 0));
         }
 
-        if (_forStateMachine.Count >= SubmittedMax)
+        if (_forStateMachine.Count >= SubmitBatchMax)
         {
             SubmitToStateMachine();
         }
@@ -335,7 +335,7 @@ internal sealed class Applier
     private void SubmitToStateMachine()
     {
         _isApplying = true;
-        _lastHandedOver = Submitted;
+        _lastDispatched = Submitted;
         Gate.Submit(_forStateMachine.ToArray(), Submitted);
         _forStateMachine.Clear();
     }
@@ -373,11 +373,11 @@ internal sealed class Applier
         }
     }
 
-    private void AdoptIfApplied(MonoTime now)
+    private void ReportSnapshotIfApplied(MonoTime now)
     {
-        if (_adopting is { } handle && _applied >= handle.Last.Index)
+        if (_pendingSnapshot is { } handle && _applied >= handle.Last.Index)
         {
-            _adopting = null;
+            _pendingSnapshot = null;
             _self.Raft.SnapshotTaken(handle, now);
         }
     }

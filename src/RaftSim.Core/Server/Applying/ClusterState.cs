@@ -89,10 +89,10 @@ public sealed class ClusterState
     internal static Duration ClockOf(ulong nanos) => new((long)Math.Min(nanos, StoredMax));
 
     /// <summary>Advances <see cref="Clock"/>, if the time is later.</summary>
-    internal void Advance(Duration clock) => Clock = clock > Clock ? clock : Clock;
+    internal void AdvanceClock(Duration clock) => Clock = clock > Clock ? clock : Clock;
 
     /// <summary>Raises <see cref="UsedVersion"/>, if the version is higher.</summary>
-    internal void Use(int version) => UsedVersion = Math.Max(UsedVersion, version);
+    internal void RaiseUsedVersion(int version) => UsedVersion = Math.Max(UsedVersion, version);
 
     /// <summary>
     /// Keeps time and indexes monotonic across a restore: they continue above those of the saved state, which is committed at an
@@ -100,9 +100,9 @@ public sealed class ClusterState
     /// </summary>
     internal void ContinueAfter(SnapshotManifest saved, LogIndex savedIndex, LogIndex index)
     {
-        Advance(saved.Clock);
-        ulong above = (ulong)UInt128.Min((UInt128)savedIndex.Value + saved.IndexShift + 1, StoredMax);
-        IndexShift = Math.Max(IndexShift, above - Math.Min(above, index.Value));
+        AdvanceClock(saved.Clock);
+        ulong firstIndex = (ulong)UInt128.Min((UInt128)savedIndex.Value + saved.IndexShift + 1, StoredMax);
+        IndexShift = Math.Max(IndexShift, firstIndex - Math.Min(firstIndex, index.Value));
     }
 
     /// <summary>Replaces the state with that of a snapshot.</summary>
@@ -125,7 +125,7 @@ public sealed class ClusterState
     /// <see cref="ClusterRecord.FirstToken"/>: without it, the next client could bootstrap itself a management token. The session
     /// time continues.
     /// </summary>
-    internal void Adopt(SnapshotManifest saved, LogIndex index)
+    internal void ImportSaved(SnapshotManifest saved, LogIndex index)
     {
         if (saved.Autopilot is { } settings)
         {

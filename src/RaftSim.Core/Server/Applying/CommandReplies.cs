@@ -21,19 +21,19 @@ internal static class CommandReplies
         },
         (ApplyOutcome.TooManySessions, _) => new ErrorReply(
             ServerErrorKind.Busy, $"{Limits.SessionsMax} sessions are already open"),
-        (_, KeepSessionRequest keep) => Gone(ReasonCode.SessionNotOpen,
+        (_, KeepSessionRequest keep) => SessionGone(ReasonCode.SessionNotOpen,
             $"session {keep.Session} is not open: it expired, was closed, or never existed"),
-        (ApplyOutcome.SessionNotOpen, ProposeRequest { Session: { } command }) => Gone(
+        (ApplyOutcome.SessionNotOpen, ProposeRequest { Session: { } command }) => SessionGone(
             ReasonCode.SessionNotOpen,
             $"session {command.Session} is not open: it expired, was closed, or never existed; a command sent in it "
                 + "before may have been applied"),
-        (ApplyOutcome.Forgotten, ProposeRequest { Session: { } command }) => Gone(
+        (ApplyOutcome.Forgotten, ProposeRequest { Session: { } command }) => SessionGone(
             ReasonCode.NumberForgotten,
             $"session {command.Session} has evicted command {command.Number}: it was completed or abandoned, or the cached "
                 + "results exceeded their size limit"),
         _ => throw new InvariantException($"{request.GetType().Name} cannot end as {result.Outcome}"),
     };
 
-    private static ErrorReply Gone(ReasonCode reason, string text) =>
-        new(ServerErrorKind.SessionGone, text) { Reason = reason };
+    private static ErrorReply SessionGone(ReasonCode reason, string message) =>
+        new(ServerErrorKind.SessionGone, message) { Reason = reason };
 }

@@ -9,27 +9,27 @@ internal sealed class DiskMachine(IDiskStateMachine machine, SessionTable sessio
     private Skip[] _skips = [];
     private LogIndex _persisted;
     private bool _isOpen;
-    private Action? _syncFolder;
+    private Action? _syncDirectory;
 
     /// <summary>Opens the state, and continues from its checkpoint if it has one.</summary>
-    /// <param name="folder">The state's directory.</param>
-    /// <param name="syncFolder">Syncs a directory (fsync), so that its entries are durable.</param>
-    public SnapshotOpResult Open(string folder, Action<string>? syncFolder)
+    /// <param name="directory">The state's directory.</param>
+    /// <param name="syncDirectory">Syncs a directory (fsync), so that its entries are durable.</param>
+    public SnapshotOpResult Open(string directory, Action<string>? syncDirectory)
     {
-        (_isOpen, _syncFolder) = (true, () => syncFolder?.Invoke(folder));
-        if (machine.Open(folder) is not { Length: > 0 } stored)
+        (_isOpen, _syncDirectory) = (true, () => syncDirectory?.Invoke(directory));
+        if (machine.Open(directory) is not { Length: > 0 } stored)
         {
             return new(SnapshotOpKind.Open);
         }
 
         // A process that was killed may have renamed a file without syncing the directory.
-        _syncFolder();
-        if (StateCheckpoint.TryDecode(stored, out List<Session> open, out string problem) is not { } checkpoint)
+        _syncDirectory();
+        if (StateCheckpoint.TryDecode(stored, out List<Session> openSessions, out string problem) is not { } checkpoint)
         {
             return new(SnapshotOpKind.Open, Error: problem);
         }
 
-        sessions.Restore(open);
+        sessions.Restore(openSessions);
         checksums.Replace(checkpoint.Checksum);
         return new(SnapshotOpKind.Open) { Checkpoint = checkpoint };
     }
@@ -37,7 +37,7 @@ internal sealed class DiskMachine(IDiskStateMachine machine, SessionTable sessio
     /// <summary>
     /// Records the skips that apply to an entry. They may have been agreed after a later checkpoint was described.
     /// </summary>
-    public void NoteSkips(Skip[] skips) => _skips = skips;
+    public void RecordSkips(Skip[] skips) => _skips = skips;
 
     /// <summary>Stores the current state if a checkpoint describes it, and reports the durable index.</summary>
     public SnapshotOpResult Persist(StateCheckpoint? checkpoint)
@@ -46,12 +46,12 @@ internal sealed class DiskMachine(IDiskStateMachine machine, SessionTable sessio
         if (checkpoint is not null)
         {
             bytes = Encode(checkpoint, checksums.Running, sessions.Capture());
-            _persisted = checkpoint.ShownIndex;
+            _persisted = checkpoint.ShiftedIndex;
             machine.Persist(_persisted, bytes);
         }
 
         var durable = LogIndex.Min(machine.DurableIndex ?? _persisted, _persisted);
-        _syncFolder?.Invoke();
+        _syncDirectory?.Invoke();
         return new(SnapshotOpKind.Persist, bytes.Length) { Durable = durable };
     }
 
@@ -62,7 +62,7 @@ internal sealed class DiskMachine(IDiskStateMachine machine, SessionTable sessio
     public void Commit(IDiskSnapshotSink sink, StateCheckpoint checkpoint, IEnumerable<Session>? restored)
     {
         sink.Commit(Encode(checkpoint, checkpoint.Checksum, restored ?? sessions.Capture()));
-        _syncFolder?.Invoke();
+        _syncDirectory?.Invoke();
     }
 
     /// <summary>Returns the state machine once, if it has to be disposed.</summary>
@@ -73,10 +73,10 @@ internal sealed class DiskMachine(IDiskStateMachine machine, SessionTable sessio
         return opened;
     }
 
-    private byte[] Encode(StateCheckpoint checkpoint, RunningChecksum checksum, IEnumerable<Session> open)
+    private byte[] Encode(StateCheckpoint checkpoint, RunningChecksum checksum, IEnumerable<Session> openSessions)
     {
         SnapshotManifest manifest = checkpoint.Manifest;
         return (checkpoint with { Manifest = manifest with { Checksum = checksum, Skips = [.. manifest.Skips.Union(_skips)] } })
-            .Encode(open);
+            .Encode(openSessions);
     }
 }

@@ -8,22 +8,22 @@ namespace RaftSim.Server;
 /// restore lasts for one term at most, because only the leader that began it knows that its own state machine has accepted every
 /// part.
 /// </summary>
-/// <param name="name">The index of the entry that began the restore.</param>
+/// <param name="id">The index of the entry that began the restore.</param>
 /// <param name="term">The term of that entry.</param>
-internal sealed class LogRestore(LogIndex name, Term term)
+internal sealed class LogRestore(LogIndex id, Term term)
 {
     private readonly SnapshotPrefix _prefix = new();
     private ulong _written;
 
-    public LogIndex Name { get; } = name;
+    public LogIndex Id { get; } = id;
 
     public Term Term { get; } = term;
 
     /// <summary>The index of the latest step.</summary>
-    public LogIndex LastStep { get; private set; } = name;
+    public LogIndex LastStep { get; private set; } = id;
 
     /// <summary>Why the saved state cannot be read; <see langword="null"/> while no error is known.</summary>
-    public string? Problem { get; private set; }
+    public string? Error { get; private set; }
 
     /// <summary>The cluster's part of the saved state, once it has been written.</summary>
     public SnapshotManifest? Manifest { get; private set; }
@@ -32,10 +32,10 @@ internal sealed class LogRestore(LogIndex name, Term term)
     /// Accepts a step, and strips the part of its payload that is not for the state machine. Returns false if the step belongs to
     /// another restore or is out of order.
     /// </summary>
-    public bool TryTake(RestoreStep step, LogIndex index, Term termOfStep, ref ReadOnlyMemory<byte> payload)
+    public bool TryAccept(RestoreStep step, LogIndex index, Term stepTerm, ref ReadOnlyMemory<byte> payload)
     {
         // A write has the number of the next part. The steps after the last write have the total number of parts.
-        if (step.Restore != Name || termOfStep != Term || (step.Verb != RestoreVerb.Abandon && step.Number != _written))
+        if (step.Restore != Id || stepTerm != Term || (step.Verb != RestoreVerb.Abandon && step.Number != _written))
         {
             return false;
         }
@@ -51,7 +51,7 @@ internal sealed class LogRestore(LogIndex name, Term term)
                 return Manifest is not null;
             case RestoreVerb.Commit:
                 // The leader has verified the state, so a read failure is local to this server.
-                Invariant.Require(Manifest is not null, Problem ?? SnapshotPrefix.Short);
+                Invariant.Require(Manifest is not null, Error ?? SnapshotPrefix.TruncatedError);
                 return true;
             default:
                 return step.Verb == RestoreVerb.Abandon;
@@ -60,14 +60,14 @@ internal sealed class LogRestore(LogIndex name, Term term)
 
     private ReadOnlyMemory<byte> Consume(ReadOnlyMemory<byte> content)
     {
-        if (Problem is not null)
+        if (Error is not null)
         {
             return default;
         }
 
         content = content[_prefix.Consume(content.Span)..];
-        Problem = _prefix.Broken;
-        if (Manifest is null && _prefix.IsWhole)
+        Error = _prefix.Error;
+        if (Manifest is null && _prefix.IsComplete)
         {
             try
             {
@@ -75,10 +75,10 @@ internal sealed class LogRestore(LogIndex name, Term term)
             }
             catch (InvariantException e)
             {
-                Problem = e.Message;
+                Error = e.Message;
             }
         }
 
-        return Problem is null ? content : default;
+        return Error is null ? content : default;
     }
 }

@@ -22,12 +22,12 @@ public sealed class NoStateMachine : IStateMachine
     public string SnapshotName => Name;
 
     /// <inheritdoc/>
-    public ISnapshotSource Capture() => new Nothing();
+    public ISnapshotSource Capture() => new EmptySnapshot();
 
     /// <inheritdoc/>
-    public ISnapshotSink BeginRestore() => new Nothing();
+    public ISnapshotSink BeginRestore() => new EmptySnapshot();
 
-    private sealed class Nothing : ISnapshotSource, ISnapshotSink
+    private sealed class EmptySnapshot : ISnapshotSource, ISnapshotSink
     {
         public int Read(Span<byte> buffer) => 0;
 

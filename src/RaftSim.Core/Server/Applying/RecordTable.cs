@@ -6,7 +6,7 @@ namespace RaftSim.Server;
 internal sealed class RecordTable
 {
     // Bounds the memory of the change log: each change counts as its name plus this many characters.
-    private const int ChangeChars = 32;
+    private const int ChangeOverheadChars = 32;
 
     private readonly SortedDictionary<string, ClusterRecord> _records = new(StringComparer.Ordinal);
 
@@ -36,7 +36,7 @@ internal sealed class RecordTable
 
         if (!request.OnlyChanges || request.Known == LogIndex.Zero || request.Known < _changesAfter)
         {
-            return new(Index, [.. All.Where(record => IsWanted(record.Name))]);
+            return new(Index, [.. All.Where(record => MatchesPrefix(record.Name))]);
         }
 
         SortedSet<string> names = new(StringComparer.Ordinal);
@@ -45,12 +45,12 @@ internal sealed class RecordTable
             names.Add(_changes[i].Name);
         }
 
-        return new(Index, [.. names.Where(IsWanted).Where(_records.ContainsKey).Select(name => _records[name])])
+        return new(Index, [.. names.Where(MatchesPrefix).Where(_records.ContainsKey).Select(name => _records[name])])
         {
-            Deleted = [.. names.Where(name => IsWanted(name) && !_records.ContainsKey(name))],
+            Deleted = [.. names.Where(name => MatchesPrefix(name) && !_records.ContainsKey(name))],
         };
 
-        bool IsWanted(string name) => name.StartsWith(request.Prefix, StringComparison.Ordinal);
+        bool MatchesPrefix(string name) => name.StartsWith(request.Prefix, StringComparison.Ordinal);
     }
 
     /// <summary>
@@ -79,7 +79,7 @@ internal sealed class RecordTable
         foreach (RecordWrite write in command.Writes)
         {
             Write(write, index);
-            Remember(write.Name, index);
+            RecordChange(write.Name, index);
         }
 
         Index = index;
@@ -102,16 +102,16 @@ internal sealed class RecordTable
         Index = index;
     }
 
-    private void Remember(string name, LogIndex index)
+    private void RecordChange(string name, LogIndex index)
     {
         _changes.Add((index, name));
-        _changesChars += name.Length + ChangeChars;
+        _changesChars += name.Length + ChangeOverheadChars;
         if (_changesChars > Limits.ChangesChars)
         {
             int older = (_changes.Count + 1) / 2;
             _changesAfter = _changes[older - 1].Index;
             _changes.RemoveRange(0, older);
-            _changesChars = _changes.Sum(static change => change.Name.Length + ChangeChars);
+            _changesChars = _changes.Sum(static change => change.Name.Length + ChangeOverheadChars);
         }
     }
 

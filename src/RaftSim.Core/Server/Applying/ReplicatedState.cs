@@ -61,8 +61,8 @@ public sealed class ReplicatedState
     /// </param>
     public CommandEffect Apply(ClusterCommand command, LogIndex index, Term term, out AppliedEntry entry)
     {
-        Cluster.Advance(command?.Clock ?? Duration.Zero);
-        Cluster.Use(command?.RequiredVersion ?? 0);
+        Cluster.AdvanceClock(command?.Clock ?? Duration.Zero);
+        Cluster.RaiseUsedVersion(command?.RequiredVersion ?? 0);
         switch (command)
         {
             case UserCommand user:
@@ -142,14 +142,14 @@ public sealed class ReplicatedState
         {
             Restoring = new LogRestore(index, term);
         }
-        else if (Restoring?.TryTake(command.Step, index, term, ref payload) != true)
+        else if (Restoring?.TryAccept(command.Step, index, term, ref payload) != true)
         {
             return CommandEffect.RestoreRefused;
         }
 
         if (command.Step.Verb == RestoreVerb.Commit)
         {
-            Cluster.Adopt(Restoring.Manifest!, index);
+            Cluster.ImportSaved(Restoring.Manifest!, index);
 
             // A command without a cluster time may also be applied by an older server, which would not shift its time and
             // indexes.

@@ -12,7 +12,7 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
     // specific part count: it is void if more parts were written since.
     private ((LogIndex Restore, ulong Parts) State, LogIndex Index) _verifying;
     private (LogIndex Restore, ulong Parts) _verified;
-    private string? _problem;
+    private string? _error;
 
     /// <summary>The restore that is in progress; <see langword="null"/> for none.</summary>
     public LogRestore? Current => replicated.Restoring;
@@ -24,19 +24,19 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
     public int Completed { get; private set; }
 
     /// <summary>The reply to a step of a restore that is no longer in progress.</summary>
-    public ErrorReply Gone => new(ServerErrorKind.Refused, Current?.Problem
+    public ErrorReply AbortedReply => new(ServerErrorKind.Refused, Current?.Error
         ?? "the restore was aborted, because leadership changed, another restore began or it paused for too long");
 
     /// <summary>Whether the given restore is in progress.</summary>
-    public bool IsOpen(LogIndex restore) => Current?.Name == restore;
+    public bool IsOpen(LogIndex restore) => Current?.Id == restore;
 
     /// <summary>
-    /// Whether the state machine has accepted the saved state. If not, <paramref name="refusal"/> is the reason, or
+    /// Whether the state machine has accepted the saved state. If not, <paramref name="rejection"/> is the reason, or
     /// <see langword="null"/> while the verdict is pending.
     /// </summary>
-    public bool IsVerified(LogIndex restore, ulong parts, out ErrorReply? refusal)
+    public bool IsVerified(LogIndex restore, ulong parts, out ErrorReply? rejection)
     {
-        refusal = null;
+        rejection = null;
         if ((restore, parts) == _verified)
         {
             return true;
@@ -44,17 +44,17 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
 
         if (!IsOpen(restore))
         {
-            refusal = Gone;
+            rejection = AbortedReply;
         }
-        else if (_problem is not null)
+        else if (_error is not null)
         {
-            refusal = new ErrorReply(ServerErrorKind.Refused, _problem);
+            rejection = new ErrorReply(ServerErrorKind.Refused, _error);
         }
         else if (_verifying.State != (restore, parts))
         {
             // A new leader may not know yet that the Verify step was committed. Its first entry drops the restore anyway.
-            refusal = Current!.Term < self.Raft.Term
-                ? Gone
+            rejection = Current!.Term < self.Raft.Term
+                ? AbortedReply
                 : new ErrorReply(ServerErrorKind.Refused, $"restore {restore} was not verified");
         }
 
@@ -62,23 +62,23 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
     }
 
     /// <summary>Records a committed step.</summary>
-    public void NoteStep(RestoreCommand command, LogIndex index)
+    public void RecordStep(RestoreCommand command, LogIndex index)
     {
         if (command.Step.Verb == RestoreVerb.Verify)
         {
             // The state machine may reject a state that it has accepted before, so only the latest verification counts.
             _verifying = ((command.Step.Restore, command.Step.Number), index);
             _verified = default;
-            _problem = null;
+            _error = null;
         }
         else if (command.Step.Verb == RestoreVerb.Commit)
         {
-            NoteCompleted(index);
+            RecordCompleted(index);
         }
     }
 
     /// <summary>Looks for the verdict among the results of the state machine.</summary>
-    public void NoteApplied(LogIndex through, IReadOnlyList<ApplyResult> results)
+    public void RecordApplied(LogIndex through, IReadOnlyList<ApplyResult> results)
     {
         if (!IsVerifying || _verifying.Index > through)
         {
@@ -89,9 +89,9 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
         {
             if (result.Index == _verifying.Index)
             {
-                bool isRefused = result.Outcome == ApplyOutcome.RestoreRefused;
-                _verified = isRefused ? _verified : _verifying.State;
-                _problem = isRefused ? Encoding.UTF8.GetString(result.Result.Span) : null;
+                bool isRejected = result.Outcome == ApplyOutcome.RestoreRefused;
+                _verified = isRejected ? _verified : _verifying.State;
+                _error = isRejected ? Encoding.UTF8.GetString(result.Result.Span) : null;
             }
         }
 
@@ -104,7 +104,7 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
         new(EventAction.RestoreState, EventPhase.Dropped),
         $"an unfinished restore was aborted: {reason}");
 
-    private void NoteCompleted(LogIndex index)
+    private void RecordCompleted(LogIndex index)
     {
         Completed++;
         if (index > self.RecoveredThrough)

@@ -71,8 +71,8 @@ internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner, Acti
         while (!_hasAll && bytes.Length > 0)
         {
             bytes = bytes[_part.Consume(bytes)..];
-            Invariant.Require(_part.Broken is null, "a session in a snapshot must have a length");
-            if (_part.IsWhole)
+            Invariant.Require(_part.Error is null, "a session in a snapshot must have a length");
+            if (_part.IsComplete)
             {
                 ReadPart();
             }
@@ -116,7 +116,7 @@ internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner, Acti
 
     private void ReadPart()
     {
-        _hasAll = _part is { Bytes.IsEmpty: true, IsPassedOver: false };
+        _hasAll = _part is { Bytes.IsEmpty: true, IsDiscarded: false };
         Invariant.Require(_hasAll || ++_count <= Limits.SessionsMax,
             "a snapshot must not contain more sessions than can be open");
         if (!_part.Bytes.IsEmpty && SessionMap.Decode(_part.Bytes) is var session && table is not null)

@@ -14,11 +14,11 @@ public sealed class SessionMachine(IStateMachine machine)
     private readonly SessionTable _sessions = new();
     private readonly ArrayBufferWriter<byte> _result = new();
     private readonly EventCollector _events = new();
-    private readonly AddedMachine? _added = AddedMachine.Of(machine);
+    private readonly AddedMachineAdapter? _added = AddedMachineAdapter.Of(machine);
 
     // An operator's restore through the log, and why this state machine cannot accept it.
     private SessionSink? _restoring;
-    private string? _restoreProblem;
+    private string? _restoreError;
     private (bool IsKnown, TimeSpan? Time) _wakeAt;
 
     /// <summary>The user's state machine.</summary>
@@ -60,15 +60,15 @@ public sealed class SessionMachine(IStateMachine machine)
         Checksums.BeforeApply(entry);
         if (entry.Skips is { } skips)
         {
-            Disk?.NoteSkips(skips);
+            Disk?.RecordSkips(skips);
         }
 
-        ApplyResult result = Carry(entry) with { WakeAt = Skip.DueAt(entry, WakeAt) };
+        ApplyResult result = Execute(entry) with { WakeAt = Skip.DueAt(entry, WakeAt) };
         Checksums.AfterApply(entry, result);
         return result;
     }
 
-    private ApplyResult Carry(in AppliedEntry entry)
+    private ApplyResult Execute(in AppliedEntry entry)
     {
         WakingAt = null;
         if (entry.Restore is not null)
@@ -76,24 +76,24 @@ public sealed class SessionMachine(IStateMachine machine)
             return Restore(entry, entry.Restore.Verb);
         }
 
-        if (entry.Session is not null && _sessions.Apply(entry.Index, entry.Session) is { } known)
+        if (entry.Session is not null && _sessions.Apply(entry.Index, entry.Session) is { } sessionResult)
         {
-            return known;
+            return sessionResult;
         }
 
-        AppliedEntry shown =
+        AppliedEntry shifted =
             entry with { Index = entry.Index + entry.IndexShift, IndexShift = 0, IsTick = false, Collector = _events };
         _events.Open();
         if (Skip.DueAt(entry, WakeAt) <= entry.ClusterTime)
         {
             WakingAt = WakeAt;
-            Inner.Wake(shown with { Payload = default, Session = null });
-            NoteChange();
+            Inner.Wake(shifted with { Payload = default, Session = null });
+            InvalidateWakeAt();
         }
 
         if (entry.IsTick)
         {
-            return new ApplyResult(entry.Index, default) { Events = _events.Close(shown.Index) };
+            return new ApplyResult(entry.Index, default) { Events = _events.Close(shifted.Index) };
         }
 
         WakingAt = null;
@@ -102,21 +102,21 @@ public sealed class SessionMachine(IStateMachine machine)
         if (outcome == ApplyOutcome.Applied && (_added is null || entry.RequiresVersion))
         {
             _added?.IsUsed = true;
-            Inner.Apply(shown, _result);
-            NoteChange();
+            Inner.Apply(shifted, _result);
+            InvalidateWakeAt();
         }
 
         byte[] result = _result.WrittenSpan.ToArray();
         if (entry.Session is not null)
         {
-            _sessions.Remember(shown.Index, entry.Session.Target, result, entry.Session.ForgetsGaps, outcome);
+            _sessions.CacheResult(shifted.Index, entry.Session.Target, result, entry.Session.EvictsGaps, outcome);
         }
 
-        return new ApplyResult(entry.Index, result, outcome) { Events = _events.Close(shown.Index) };
+        return new ApplyResult(entry.Index, result, outcome) { Events = _events.Close(shifted.Index) };
     }
 
     /// <summary>Clears the cached wake-up time, because the state may have changed.</summary>
-    private void NoteChange() => _wakeAt = default;
+    private void InvalidateWakeAt() => _wakeAt = default;
 
     /// <summary>
     /// Captures the sessions and the state of the state machine; null if the state machine does not support snapshots.
@@ -133,16 +133,16 @@ public sealed class SessionMachine(IStateMachine machine)
     /// Records that the state machine cannot accept a step before the commit. On the leader, this rejects the restore.
     /// On another server, it matters only if the restore is committed anyway.
     /// </summary>
-    internal ApplyResult RefuseRestore(LogIndex index, string problem)
+    internal ApplyResult RejectRestore(LogIndex index, string error)
     {
-        _restoreProblem ??= problem;
-        return new ApplyResult(index, Encoding.UTF8.GetBytes(_restoreProblem), ApplyOutcome.RestoreRefused);
+        _restoreError ??= error;
+        return new ApplyResult(index, Encoding.UTF8.GetBytes(_restoreError), ApplyOutcome.RestoreRefused);
     }
 
     /// <summary>
     /// Detaches the sink of a rejected restore, with the data received so far. The caller must dispose the returned object.
     /// </summary>
-    internal IDisposable? TakeRefusedSink()
+    internal IDisposable? TakeRejectedSink()
     {
         ISnapshotSink? taken = _restoring;
         _restoring = null;
@@ -154,7 +154,7 @@ public sealed class SessionMachine(IStateMachine machine)
     {
         ISnapshotSink? taken = _restoring;
         _restoring = null;
-        _restoreProblem = null;
+        _restoreError = null;
         return taken;
     }
 
@@ -162,14 +162,14 @@ public sealed class SessionMachine(IStateMachine machine)
     internal void Commit(ISnapshotSink sink, in SnapshotOp op)
     {
         ((SessionSink)sink).Commit(Disk, op.Checkpoint);
-        Checksums.Replace(op.Checkpoint?.Manifest.Checksum ?? RunningChecksum.NotBegun(op.Through));
-        Inner.Restored(op.Checkpoint?.ShownIndex ?? op.Through, op.Reason);
+        Checksums.Replace(op.Checkpoint?.Manifest.Checksum ?? RunningChecksum.NotStarted(op.Through));
+        Inner.Restored(op.Checkpoint?.ShiftedIndex ?? op.Through, op.Reason);
     }
 
     private SessionSink BeginRestore(SessionTable? sessions) => new(
         sessions,
         Inner is IDiskStateMachine disk ? disk.BeginRestore() : _added?.BeginRestore() ?? Inner.BeginRestore(),
-        NoteChange);
+        InvalidateWakeAt);
 
     // Client sessions stay as they are. They refer to entries of the current log, so a retried command is still not applied
     // twice.
@@ -196,13 +196,13 @@ public sealed class SessionMachine(IStateMachine machine)
                 break;
             case RestoreVerb.Commit:
                 Invariant.Require(
-                    _restoreProblem is null && _restoring is not null, _restoreProblem ?? "a restore must be in progress");
+                    _restoreError is null && _restoring is not null, _restoreError ?? "a restore must be in progress");
                 _restoring.Commit(Disk, entry.Restore!.Checkpoint);
                 TakeRestore()!.Dispose();
                 Inner.Restored(entry.Index + entry.IndexShift, RestoreReason.Operator);
                 break;
-            case RestoreVerb.Write or RestoreVerb.Verify when _restoreProblem is not null:
-                return RefuseRestore(entry.Index, _restoreProblem);
+            case RestoreVerb.Write or RestoreVerb.Verify when _restoreError is not null:
+                return RejectRestore(entry.Index, _restoreError);
             case RestoreVerb.Write:
                 _restoring!.Write(entry.Payload.Span);
                 break;

@@ -6,7 +6,7 @@ namespace RaftSim.Server;
 /// <param name="Index">The index at which the command was applied.</param>
 /// <param name="Result">The result from the state machine.</param>
 /// <param name="IsSkipped">Whether the command was skipped instead.</param>
-internal readonly record struct SessionAnswer(LogIndex Index, ReadOnlyMemory<byte> Result, bool IsSkipped = false);
+internal readonly record struct CachedResult(LogIndex Index, ReadOnlyMemory<byte> Result, bool IsSkipped = false);
 
 /// <summary>A session as it was after some entry. It is immutable, so a snapshot may keep it.</summary>
 /// <param name="Id">The index of the entry that opened it.</param>
@@ -15,23 +15,23 @@ internal readonly record struct SessionAnswer(LogIndex Index, ReadOnlyMemory<byt
 /// <param name="OldestOpen">
 /// The low watermark: commands with lower sequence numbers have completed and are no longer applied.
 /// </param>
-/// <param name="Answers">The cached results of the other commands that have been applied.</param>
-/// <param name="AnswerBytes">The total length of these results.</param>
+/// <param name="Results">The cached results of the other commands that have been applied.</param>
+/// <param name="ResultBytes">The total length of these results.</param>
 internal sealed record Session(
     LogIndex Id,
     Duration Lifetime,
     Duration UsedAt,
     ulong OldestOpen,
-    ImmutableSortedDictionary<ulong, SessionAnswer> Answers,
-    long AnswerBytes)
+    ImmutableSortedDictionary<ulong, CachedResult> Results,
+    long ResultBytes)
 {
     /// <summary>
     /// The sequence numbers, from <see cref="OldestOpen"/> on, that were applied and whose results were evicted.
     /// </summary>
-    public ImmutableSortedSet<ulong> Forgotten { get; init; } = [];
+    public ImmutableSortedSet<ulong> Evicted { get; init; } = [];
 
     /// <summary>The last session time at which the session is still open.</summary>
-    public Duration EndsAt => UsedAt + Lifetime;
+    public Duration ExpiresAt => UsedAt + Lifetime;
 }
 
 /// <summary>
@@ -40,13 +40,13 @@ internal sealed record Session(
 internal sealed class SessionTable
 {
     private readonly SortedDictionary<LogIndex, Session> _sessions = [];
-    private readonly SortedSet<(Duration EndsAt, LogIndex Id)> _ends = [];
+    private readonly SortedSet<(Duration EndsAt, LogIndex Id)> _expiries = [];
 
     /// <summary>The number of open sessions.</summary>
     public int Count => _sessions.Count;
 
     /// <summary>
-    /// Handles an entry that concerns a session. Returns null if its command must be applied; <see cref="Remember"/> must
+    /// Handles an entry that concerns a session. Returns null if its command must be applied; <see cref="CacheResult"/> must
     /// then be called with the result. Otherwise returns the final result of the entry.
     /// </summary>
     public ApplyResult? Apply(LogIndex index, SessionUse use)
@@ -67,7 +67,7 @@ internal sealed class SessionTable
             case SessionVerb.Propose:
                 session = Advance(session, use.Target.OldestOpen);
                 Put(session with { UsedAt = use.SessionTime });
-                return Judge(session, index, use.Target.Number);
+                return CheckDuplicate(session, index, use.Target.Number);
             case SessionVerb.Keep:
                 Put(Advance(session, use.Target.OldestOpen) with { UsedAt = use.SessionTime });
                 return new ApplyResult(index, default);
@@ -80,19 +80,19 @@ internal sealed class SessionTable
     }
 
     /// <summary>Caches the result of a command that was not a duplicate.</summary>
-    public void Remember(
-        LogIndex index, in SessionNumber command, ReadOnlyMemory<byte> result, bool forgetsGaps = false,
+    public void CacheResult(
+        LogIndex index, in SessionNumber command, ReadOnlyMemory<byte> result, bool evictsGaps = false,
         ApplyOutcome outcome = ApplyOutcome.Applied)
     {
         Session session = _sessions[command.Session];
         session = session with
         {
-            Answers = session.Answers.Add(command.Number, new SessionAnswer(index, result, outcome == ApplyOutcome.Skipped)),
-            AnswerBytes = session.AnswerBytes + result.Length,
+            Results = session.Results.Add(command.Number, new CachedResult(index, result, outcome == ApplyOutcome.Skipped)),
+            ResultBytes = session.ResultBytes + result.Length,
         };
-        while (session.AnswerBytes > Limits.SessionAnswerBytesMax && session.Answers.Count > 1)
+        while (session.ResultBytes > Limits.SessionAnswerBytesMax && session.Results.Count > 1)
         {
-            session = forgetsGaps ? Advance(session, session.Answers.First().Key + 1) : ForgetOldestAnswer(session);
+            session = evictsGaps ? Advance(session, session.Results.First().Key + 1) : EvictOldestResult(session);
         }
 
         _sessions[command.Session] = session;
@@ -105,7 +105,7 @@ internal sealed class SessionTable
     public void Restore(IEnumerable<Session> sessions)
     {
         _sessions.Clear();
-        _ends.Clear();
+        _expiries.Clear();
         foreach (Session session in sessions)
         {
             Put(session);
@@ -114,7 +114,7 @@ internal sealed class SessionTable
 
     private void Expire(Duration now)
     {
-        while (_ends.Count > 0 && _ends.Min is (var endsAt, var id) && endsAt < now)
+        while (_expiries.Count > 0 && _expiries.Min is (var expiresAt, var id) && expiresAt < now)
         {
             Drop(_sessions[id]);
         }
@@ -127,21 +127,21 @@ internal sealed class SessionTable
             return new ApplyResult(index, default, ApplyOutcome.TooManySessions);
         }
 
-        Put(new Session(index, use.Lifetime, use.SessionTime, 1, ImmutableSortedDictionary<ulong, SessionAnswer>.Empty, 0));
+        Put(new Session(index, use.Lifetime, use.SessionTime, 1, ImmutableSortedDictionary<ulong, CachedResult>.Empty, 0));
         return new ApplyResult(index, default);
     }
 
     // The sequence number is kept, so that its command is not applied again. A lower one may still be in flight.
-    private static Session ForgetOldestAnswer(Session session)
+    private static Session EvictOldestResult(Session session)
     {
-        (ulong number, SessionAnswer answer) = session.Answers.MinBy(static known => known.Value.Index);
+        (ulong number, CachedResult oldest) = session.Results.MinBy(static cached => cached.Value.Index);
         session = session with
         {
-            Answers = session.Answers.Remove(number),
-            AnswerBytes = session.AnswerBytes - answer.Result.Length,
-            Forgotten = session.Forgotten.Add(number),
+            Results = session.Results.Remove(number),
+            ResultBytes = session.ResultBytes - oldest.Result.Length,
+            Evicted = session.Evicted.Add(number),
         };
-        while (session.Forgotten.Contains(session.OldestOpen))
+        while (session.Evicted.Contains(session.OldestOpen))
         {
             session = Advance(session, session.OldestOpen + 1);
         }
@@ -156,39 +156,39 @@ internal sealed class SessionTable
             return session;
         }
 
-        ImmutableSortedDictionary<ulong, SessionAnswer> answers = session.Answers;
-        long bytes = session.AnswerBytes;
-        foreach ((ulong number, SessionAnswer forgotten) in session.Answers)
+        ImmutableSortedDictionary<ulong, CachedResult> results = session.Results;
+        long bytes = session.ResultBytes;
+        foreach ((ulong number, CachedResult evicted) in session.Results)
         {
             if (number >= oldestOpen)
             {
                 break;
             }
 
-            answers = answers.Remove(number);
-            bytes -= forgotten.Result.Length;
+            results = results.Remove(number);
+            bytes -= evicted.Result.Length;
         }
 
         return session with
         {
             OldestOpen = oldestOpen,
-            Answers = answers,
-            AnswerBytes = bytes,
-            Forgotten = session.Forgotten.IsEmpty
-                ? session.Forgotten
-                : [.. session.Forgotten.Where(number => number >= oldestOpen)],
+            Results = results,
+            ResultBytes = bytes,
+            Evicted = session.Evicted.IsEmpty
+                ? session.Evicted
+                : [.. session.Evicted.Where(number => number >= oldestOpen)],
         };
     }
 
-    private static ApplyResult? Judge(Session session, LogIndex index, ulong number)
+    private static ApplyResult? CheckDuplicate(Session session, LogIndex index, ulong number)
     {
-        if (number < session.OldestOpen || session.Forgotten.Contains(number))
+        if (number < session.OldestOpen || session.Evicted.Contains(number))
         {
             return new ApplyResult(index, default, ApplyOutcome.Forgotten);
         }
 
-        return session.Answers.TryGetValue(number, out SessionAnswer known)
-            ? new ApplyResult(index, known.Result, known.IsSkipped ? ApplyOutcome.Skipped : ApplyOutcome.Repeated, known.Index)
+        return session.Results.TryGetValue(number, out CachedResult cached)
+            ? new ApplyResult(index, cached.Result, cached.IsSkipped ? ApplyOutcome.Skipped : ApplyOutcome.Repeated, cached.Index)
             : null;
     }
 
@@ -196,16 +196,16 @@ internal sealed class SessionTable
     {
         if (_sessions.TryGetValue(session.Id, out Session? before))
         {
-            _ends.Remove((before.EndsAt, before.Id));
+            _expiries.Remove((before.ExpiresAt, before.Id));
         }
 
         _sessions[session.Id] = session;
-        _ends.Add((session.EndsAt, session.Id));
+        _expiries.Add((session.ExpiresAt, session.Id));
     }
 
     private void Drop(Session session)
     {
-        _ends.Remove((session.EndsAt, session.Id));
+        _expiries.Remove((session.ExpiresAt, session.Id));
         _sessions.Remove(session.Id);
     }
 }

@@ -66,13 +66,13 @@ public abstract class SimpleStateMachine : IStateMachine
     public virtual void Restored(LogIndex index, RestoreReason reason) { }
 
     /// <summary>Identifies the format of the state, if that is known. Checksums of different formats are not compared.</summary>
-    internal virtual ulong StateShape => 0;
+    internal virtual ulong StateFormat => 0;
 
     /// <summary>
     /// Returns a checksum of what <see cref="Save"/> writes, for <see cref="GetStateChecksum"/>. Equal states must be saved as
     /// equal bytes, except that the order of members and items in JSON is ignored.
     /// </summary>
-    protected ulong GetSavedChecksum() => Digest.OfState(Saved().Span);
+    protected ulong GetSavedChecksum() => Digest.OfState(SaveToBytes().Span);
 
     /// <summary>Writes the whole state, in a form that <see cref="Load"/> reads. It must not change the state.</summary>
     /// <param name="state">Receives the state.</param>
@@ -86,11 +86,11 @@ public abstract class SimpleStateMachine : IStateMachine
     /// <param name="state">The saved state. It does not change, so the state machine may keep parts of it.</param>
     protected abstract void Load(ReadOnlyMemory<byte> state);
 
-    ISnapshotSource IStateMachine.Capture() => ByteSnapshot.Of(Saved());
+    ISnapshotSource IStateMachine.Capture() => ByteSnapshot.Of(SaveToBytes());
 
     ISnapshotSink IStateMachine.BeginRestore() => new Sink(this);
 
-    private ReadOnlyMemory<byte> Saved()
+    private ReadOnlyMemory<byte> SaveToBytes()
     {
         ArrayBufferWriter<byte> state = new();
         Save(state);
@@ -106,14 +106,14 @@ public abstract class SimpleStateMachine : IStateMachine
         // Only loading a state shows whether it can be loaded.
         public void Verify()
         {
-            ReadOnlyMemory<byte> current = machine.Saved();
+            ReadOnlyMemory<byte> current = machine.SaveToBytes();
             try
             {
                 machine.Load(_state.WrittenMemory);
             }
             finally
             {
-                LoadAgain(current);
+                RollBack(current);
             }
         }
 
@@ -121,7 +121,7 @@ public abstract class SimpleStateMachine : IStateMachine
 
         public void Dispose() { }
 
-        private void LoadAgain(ReadOnlyMemory<byte> state)
+        private void RollBack(ReadOnlyMemory<byte> state)
         {
             try
             {

@@ -14,7 +14,7 @@ namespace RaftSim.Server;
 /// <param name="Manifest">The built-in replicated state after that entry.</param>
 internal sealed record StateCheckpoint(DiskId Disk, ClusterId Cluster, LogPosition Last, SnapshotManifest Manifest)
 {
-    private const int HeadBytes = 72;
+    private const int HeaderBytes = 72;
     private const int BodyChecksumOffset = 64;
     private const uint Version = 1;
 
@@ -22,24 +22,24 @@ internal sealed record StateCheckpoint(DiskId Disk, ClusterId Cluster, LogPositi
     public SnapshotHandle Handle => new(Last, Manifest.ConfigurationIndex, Manifest.Configuration, Length: 0);
 
     /// <summary>The last index plus the index shift, as the state machine sees it.</summary>
-    public LogIndex ShownIndex => Last.Index + Manifest.IndexShift;
+    public LogIndex ShiftedIndex => Last.Index + Manifest.IndexShift;
 
     /// <summary>The running checksum of the results that led to the state.</summary>
-    public RunningChecksum Checksum => Manifest.Checksum ?? RunningChecksum.NotBegun(Last.Index);
+    public RunningChecksum Checksum => Manifest.Checksum ?? RunningChecksum.NotStarted(Last.Index);
 
     private static ulong Magic => BinaryPrimitives.ReadUInt64LittleEndian("RTSIMCKP"u8);
 
     /// <summary>Decodes a checkpoint, or returns <see langword="null"/> and the validation error.</summary>
-    public static StateCheckpoint? TryDecode(ReadOnlyMemory<byte> bytes, out List<Session> sessions, out string problem)
+    public static StateCheckpoint? TryDecode(ReadOnlyMemory<byte> bytes, out List<Session> sessions, out string decodeError)
     {
-        (sessions, problem) = ([], "");
+        (sessions, decodeError) = ([], "");
         try
         {
             return Decode(bytes, sessions);
         }
         catch (InvariantException e)
         {
-            problem = $"its checkpoint is corrupt: {e.Message}";
+            decodeError = $"its checkpoint is corrupt: {e.Message}";
             return null;
         }
     }
@@ -47,17 +47,17 @@ internal sealed record StateCheckpoint(DiskId Disk, ClusterId Cluster, LogPositi
     private static StateCheckpoint Decode(ReadOnlyMemory<byte> bytes, List<Session> sessions)
     {
         ReadOnlySpan<byte> all = bytes.Span;
-        if (FileHead.Check(all, HeadBytes, Magic, Version, "checkpoint") is { } broken)
+        if (FileHeader.Check(all, HeaderBytes, Magic, Version, "checkpoint") is { } error)
         {
-            throw new InvariantException(broken);
+            throw new InvariantException(error);
         }
 
-        if (BinaryPrimitives.ReadUInt32LittleEndian(all[BodyChecksumOffset..]) != Crc32C.Compute(all[HeadBytes..]))
+        if (BinaryPrimitives.ReadUInt32LittleEndian(all[BodyChecksumOffset..]) != Crc32C.Compute(all[HeaderBytes..]))
         {
             throw new InvariantException("the checksum of the checkpoint does not match");
         }
 
-        ReadOnlyMemory<byte> rest = bytes[HeadBytes..];
+        ReadOnlyMemory<byte> rest = bytes[HeaderBytes..];
         SnapshotManifest manifest = SnapshotMap.Decode(TakePart(ref rest));
         while (TakePart(ref rest) is { IsEmpty: false } session)
         {
@@ -65,9 +65,9 @@ internal sealed record StateCheckpoint(DiskId Disk, ClusterId Cluster, LogPositi
         }
 
         return new(
-            new(Number(all, 0), Number(all, 1)),
-            new(Number(all, 2), Number(all, 3)),
-            new(new(Number(all, 4)), new(Number(all, 5))),
+            new(ReadField(all, 0), ReadField(all, 1)),
+            new(ReadField(all, 2), ReadField(all, 3)),
+            new(new(ReadField(all, 4)), new(ReadField(all, 5))),
             manifest);
     }
 
@@ -75,7 +75,7 @@ internal sealed record StateCheckpoint(DiskId Disk, ClusterId Cluster, LogPositi
     public byte[] Encode(IEnumerable<Session> sessions)
     {
         ArrayBufferWriter<byte> writer = new();
-        writer.Write(new byte[HeadBytes]);
+        writer.Write(new byte[HeaderBytes]);
         writer.Write(SnapshotPrefix.Of(SnapshotMap.Encode(Manifest)));
         foreach (Session? session in sessions.Append(null))
         {
@@ -83,26 +83,26 @@ internal sealed record StateCheckpoint(DiskId Disk, ClusterId Cluster, LogPositi
         }
 
         byte[] bytes = writer.WrittenSpan.ToArray();
-        ReadOnlySpan<ulong> numbers = [Disk.High, Disk.Low, Cluster.High, Cluster.Low, Last.Index.Value, Last.Term.Value];
-        for (int i = 0; i < numbers.Length; i++)
+        ReadOnlySpan<ulong> fields = [Disk.High, Disk.Low, Cluster.High, Cluster.Low, Last.Index.Value, Last.Term.Value];
+        for (int i = 0; i < fields.Length; i++)
         {
-            BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(OffsetOf(i)), numbers[i]);
+            BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(OffsetOf(i)), fields[i]);
         }
 
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(BodyChecksumOffset), Crc32C.Compute(bytes.AsSpan(HeadBytes)));
-        FileHead.Seal(bytes.AsSpan(0, HeadBytes), Magic, Version);
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(BodyChecksumOffset), Crc32C.Compute(bytes.AsSpan(HeaderBytes)));
+        FileHeader.Seal(bytes.AsSpan(0, HeaderBytes), Magic, Version);
         return bytes;
     }
 
-    private static int OffsetOf(int number) => 16 + (number * sizeof(ulong));
+    private static int OffsetOf(int fieldIndex) => 16 + (fieldIndex * sizeof(ulong));
 
-    private static ulong Number(ReadOnlySpan<byte> head, int number) =>
-        BinaryPrimitives.ReadUInt64LittleEndian(head[OffsetOf(number)..]);
+    private static ulong ReadField(ReadOnlySpan<byte> header, int fieldIndex) =>
+        BinaryPrimitives.ReadUInt64LittleEndian(header[OffsetOf(fieldIndex)..]);
 
     private static ReadOnlyMemory<byte> TakePart(ref ReadOnlyMemory<byte> rest)
     {
         SnapshotPrefix part = new("part", rest.Length);
         rest = rest[part.Consume(rest.Span)..];
-        return part.IsWhole ? part.Bytes : throw new InvariantException("the checkpoint ends too early");
+        return part.IsComplete ? part.Bytes : throw new InvariantException("the checkpoint ends too early");
     }
 }

@@ -19,7 +19,7 @@ namespace RaftSim.Server;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, bool>? isSignal = null)
 {
-    private readonly ArrayBufferWriter<byte> _answer = new();
+    private readonly ArrayBufferWriter<byte> _queryResult = new();
     private readonly SortedDictionary<ulong, ISnapshotSource> _copies = [];
     private (ulong Number, ISnapshotSource Source)? _captured;
     private ISnapshotSink? _sink;
@@ -28,10 +28,10 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
     internal string SkipSetting { get; set; } = nameof(ServerOptions.SkipCommands);
 
     /// <summary>The directory of an on-disk state.</summary>
-    internal string Folder { get; set; } = "";
+    internal string StateDirectory { get; set; } = "";
 
     /// <summary>Syncs that directory (fsync), so that its entries are durable.</summary>
-    internal Action<string>? SyncFolder { get; set; }
+    internal Action<string>? SyncDirectory { get; set; }
 
     /// <summary>
     /// Applies one committed entry. Throws <see cref="InvariantException"/> if the state machine throws: its state is
@@ -46,26 +46,26 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
         catch (Exception e) when (RejectsRestore(e, entry.Restore))
         {
             // The state has not changed, because it changes only when a restore is committed.
-            return RefuseRestore(entry.Index, e.Message);
+            return RejectRestore(entry.Index, e.Message);
         }
         catch (Exception e) when (IsFailure(e))
         {
-            throw new InvariantException($"the state machine failed at index {entry.Index}: {e.Message}{Advice(entry)}", e);
+            throw new InvariantException($"the state machine failed at index {entry.Index}: {e.Message}{SkipHint(entry)}", e);
         }
     }
 
     /// <summary>Rejects the restore in progress. Its sink is released immediately, because memory may have run out.</summary>
-    internal ApplyResult RefuseRestore(LogIndex index, string problem)
+    internal ApplyResult RejectRestore(LogIndex index, string error)
     {
-        Release(machine.TakeRefusedSink());
-        return machine.RefuseRestore(index, problem);
+        Release(machine.TakeRejectedSink());
+        return machine.RejectRestore(index, error);
     }
 
     /// <summary>
     /// After <see cref="Apply"/> has failed: the <see cref="ServerOptions.SkipCommands"/> value that skips the failing call;
     /// <see langword="null"/> if it cannot be skipped. Earlier skips are included, because a server may not have stored them yet.
     /// </summary>
-    internal string? WayPast(in AppliedEntry entry)
+    internal string? SkipValueFor(in AppliedEntry entry)
     {
         LogIndex index = entry.Index;
         return machine.WakingAt is not null || (SessionMachine.IsForMachine(entry, default) && !Skip.OmitsCommand(entry))
@@ -83,7 +83,7 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
     internal QueryResult? BeginQuery(ReadOnlyMemory<byte> query, out Func<QueryResult>? rest)
     {
         rest = null;
-        _answer.ResetWrittenCount();
+        _queryResult.ResetWrittenCount();
         try
         {
             if (machine.Inner.BeginQuery(query) is { } write)
@@ -92,12 +92,12 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
                 return null;
             }
 
-            machine.Inner.Query(query, _answer);
-            return new QueryResult(_answer.WrittenSpan.ToArray(), "");
+            machine.Inner.Query(query, _queryResult);
+            return new QueryResult(_queryResult.WrittenSpan.ToArray(), "");
         }
         catch (Exception e) when (IsFailure(e))
         {
-            return NoAnswer(e);
+            return QueryFailed(e);
         }
     }
 
@@ -199,27 +199,27 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
         }
     }
 
-    private static QueryResult NoAnswer(Exception cause) => new(null, $"the state machine failed the query: {cause.Message}");
+    private static QueryResult QueryFailed(Exception cause) => new(null, $"the state machine failed the query: {cause.Message}");
 
     private static SnapshotOpResult Failed(in SnapshotOp op, Exception cause) =>
         new(op.Kind, 0, $"the state machine failed: {cause.Message}");
 
-    private string Advice(in AppliedEntry entry) => WayPast(entry) is { } value
+    private string SkipHint(in AppliedEntry entry) => SkipValueFor(entry) is { } value
         ? $"; if this stops every server, skip {(machine.WakingAt is null ? "the command" : "this call of Wake")} by starting "
             + $"all of them with the setting {SkipSetting}={value}"
         : "";
 
     private QueryResult FinishQuery(Action<IBufferWriter<byte>> write)
     {
-        ArrayBufferWriter<byte> answer = new();
+        ArrayBufferWriter<byte> result = new();
         try
         {
-            write(answer);
-            return new QueryResult(answer.WrittenMemory, "");
+            write(result);
+            return new QueryResult(result.WrittenMemory, "");
         }
         catch (Exception e) when (IsFailure(e))
         {
-            return NoAnswer(e);
+            return QueryFailed(e);
         }
     }
 
@@ -234,7 +234,7 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
                     return new SnapshotOpResult(op.Kind, -1, $"{machine.Inner.GetType().Name} does not support snapshots");
                 }
 
-                _captured = (op.Number, new WholeReads(source));
+                _captured = (op.Number, new ItemBufferingSource(source));
                 return new SnapshotOpResult(op.Kind) { Checksum = machine.Checksums.Running };
             case SnapshotOpKind.CaptureCopy:
                 if (machine.Capture() is not { } copy)
@@ -242,7 +242,7 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
                     return new SnapshotOpResult(op.Kind, -1, $"{machine.Inner.GetType().Name} does not support snapshots");
                 }
 
-                _copies.Add(op.Number, new WholeReads(copy));
+                _copies.Add(op.Number, new ItemBufferingSource(copy));
                 return new SnapshotOpResult(op.Kind) { Name = machine.InUse.SnapshotName };
             case SnapshotOpKind.BeginRestore:
                 TakeSink()?.Dispose();
@@ -259,7 +259,7 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
 
                 return new SnapshotOpResult(op.Kind) { WakeAt = machine.WakeAt };
             case SnapshotOpKind.Open:
-                return machine.Disk!.Open(Folder, SyncFolder) with { WakeAt = machine.WakeAt };
+                return machine.Disk!.Open(StateDirectory, SyncDirectory) with { WakeAt = machine.WakeAt };
             case SnapshotOpKind.Persist:
                 return machine.Disk!.Persist(op.Checkpoint);
             default:
@@ -293,15 +293,15 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
         return sink;
     }
 
-    private void Release(IDisposable? held, string what = "release a snapshot")
+    private void Release(IDisposable? resource, string action = "release a snapshot")
     {
         try
         {
-            held?.Dispose();
+            resource?.Dispose();
         }
         catch (Exception e) when (IsFailure(e))
         {
-            throw new InvariantException($"the state machine failed to {what}: {e.Message}", e);
+            throw new InvariantException($"the state machine failed to {action}: {e.Message}", e);
         }
     }
 }

@@ -4,13 +4,13 @@ namespace RaftSim.Server;
 internal enum CallRoute : byte
 {
     /// <summary>The only pending request, so the calling thread may run the event-loop round inline.</summary>
-    Alone,
+    Inline,
 
     /// <summary>Triggers an event-loop round, which it may share with other inputs.</summary>
     Posted,
 
     /// <summary>A command that is buffered until its batch is released.</summary>
-    Held,
+    Batched,
 
     /// <summary>A query that joins the next round without triggering one.</summary>
     Deferred,

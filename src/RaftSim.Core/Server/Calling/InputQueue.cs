@@ -6,29 +6,29 @@ namespace RaftSim.Server;
 /// </summary>
 internal sealed class InputQueue
 {
-    private const int CapacityFirst = 4;
+    private const int InitialCapacity = 4;
 
     // After a burst the buffers shrink back to this.
-    private const int CapacityKept = 4_096;
+    private const int RetainedCapacity = 4_096;
 
-    private readonly List<(ulong Id, ServerRequest Request)> _held = [];
-    private ServerInput[] _waiting = new ServerInput[CapacityFirst];
-    private ServerInput[] _taken = new ServerInput[CapacityFirst];
+    private readonly List<(ulong Id, ServerRequest Request)> _batched = [];
+    private ServerInput[] _pending = new ServerInput[InitialCapacity];
+    private ServerInput[] _taken = new ServerInput[InitialCapacity];
     private int _takenCount;
     private int _deferredCount;
     private MonoTime _deferredUntil;
 
     /// <summary>The default maximum delay for batched requests and deferred inputs.</summary>
-    public static Duration HoldMax => Duration.Milliseconds(2);
+    public static Duration BatchDelayMax => Duration.Milliseconds(2);
 
     /// <summary>The number of inputs for the next round. Excludes batched requests.</summary>
     public int Count { get; private set; }
 
     /// <summary>The number of batched requests.</summary>
-    public int HeldCount => _held.Count;
+    public int BatchedCount => _batched.Count;
 
     /// <summary>The deadline for releasing the batched requests.</summary>
-    public MonoTime HeldUntil { get; private set; } = MonoTime.Never;
+    public MonoTime BatchDeadline { get; private set; } = MonoTime.Never;
 
     /// <summary>Whether a pending input triggers a round.</summary>
     public bool IsRoundDue => Count > _deferredCount;
@@ -40,35 +40,35 @@ internal sealed class InputQueue
     {
         if (input.Kind is ServerInputKind.Requested or ServerInputKind.StopRequested)
         {
-            Release();
+            ReleaseBatch();
         }
 
         Add(input);
     }
 
-    /// <summary>Batches a request. Returns true for the first of a batch; <see cref="LimitHold"/> must follow.</summary>
-    public bool Hold(ulong id, ServerRequest request)
+    /// <summary>Batches a request. Returns true for the first of a batch; <see cref="SetBatchDeadline"/> must follow.</summary>
+    public bool AddToBatch(ulong id, ServerRequest request)
     {
-        _held.Add((id, request));
-        return _held.Count == 1;
+        _batched.Add((id, request));
+        return _batched.Count == 1;
     }
 
     /// <summary>Sets the deadline of a new batch.</summary>
-    public void LimitHold(MonoTime now, Duration limit) => HeldUntil = now + limit;
+    public void SetBatchDeadline(MonoTime now, Duration delay) => BatchDeadline = now + delay;
 
     /// <summary>Adds the batched requests to the next round.</summary>
-    public void Release()
+    public void ReleaseBatch()
     {
-        foreach ((ulong id, ServerRequest request) in _held)
+        foreach ((ulong id, ServerRequest request) in _batched)
         {
             Add(ServerInput.Requested(id, request));
         }
 
-        _held.Clear();
-        HeldUntil = MonoTime.Never;
+        _batched.Clear();
+        BatchDeadline = MonoTime.Never;
     }
 
-    /// <summary>Posts a deferred input. Returns true for the first; <see cref="LimitDeferral"/> must follow.</summary>
+    /// <summary>Posts a deferred input. Returns true for the first; <see cref="SetDeferralDeadline"/> must follow.</summary>
     public bool Defer(in ServerInput input)
     {
         Post(input);
@@ -79,14 +79,14 @@ internal sealed class InputQueue
     /// Sets the deadline of deferred inputs, and returns whether it has changed. A deadline is reused until it passes, so that
     /// the server's thread is notified only once.
     /// </summary>
-    public bool LimitDeferral(MonoTime now, Duration limit)
+    public bool SetDeferralDeadline(MonoTime now, Duration delay)
     {
         if (now < _deferredUntil)
         {
             return false;
         }
 
-        _deferredUntil = now + limit;
+        _deferredUntil = now + delay;
         return true;
     }
 
@@ -96,29 +96,29 @@ internal sealed class InputQueue
     /// <summary>Releases the batched and deferred inputs whose deadline has passed, and returns the next deadline.</summary>
     public MonoTime Expire(MonoTime now)
     {
-        if (now >= HeldUntil)
+        if (now >= BatchDeadline)
         {
-            Release();
+            ReleaseBatch();
         }
 
         if (now < _deferredUntil)
         {
-            return MonoTime.Min(HeldUntil, _deferredUntil);
+            return MonoTime.Min(BatchDeadline, _deferredUntil);
         }
 
         EndDeferral();
-        return HeldUntil;
+        return BatchDeadline;
     }
 
-    /// <summary>Takes the inputs of a round, in their order. They are valid until <see cref="Forget"/>.</summary>
+    /// <summary>Takes the inputs of a round, in their order. They are valid until <see cref="ClearTaken"/>.</summary>
     public ReadOnlySpan<ServerInput> Take()
     {
-        if (_taken.Length > CapacityKept && Count < CapacityKept)
+        if (_taken.Length > RetainedCapacity && Count < RetainedCapacity)
         {
-            _taken = new ServerInput[CapacityKept];
+            _taken = new ServerInput[RetainedCapacity];
         }
 
-        (_waiting, _taken) = (_taken, _waiting);
+        (_pending, _taken) = (_taken, _pending);
         _takenCount = Count;
         Count = 0;
         _deferredCount = 0;
@@ -128,7 +128,7 @@ internal sealed class InputQueue
     /// <summary>
     /// Drops the inputs that were taken, because entries and replies can be large. It shares no state with posting.
     /// </summary>
-    public void Forget()
+    public void ClearTaken()
     {
         Array.Clear(_taken, 0, _takenCount);
         _takenCount = 0;
@@ -136,11 +136,11 @@ internal sealed class InputQueue
 
     private void Add(in ServerInput input)
     {
-        if (Count == _waiting.Length)
+        if (Count == _pending.Length)
         {
-            Array.Resize(ref _waiting, Count * 2);
+            Array.Resize(ref _pending, Count * 2);
         }
 
-        _waiting[Count++] = input;
+        _pending[Count++] = input;
     }
 }

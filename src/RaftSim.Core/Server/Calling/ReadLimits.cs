@@ -4,10 +4,10 @@ namespace RaftSim.Server;
 internal static class ReadLimits
 {
     /// <summary>A request takes seconds if there is no leader. Later clients wait at most this long for it to complete.</summary>
-    public static Duration Patience => Duration.Milliseconds(100);
+    public static Duration PreviousRoundTimeout => Duration.Milliseconds(100);
 
     /// <summary>
     /// The maximum delay between two rounds on a busy machine, during which further clients join the next round.
     /// </summary>
-    public static Duration GatherMax => Duration.Milliseconds(1);
+    public static Duration BatchDelayMax => Duration.Milliseconds(1);
 }

@@ -8,5 +8,5 @@ internal abstract class ReadRound<TServer>(TServer server)
     public TServer Server { get; } = server;
 
     /// <summary>The number of clients that wait for the reply.</summary>
-    public int Callers { get; set; }
+    public int Waiters { get; set; }
 }

@@ -13,7 +13,7 @@ internal sealed class ReadRounds<TServer, TRound>(Func<TServer, TRound> create)
     where TRound : ReadRound<TServer>
 {
     private TRound? _next;
-    private bool _isAsking;
+    private bool _isInFlight;
 
     /// <summary>Whether clients wait for a round that was not sent yet.</summary>
     public bool HasNext => _next is not null;
@@ -24,10 +24,10 @@ internal sealed class ReadRounds<TServer, TRound>(Func<TServer, TRound> create)
     public TRound Join(TServer server, out bool isFirst)
     {
         // A program's service provider may resolve several servers. Only clients of the same one share a request.
-        isFirst = !_isAsking || (_next is not null && _next.Server != server);
+        isFirst = !_isInFlight || (_next is not null && _next.Server != server);
         TRound round = isFirst ? create(server) : _next ??= create(server);
-        _isAsking = true;
-        round.Callers++;
+        _isInFlight = true;
+        round.Waiters++;
         return round;
     }
 
@@ -36,7 +36,7 @@ internal sealed class ReadRounds<TServer, TRound>(Func<TServer, TRound> create)
     /// </summary>
     public bool Leave(TRound round)
     {
-        if (--round.Callers > 0)
+        if (--round.Waiters > 0)
         {
             return false;
         }
@@ -46,14 +46,14 @@ internal sealed class ReadRounds<TServer, TRound>(Func<TServer, TRound> create)
     }
 
     /// <summary>
-    /// Returns the round to send after one that has completed or exceeded <see cref="ReadLimits.Patience"/>; null if no client is
-    /// waiting. This call must follow every round that is sent.
+    /// Returns the round to send after one that has completed or exceeded <see cref="ReadLimits.PreviousRoundTimeout"/>; null if
+    /// no client is waiting. This call must follow every round that is sent.
     /// </summary>
     public TRound? Next()
     {
         TRound? round = _next;
         _next = null;
-        _isAsking = round is not null;
+        _isInFlight = round is not null;
         return round;
     }
 }

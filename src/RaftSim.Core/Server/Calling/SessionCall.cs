@@ -10,22 +10,22 @@ internal sealed class SessionCall(ServerRequest request, MonoTime startedAt)
     public MonoTime StartedAt { get; } = startedAt;
 
     /// <summary>The sequence number of a command; 0 until it is admitted to the window.</summary>
-    public ulong Number { get; set; }
+    public ulong Sequence { get; set; }
 
     /// <summary>Whether it is a command that must not be sent yet.</summary>
-    public bool IsWaiting => Number == 0 && Request is ProposeRequest;
+    public bool IsWaiting => Sequence == 0 && Request is ProposeRequest;
 
     /// <summary>Its node in the wait queue, if it is a command that found the window full.</summary>
-    public LinkedListNode<SessionCall>? Place { get; set; }
+    public LinkedListNode<SessionCall>? QueueNode { get; set; }
 
     /// <summary>The index of the server of the last attempt.</summary>
     public int Server { get; set; }
 
     /// <summary>When the last attempt began.</summary>
-    public MonoTime AskedAt { get; set; }
+    public MonoTime AttemptedAt { get; set; }
 
     /// <summary>The backoff before the next attempt.</summary>
-    public Duration Pause { get; set; }
+    public Duration Backoff { get; set; }
 
     /// <summary>The number of attempts that have failed.</summary>
     public int Failures { get; set; }
@@ -34,5 +34,5 @@ internal sealed class SessionCall(ServerRequest request, MonoTime startedAt)
     public int Denials { get; set; }
 
     /// <summary>The last reply after which the request may have been executed.</summary>
-    public ErrorReply? Unknown { get; set; }
+    public ErrorReply? LastUnknownOutcome { get; set; }
 }

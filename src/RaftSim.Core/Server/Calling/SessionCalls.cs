@@ -7,44 +7,44 @@ namespace RaftSim.Server;
 /// <remarks>A call is begun, then attempted until it has a final reply, and then ended. It may be ended at any time.</remarks>
 /// <param name="servers">Returns the number of servers, which are tried round-robin. It may change.</param>
 /// <param name="lifetime">The session's idle timeout.</param>
-/// <param name="repeatFor">How long a request without a result is retried.</param>
+/// <param name="retryFor">How long a request without a result is retried.</param>
 /// <param name="window">How many consecutive sequence numbers may be in flight.</param>
-internal sealed class SessionCalls(Func<int> servers, Duration lifetime, Duration repeatFor, int window = Limits.SessionWindow)
+internal sealed class SessionCalls(Func<int> servers, Duration lifetime, Duration retryFor, int window = Limits.SessionWindow)
 {
-    private static readonly Duration _firstPause = Duration.Milliseconds(20);
-    private static readonly Duration _longestPause = Duration.Seconds(1);
+    private static readonly Duration _initialBackoff = Duration.Milliseconds(20);
+    private static readonly Duration _maxBackoff = Duration.Seconds(1);
 
-    private readonly SortedSet<ulong> _open = [];
+    private readonly SortedSet<ulong> _inFlight = [];
     private readonly LinkedList<SessionCall> _waiting = new();
-    private ulong _last;
+    private ulong _lastSequence;
     private int _server;
     private MonoTime _usedAt;
-    private MonoTime _keepFrom;
+    private MonoTime _renewNotBefore;
 
     /// <summary>The ID of the session; zero until it is open.</summary>
     public LogIndex Id { get; private set; }
 
     /// <summary>When to renew the session: after a third of its lifetime without use. Never, once it has expired.</summary>
-    public MonoTime KeepAt => MonoTime.Max(_usedAt + (lifetime / 3), _keepFrom);
+    public MonoTime RenewAt => MonoTime.Max(_usedAt + (lifetime / 3), _renewNotBefore);
 
     /// <summary>
     /// How long a command waits for a slot in the window; null for no limit. Without a timeout, the queue would grow without
     /// bound while there is no leader.
     /// </summary>
-    public Duration? Patience => repeatFor > Duration.Zero ? repeatFor : null;
+    public Duration? QueueTimeout => retryFor > Duration.Zero ? retryFor : null;
 
-    /// <summary>The reply to a command that has exceeded its <see cref="Patience"/>.</summary>
-    public ErrorReply NoTurn => new(ServerErrorKind.Busy, $"{window} commands of the session have had no reply for {repeatFor}");
+    /// <summary>The reply to a command that has exceeded its <see cref="QueueTimeout"/>.</summary>
+    public ErrorReply TimedOut => new(ServerErrorKind.Busy, $"{window} commands of the session have had no reply for {retryFor}");
 
-    private ulong OldestOpen => _open.Count == 0 ? _last + 1 : _open.Min;
+    private ulong OldestOpen => _inFlight.Count == 0 ? _lastSequence + 1 : _inFlight.Min;
 
-    private bool HasRoom => _last + 1 - OldestOpen < (ulong)window;
+    private bool HasRoom => _lastSequence + 1 - OldestOpen < (ulong)window;
 
     /// <summary>Begins to open the session. If the reply to an attempt is lost, that session stays unused and expires.</summary>
     public SessionCall Open(MonoTime now) => new(new OpenSessionRequest(lifetime), now);
 
     /// <summary>Begins to renew the session.</summary>
-    public SessionCall Keep(MonoTime now) => new(new KeepSessionRequest(Id), now);
+    public SessionCall Renew(MonoTime now) => new(new KeepSessionRequest(Id), now);
 
     /// <summary>Begins to close the session. Each server is tried at most once.</summary>
     public SessionCall Close(MonoTime now) => new(new CloseSessionRequest(Id), now) { Server = _server };
@@ -59,7 +59,7 @@ internal sealed class SessionCalls(Func<int> servers, Duration lifetime, Duratio
         }
         else
         {
-            call.Place = _waiting.AddLast(call);
+            call.QueueNode = _waiting.AddLast(call);
         }
 
         return call;
@@ -69,10 +69,10 @@ internal sealed class SessionCalls(Func<int> servers, Duration lifetime, Duratio
     public ServerRequest Attempt(SessionCall call, MonoTime now)
     {
         call.Server = call.Request is CloseSessionRequest ? call.Server : _server;
-        call.AskedAt = now;
+        call.AttemptedAt = now;
         return call.Request switch
         {
-            ProposeRequest propose => propose with { Session = new SessionNumber(Id, call.Number, OldestOpen) },
+            ProposeRequest propose => propose with { Session = new SessionNumber(Id, call.Sequence, OldestOpen) },
             KeepSessionRequest keep => keep with { OldestOpen = OldestOpen },
             _ => call.Request with { },
         };
@@ -80,14 +80,14 @@ internal sealed class SessionCalls(Func<int> servers, Duration lifetime, Duratio
 
     /// <summary>
     /// Handles the reply to an attempt. Returns the reply for the client, or null if another attempt follows after
-    /// <see cref="SessionCall.Pause"/>.
+    /// <see cref="SessionCall.Backoff"/>.
     /// </summary>
-    public ServerReply? Answer(SessionCall call, ServerReply reply, MonoTime now)
+    public ServerReply? HandleReply(SessionCall call, ServerReply reply, MonoTime now)
     {
         if (reply is not ErrorReply error)
         {
             // The leader has recorded this use no earlier than the time of the request.
-            _usedAt = MonoTime.Max(_usedAt, call.AskedAt);
+            _usedAt = MonoTime.Max(_usedAt, call.AttemptedAt);
             Id = reply is SessionReply opened ? opened.Session : Id;
             return reply;
         }
@@ -104,16 +104,16 @@ internal sealed class SessionCalls(Func<int> servers, Duration lifetime, Duratio
         {
             // Calls that fail at the same server advance the current server once, not once each.
             _server = _server == call.Server ? next : _server;
-            Duration doubled = call.Failures == 1 ? _firstPause : call.Pause * 2;
-            call.Pause = doubled < _longestPause ? doubled : _longestPause;
+            Duration doubled = call.Failures == 1 ? _initialBackoff : call.Backoff * 2;
+            call.Backoff = doubled < _maxBackoff ? doubled : _maxBackoff;
             return null;
         }
 
         // A renewal that fails before one is due must not postpone the next one.
-        bool isGone = final.Kind == ServerErrorKind.SessionGone;
-        if (call.Request is KeepSessionRequest && (isGone || now >= KeepAt))
+        bool isSessionGone = final.Kind == ServerErrorKind.SessionGone;
+        if (call.Request is KeepSessionRequest && (isSessionGone || now >= RenewAt))
         {
-            _keepFrom = isGone ? MonoTime.Never : now + _longestPause;
+            _renewNotBefore = isSessionGone ? MonoTime.Never : now + _maxBackoff;
         }
 
         return final;
@@ -126,12 +126,12 @@ internal sealed class SessionCalls(Func<int> servers, Duration lifetime, Duratio
     /// </summary>
     public IReadOnlyList<SessionCall> End(SessionCall call)
     {
-        if (call.Place is { List: not null } place)
+        if (call.QueueNode is { List: not null } node)
         {
-            _waiting.Remove(place);
+            _waiting.Remove(node);
         }
 
-        _open.Remove(call.Number);
+        _inFlight.Remove(call.Sequence);
         List<SessionCall>? admitted = null;
         while (HasRoom && _waiting.First?.Value is { } next)
         {
@@ -145,14 +145,14 @@ internal sealed class SessionCalls(Func<int> servers, Duration lifetime, Duratio
 
     private void Admit(SessionCall call)
     {
-        call.Number = ++_last;
-        _open.Add(call.Number);
+        call.Sequence = ++_lastSequence;
+        _inFlight.Add(call.Sequence);
     }
 
     // A reply may claim that nothing was done only if that is true of every attempt.
     private ErrorReply? FinalReply(SessionCall call, ErrorReply error, MonoTime now)
     {
-        call.Unknown = error.Kind == ServerErrorKind.OutcomeUnknown ? error : call.Unknown;
+        call.LastUnknownOutcome = error.Kind == ServerErrorKind.OutcomeUnknown ? error : call.LastUnknownOutcome;
         if (error.Kind == ServerErrorKind.SessionGone
             || error.Reason is ReasonCode.CalledFromStateMachine or ReasonCode.CommandSkipped)
         {
@@ -162,13 +162,13 @@ internal sealed class SessionCalls(Func<int> servers, Duration lifetime, Duratio
         if (error.Reason == ReasonCode.CommandRefused)
         {
             // An earlier leader may have run another version of the state machine.
-            return call.Unknown is { } unknown
+            return call.LastUnknownOutcome is { } unknown
                 ? unknown with { Text = $"{error.Text}; an earlier attempt has no known outcome" }
                 : error;
         }
 
         // One server may not know a new token yet. If all deny the request, it is not retried.
         call.Denials += error.Reason == ReasonCode.NotPermitted ? 1 : 0;
-        return call.Denials >= servers() || now - call.StartedAt >= repeatFor ? call.Unknown ?? error : null;
+        return call.Denials >= servers() || now - call.StartedAt >= retryFor ? call.LastUnknownOutcome ?? error : null;
     }
 }

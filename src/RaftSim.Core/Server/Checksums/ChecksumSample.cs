@@ -3,12 +3,12 @@ using RaftSim.Autopilot;
 namespace RaftSim.Server;
 
 /// <summary>The checksums of one server at one index.</summary>
-/// <param name="Answers">The running checksum of its results and events.</param>
+/// <param name="Results">The running checksum of its results and events.</param>
 /// <param name="State">The result of <see cref="IStateMachine.GetStateChecksum"/>.</param>
 /// <param name="Format">Identifies how <paramref name="State"/> was computed.</param>
-internal sealed record ChecksumSample(RunningChecksum Answers, ulong? State, ulong Format)
+internal sealed record ChecksumSample(RunningChecksum Results, ulong? State, ulong Format)
 {
-    public LogIndex Index => Answers.Through;
+    public LogIndex Index => Results.Through;
 
     /// <summary>Compares with another server's sample of the same index; <see langword="null"/> if that is impossible.</summary>
     public bool? AgreesWith(ChecksumSample other)
@@ -18,7 +18,7 @@ internal sealed record ChecksumSample(RunningChecksum Answers, ulong? State, ulo
             return State == other.State;
         }
 
-        return Answers.Since > LogIndex.Zero && Answers.Since == other.Answers.Since ? Answers.Sum == other.Answers.Sum : null;
+        return Results.Since > LogIndex.Zero && Results.Since == other.Results.Since ? Results.Sum == other.Results.Sum : null;
     }
 }
 
@@ -32,16 +32,16 @@ internal sealed record ChecksumVerdict(ChecksumSample Sample, Divergence Diverge
 /// <summary>A request for a <see cref="ChecksumReport"/>.</summary>
 /// <param name="Verdict">The leader's verdict, if there is one.</param>
 /// <param name="Now">The time.</param>
-/// <param name="Quiet">How often a state is sampled while no commands arrive.</param>
-internal sealed record ChecksumPoll(ChecksumVerdict? Verdict, MonoTime Now, Duration Quiet);
+/// <param name="IdleInterval">How often a state is sampled while no commands arrive.</param>
+internal sealed record ChecksumPoll(ChecksumVerdict? Verdict, MonoTime Now, Duration IdleInterval);
 
 /// <summary>The checksum status of the local server.</summary>
 /// <param name="Samples">Its latest samples, newest first.</param>
 /// <param name="Divergence">The latest verdict on its state.</param>
-/// <param name="Problem">
+/// <param name="Error">
 /// Why the state machine failed to compute a checksum on the last attempt; empty if it did not fail.
 /// </param>
-internal sealed record ChecksumReport(IReadOnlyList<ChecksumSample> Samples, Divergence Divergence, string Problem)
+internal sealed record ChecksumReport(IReadOnlyList<ChecksumSample> Samples, Divergence Divergence, string Error)
 {
     public const int SamplesMax = 4;
 

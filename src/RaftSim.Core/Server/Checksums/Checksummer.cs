@@ -15,26 +15,26 @@ internal sealed class Checksummer(IStateMachine machine)
     private static readonly Duration _periodLength = Duration.Seconds(10);
 
     private ChecksumReport _report = ChecksumReport.Empty;
-    private LogIndex _judged;
+    private LogIndex _verdictIndex;
     private long _period;
-    private (LogIndex Index, MonoTime Since) _quiet;
+    private (LogIndex Index, MonoTime Since) _idle;
 
     // Each poll allows one sample between commands, so that a long log is applied at full speed.
-    private bool _maySample;
+    private bool _canSample;
 
     public RunningChecksum Running { get; private set; }
 
     /// <summary>Discards the samples and the verdict, because the state was replaced.</summary>
     public void Replace(RunningChecksum running) =>
-        (Running, _report, _judged, _quiet) = (running, ChecksumReport.Empty, LogIndex.Zero, default);
+        (Running, _report, _verdictIndex, _idle) = (running, ChecksumReport.Empty, LogIndex.Zero, default);
 
     /// <summary>Takes a sample if an entry is the first of a period.</summary>
     public void BeforeApply(in AppliedEntry entry)
     {
         long period = entry.Time.UnixNanos / _periodLength.Nanos;
-        if (period != _period && _maySample)
+        if (period != _period && _canSample)
         {
-            _maySample = false;
+            _canSample = false;
             Sample();
         }
 
@@ -46,12 +46,12 @@ internal sealed class Checksummer(IStateMachine machine)
     {
         if (entry.Restore is { Verb: RestoreVerb.Commit })
         {
-            Replace(RunningChecksum.NotBegun(entry.Index));
+            Replace(RunningChecksum.NotStarted(entry.Index));
         }
         else if (entry.Restore is null)
         {
             Running = entry.ClusterTime == TimeSpan.Zero
-                ? RunningChecksum.NotBegun(entry.Index)
+                ? RunningChecksum.NotStarted(entry.Index)
                 : new(Running.Since > LogIndex.Zero ? Running.Since : entry.Index, entry.Index, Add(Running.Sum, result));
         }
     }
@@ -59,25 +59,25 @@ internal sealed class Checksummer(IStateMachine machine)
     /// <summary>Applies the leader's verdict, takes a sample if the log is idle, and returns the current report.</summary>
     public ChecksumReport Poll(ChecksumPoll poll)
     {
-        (ChecksumVerdict? verdict, MonoTime now, Duration quiet) = poll;
-        if (verdict is not null && verdict.Sample.Index >= _judged && _report.Samples.Contains(verdict.Sample))
+        (ChecksumVerdict? verdict, MonoTime now, Duration idleInterval) = poll;
+        if (verdict is not null && verdict.Sample.Index >= _verdictIndex && _report.Samples.Contains(verdict.Sample))
         {
-            _judged = verdict.Sample.Index;
+            _verdictIndex = verdict.Sample.Index;
             _report = _report with { Divergence = verdict.Divergence };
         }
 
-        if (_quiet.Index != Running.Through)
+        if (_idle.Index != Running.Through)
         {
-            _quiet = (Running.Through, now);
+            _idle = (Running.Through, now);
         }
-        else if (now - _quiet.Since >= quiet)
+        else if (now - _idle.Since >= idleInterval)
         {
             // The same index is resampled, because a query or a fault can also change the state.
-            _quiet.Since = now;
+            _idle.Since = now;
             Sample();
         }
 
-        _maySample = true;
+        _canSample = true;
         return _report;
     }
 
@@ -108,7 +108,7 @@ internal sealed class Checksummer(IStateMachine machine)
         {
             if (machine.GetStateChecksum() is { } state)
             {
-                ulong shape = (machine as SimpleStateMachine)?.StateShape ?? 0;
+                ulong shape = (machine as SimpleStateMachine)?.StateFormat ?? 0;
                 sample = new(Running, state, Prng.Hash(shape, unchecked((ulong)machine.CodeVersion)));
             }
         }
@@ -119,6 +119,6 @@ internal sealed class Checksummer(IStateMachine machine)
         }
 
         IEnumerable<ChecksumSample> older = _report.Samples.Where(one => one.Index < sample.Index);
-        _report = _report with { Samples = [sample, .. older.Take(ChecksumReport.SamplesMax - 1)], Problem = problem };
+        _report = _report with { Samples = [sample, .. older.Take(ChecksumReport.SamplesMax - 1)], Error = problem };
     }
 }

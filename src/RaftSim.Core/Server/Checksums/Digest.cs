@@ -11,9 +11,9 @@ internal static class Digest
     private const int JsonDepthMax = 256;
 
     /// <summary>Extends a checksum with the given bytes and their length.</summary>
-    public static ulong Of(ReadOnlySpan<byte> bytes, ulong before = 0)
+    public static ulong Of(ReadOnlySpan<byte> bytes, ulong seed = 0)
     {
-        ulong sum = Prng.Hash(before, (ulong)bytes.Length + 1);
+        ulong sum = Prng.Hash(seed, (ulong)bytes.Length + 1);
         for (; bytes.Length >= sizeof(ulong); bytes = bytes[sizeof(ulong)..])
         {
             sum = Prng.Hash(sum, BinaryPrimitives.ReadUInt64LittleEndian(bytes));

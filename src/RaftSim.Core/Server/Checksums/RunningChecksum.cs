@@ -10,5 +10,5 @@ namespace RaftSim.Server;
 internal readonly record struct RunningChecksum(LogIndex Since, LogIndex Through, ulong Sum)
 {
     /// <summary>Returns the checksum of a state whose history is unknown.</summary>
-    public static RunningChecksum NotBegun(LogIndex through) => new(LogIndex.Zero, through, 0);
+    public static RunningChecksum NotStarted(LogIndex through) => new(LogIndex.Zero, through, 0);
 }

@@ -3,11 +3,12 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>Builds and sends this server's announcements.</summary>
-internal sealed class Announcer(ThisServer self, MemberDirectory members, ServerOutbox outbox, JoinWish wish, Formation formation)
+internal sealed class Announcer(
+    ThisServer self, MemberDirectory members, ServerOutbox outbox, JoinState joinState, ClusterBootstrap formation)
 {
     /// <summary>Sends the default announcement.</summary>
-    public void Announce(ServerAddress address, bool wantsAnswer) =>
-        Announce(address, Describe(address) with { WantsAnswer = wantsAnswer });
+    public void Announce(ServerAddress address, bool wantsResponse) =>
+        Announce(address, Build(address) with { WantsAnswer = wantsResponse });
 
     /// <summary>Sends an announcement to whichever server is at an address.</summary>
     public void Announce(ServerAddress address, Announcement announcement) =>
@@ -16,32 +17,32 @@ internal sealed class Announcer(ThisServer self, MemberDirectory members, Server
     /// <summary>
     /// Requests admission without abandoning bootstrap. The address may be an alias of the server that bootstraps the cluster.
     /// </summary>
-    public void AskAsFounder(ServerAddress address)
+    public void RequestJoinAsInitialPeer(ServerAddress address)
     {
         if (!address.IsSameAs(self.Options.Address))
         {
-            Announce(address, Describe(formation.First.Writer) with { WantsAnswer = true, Intent = JoinIntent.Asks });
+            Announce(address, Build(formation.First.Writer) with { WantsAnswer = true, Intent = JoinIntent.Asks });
         }
     }
 
     /// <summary>Responds to an announcement, with the rejection reason if there is one.</summary>
-    public void Answer(in Envelope envelope, Announcement question, string rejection = "")
+    public void Respond(in Envelope envelope, Announcement request, string rejection = "")
     {
-        bool asks = question.Intent == JoinIntent.Asks;
-        bool isAboutJoin = asks || question.Intent == JoinIntent.Invites || rejection.Length > 0;
-        Announce(envelope.FromAddress, Describe(envelope.FromAddress) with
+        bool isJoinRequest = request.Intent == JoinIntent.Asks;
+        bool isAboutJoin = isJoinRequest || request.Intent == JoinIntent.Invites || rejection.Length > 0;
+        Announce(envelope.FromAddress, Build(envelope.FromAddress) with
         {
             AskedAt = isAboutJoin ? envelope.ToAddress : default,
             LeaderAt = self.Raft.Leader.IsNone ? default : members.AddressOf(self.Raft.Leader),
             Rejection = rejection,
-            Applied = question.AwaitedSkip is null ? default : self.Raft.Status.Applied,
+            Applied = request.AwaitedSkip is null ? default : self.Raft.Status.Applied,
         });
     }
 
     /// <summary>Builds the default announcement for a receiver.</summary>
-    public Announcement Describe(ServerAddress receiver) => Describe(receiver, members.OwnEntry);
+    public Announcement Build(ServerAddress receiver) => Build(receiver, members.LocalEntry);
 
-    private Announcement Describe(ServerAddress receiver, in ConfiguredServer own) => new()
+    private Announcement Build(ServerAddress receiver, in ConfiguredServer localEntry) => new()
     {
         Name = self.Options.Name,
         Region = self.Options.Region,
@@ -51,9 +52,9 @@ internal sealed class Announcer(ThisServer self, MemberDirectory members, Server
         IsEmpty = self.IsEmpty,
         PeerListHash = formation.First.ListHash,
         Met = formation.AgreesToForm && receiver.IsSameAs(formation.First.Writer) ? formation.First.MetPeers : [],
-        AddedAt = own.AddedAt,
-        ConfiguredAddress = members.Places.AddressLeft(own),
-        Intent = wish.Intent,
+        AddedAt = localEntry.AddedAt,
+        ConfiguredAddress = members.Addresses.PreviousAddress(localEntry),
+        Intent = joinState.Intent,
         CommandLevel = ClusterCommand.ClockLevel,
         CodeVersion = self.CodeVersion,
         Skips = self.Skips.Agreed,

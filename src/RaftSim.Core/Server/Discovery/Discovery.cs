@@ -8,11 +8,11 @@ internal enum AnnouncementOutcome
     /// <summary>Nothing.</summary>
     None,
 
-    /// <summary>The sender is in the configuration and at its effective address (see <see cref="MemberPlaces"/>).</summary>
+    /// <summary>The sender is in the configuration and at its effective address (see <see cref="MemberAddresses"/>).</summary>
     FromMember,
 
     /// <summary>The sender is any other server, which a leader may admit.</summary>
-    FromOutsider,
+    FromNonMember,
 
     /// <summary>This server has started writing the initial configuration.</summary>
     FormsCluster,
@@ -28,40 +28,40 @@ internal sealed class Discovery
     private readonly Reporter _events;
     private readonly MemberDirectory _members;
     private readonly DurableLog _log;
-    private readonly Departure _departure;
-    private readonly JoinWish _wish;
-    private readonly Formation _formation;
+    private readonly GracefulLeave _departure;
+    private readonly JoinState _joinState;
+    private readonly ClusterBootstrap _formation;
     private MonoTime _announceAt;
-    private MonoTime _newsAt = MonoTime.Never;
+    private MonoTime _peerUpdateAt = MonoTime.Never;
     private bool _hasAnnounced;
 
     public Discovery(
-        ThisServer self, Reporter events, Identities identities, MemberDirectory members, ServerOutbox outbox, DurableLog log,
-        Departure departure, Compatibility compatibility)
+        ThisServer self, Reporter events, IdGenerator identities, MemberDirectory members, ServerOutbox outbox, DurableLog log,
+        GracefulLeave departure, Compatibility compatibility)
     {
         _self = self;
         _events = events;
         _members = members;
         _log = log;
         _departure = departure;
-        _wish = new JoinWish(self);
-        _formation = new Formation(self, events, identities, members, log, _wish);
-        Announcer = new Announcer(self, members, outbox, _wish, _formation);
-        Joining = new Joining(self, events, members, outbox, compatibility, _wish, Announcer);
-        Strays = new Strays(self, events, members, outbox, _wish, Announcer, Joining);
-        Twins = new Twins(self, events, members, Announcer, Joining);
+        _joinState = new JoinState(self);
+        _formation = new ClusterBootstrap(self, events, identities, members, log, _joinState);
+        Announcer = new Announcer(self, members, outbox, _joinState, _formation);
+        Joining = new JoinCoordinator(self, events, members, outbox, compatibility, _joinState, Announcer);
+        Misrouted = new MisroutedMessageHandler(self, events, members, outbox, _joinState, Announcer, Joining);
+        Duplicates = new DuplicateIdentityDetector(self, events, members, Announcer, Joining);
     }
 
     public Announcer Announcer { get; }
 
-    public Joining Joining { get; }
+    public JoinCoordinator Joining { get; }
 
-    public Strays Strays { get; }
+    public MisroutedMessageHandler Misrouted { get; }
 
-    public Twins Twins { get; }
+    public DuplicateIdentityDetector Duplicates { get; }
 
     /// <summary>When <see cref="Tick"/> is due.</summary>
-    public MonoTime NextDeadline => MonoTime.Min(_announceAt, _newsAt);
+    public MonoTime NextDeadline => MonoTime.Min(_announceAt, _peerUpdateAt);
 
     /// <summary>Starts discovery. Returns whether this server has started to bootstrap a cluster.</summary>
     public bool Start(MonoTime now)
@@ -81,35 +81,35 @@ internal sealed class Discovery
     /// <summary>Announces this server. Returns whether it has started to bootstrap a cluster.</summary>
     public bool Tick(MonoTime now)
     {
-        AnnounceItself(now);
+        SendAnnouncements(now);
         return _formation.TryBegin(Joining.MayForm, now);
     }
 
     /// <summary>Handles the announcement of another server.</summary>
-    public AnnouncementOutcome Hear(in Envelope envelope, Announcement announcement, MonoTime now)
+    public AnnouncementOutcome HandleAnnouncement(in Envelope envelope, Announcement announcement, MonoTime now)
     {
         // A join request may use any host name that resolves to this server. All other announcements target one exact address.
         if (announcement.Intent == JoinIntent.None && !envelope.ToAddress.IsSameAs(_self.Options.Address))
         {
-            Strays.ReportWrongRoute(envelope, now);
+            Misrouted.ReportWrongRoute(envelope, now);
         }
 
-        Joining.Hear(envelope, announcement, now);
-        if (Strays.IsStranger(envelope, announcement))
+        Joining.HandleAnnouncement(envelope, announcement, now);
+        if (Misrouted.IsFromForeignCluster(envelope, announcement))
         {
             return AnnouncementOutcome.None;
         }
 
-        Member member = _members.Heard(envelope, now);
+        Member member = _members.RecordContact(envelope, now);
         if (!string.Equals(member.Announcement?.Name, announcement.Name, StringComparison.Ordinal))
         {
-            ReportNamesake(envelope, announcement);
+            ReportDuplicateName(envelope, announcement);
         }
 
         (member.Announcement, member.AnnouncedAt) = (announcement, now);
         if (!announcement.TwinAt.IsNone && !announcement.TwinAt.IsSameAs(_self.Options.Address))
         {
-            Twins.MeetAt(announcement.TwinAt, isFirst: false, now);
+            Duplicates.RecordDuplicate(announcement.TwinAt, isOriginal: false, now);
         }
 
         // A server that was down for a long time may know only followers. Only the leader can re-add it at a new address.
@@ -119,89 +119,89 @@ internal sealed class Discovery
         }
 
         PeerIdentity identity = new(envelope.FromAddress, envelope.From, envelope.FromDisk);
-        bool isNews = _formation.First.Heard(identity, announcement);
-        if (!announcement.IsEmpty && _members.IsListed(envelope.FromAddress))
+        bool isNewPeer = _formation.First.Heard(identity, announcement);
+        if (!announcement.IsEmpty && _members.IsInitialPeer(envelope.FromAddress))
         {
-            _wish.NoteListedCluster();
+            _joinState.RecordPeerInCluster();
         }
 
         if (announcement.WantsAnswer)
         {
-            Announcer.Answer(envelope, announcement);
+            Announcer.Respond(envelope, announcement);
         }
 
         if (!_self.IsEmpty)
         {
-            return _members.IsInPlace(envelope, now) ? AnnouncementOutcome.FromMember : AnnouncementOutcome.FromOutsider;
+            return _members.TryAcceptAddress(envelope, now) ? AnnouncementOutcome.FromMember : AnnouncementOutcome.FromNonMember;
         }
 
         // The server that writes the initial configuration must learn quickly which peers this one has discovered, so updates to
         // it are batched with a short delay. All other servers get only the periodic announcement: with hundreds of servers,
         // every change would otherwise cause all-to-all traffic.
-        _newsAt = isNews ? MonoTime.Min(_newsAt, now + (_self.Options.AnnounceInterval / 50)) : _newsAt;
-        if (Joining.MayForm && (announcement.Intent != JoinIntent.Asks || _members.IsListed(envelope.FromAddress)))
+        _peerUpdateAt = isNewPeer ? MonoTime.Min(_peerUpdateAt, now + (_self.Options.AnnounceInterval / 50)) : _peerUpdateAt;
+        if (Joining.MayForm && (announcement.Intent != JoinIntent.Asks || _members.IsInitialPeer(envelope.FromAddress)))
         {
-            _formation.ReportObstacle(envelope, announcement);
+            _formation.ReportBlockedReason(envelope, announcement);
             return _formation.TryBegin(Joining.MayForm, now) ? AnnouncementOutcome.FormsCluster : AnnouncementOutcome.None;
         }
 
         return AnnouncementOutcome.None;
     }
 
-    private void AnnounceItself(MonoTime now)
+    private void SendAnnouncements(MonoTime now)
     {
         bool isRegular = now >= _announceAt;
         _announceAt = isRegular ? now + _self.Options.AnnounceInterval : _announceAt;
-        _newsAt = MonoTime.Never;
+        _peerUpdateAt = MonoTime.Never;
         _log.MarkIfIdle();
         RaftStatus status = _self.Raft.Status;
-        _members.JudgeOwnPlace(now);
+        _members.UpdateDisplaced(now);
         Joining.Tick(now);
-        if (status.Role == RaftRole.Leader && _self.HasOtherEngine)
+        if (status.Role == RaftRole.Leader && _self.HasCustomEngine)
         {
-            Strays.CallSilentServers(now);
+            Misrouted.ProbeSilentServers(now);
         }
 
-        if (status.Role == RaftRole.Leader || _departure.IsUnderWay)
+        if (status.Role == RaftRole.Leader || _departure.IsInProgress)
         {
             return;
         }
 
         // If this server is a clone, the original responds at the configured address.
-        if (_members.Places.AddressLeft(_members.OwnEntry) is { IsNone: false } configured)
+        if (_members.Addresses.PreviousAddress(_members.LocalEntry) is { IsNone: false } configured)
         {
-            Announcer.Announce(configured, wantsAnswer: true);
+            Announcer.Announce(configured, wantsResponse: true);
         }
 
         // Without the leader's roster, this server learns about the others only from their responses.
-        bool wantsAnswer = _self.IsEmpty || !_hasAnnounced || _wish.Asks || _members.IsLongLeaderless(now)
+        bool wantsResponse = _self.IsEmpty || !_hasAnnounced || _joinState.IsJoining || _members.IsLeaderOverdue(now)
             || now >= _members.Roster.MissingSince;
         _hasAnnounced = true;
-        if (!status.Leader.IsNone && !wantsAnswer && _members.AddressOf(status.Leader) is { IsNone: false } leader)
+        if (!status.Leader.IsNone && !wantsResponse && _members.AddressOf(status.Leader) is { IsNone: false } leader)
         {
             // A leader does not announce itself, and commands that require a version depend on its current release.
-            Announcer.Announce(leader, wantsAnswer: _self.CodeVersion > 0);
+            Announcer.Announce(leader, wantsResponse: _self.CodeVersion > 0);
             return;
         }
 
         foreach (ListedPeer peer in _self.Options.Peers)
         {
-            bool isUnmet = !_formation.First.HasMet(peer.Address);
+            bool isUnseen = !_formation.First.HasMet(peer.Address);
             if (!peer.Address.IsSameAs(_self.Options.Address)
-                && (isRegular || isUnmet || peer.Address.IsSameAs(_formation.First.Writer)))
+                && (isRegular || isUnseen || peer.Address.IsSameAs(_formation.First.Writer)))
             {
-                Announcer.Announce(peer.Address, wantsAnswer && (isRegular || isUnmet));
+                Announcer.Announce(peer.Address, wantsResponse && (isRegular || isUnseen));
             }
         }
 
         if (isRegular)
         {
-            Joining.AnnounceToContacts(wantsAnswer);
+            Joining.AnnounceToContacts(wantsResponse);
         }
     }
 
     // A member that restarts with the name of another keeps its vote, because the cluster may need it.
-    private void ReportNamesake(in Envelope envelope, Announcement announcement)
+    private void ReportDuplicateName(in Envelope envelope, Announcement announcement)
     {
         Configuration configuration = _self.Raft.Configuration;
         foreach (ConfiguredServer server in configuration.Contains(envelope.From) ? configuration.Servers : [])
@@ -209,7 +209,7 @@ internal sealed class Discovery
             if (server.Id != envelope.From
                 && string.Equals(_members.NameOf(server), announcement.MemberName, StringComparison.Ordinal))
             {
-                _events.RefuseOnce(EventAction.Contact, ReasonCode.SameName,
+                _events.ReportRefusal(EventAction.Contact, ReasonCode.SameName,
                     $"the members at {server.Address} and {envelope.FromAddress} are both called "
                     + $"{announcement.Name}: give each a unique name", envelope.From);
             }

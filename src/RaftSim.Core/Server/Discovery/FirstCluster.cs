@@ -12,11 +12,11 @@ namespace RaftSim.Server;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class FirstCluster
 {
-    private readonly SortedDictionary<ServerAddress, Met> _met = [];
-    private readonly ListedAddresses _listed;
+    private readonly SortedDictionary<ServerAddress, DiscoveredPeer> _discovered = [];
+    private readonly InitialPeerAddresses _initialPeers;
     private readonly ServerAddress _self;
     private readonly string _region;
-    private PeerIdentity[]? _metPeers;
+    private PeerIdentity[]? _discoveredPeers;
 
     /// <summary>
     /// Starts with only this server discovered. <paramref name="listed"/> holds the initial peers, including this server. All of
@@ -26,9 +26,9 @@ public sealed class FirstCluster
     {
         _region = region;
         _self = self.Address.Normalized;
-        _met[_self] = new Met(self, null);
-        _listed = new ListedAddresses(listed);
-        Listed = [.. _listed.All];
+        _discovered[_self] = new DiscoveredPeer(self, null);
+        _initialPeers = new InitialPeerAddresses(listed);
+        Listed = [.. _initialPeers.All];
         ListHash = HashOf(Listed);
     }
 
@@ -45,27 +45,27 @@ public sealed class FirstCluster
     public ServerAddress Writer => Listed[0];
 
     /// <summary>The initial peers discovered so far, ordered by address. A returned list never changes.</summary>
-    public IReadOnlyList<PeerIdentity> MetPeers => _metPeers ??= [.. _met.Values.Select(met => met.Identity)];
+    public IReadOnlyList<PeerIdentity> MetPeers => _discoveredPeers ??= [.. _discovered.Values.Select(entry => entry.Identity)];
 
     /// <summary>Whether an address belongs to an initial peer.</summary>
-    public bool IsListed(ServerAddress address) => _listed.Contains(address);
+    public bool IsListed(ServerAddress address) => _initialPeers.Contains(address);
 
     /// <summary>Whether a server has been discovered at an address.</summary>
-    public bool HasMet(ServerAddress address) => _met.ContainsKey(address.Normalized);
+    public bool HasMet(ServerAddress address) => _discovered.ContainsKey(address.Normalized);
 
     /// <summary>Records an initial peer's announcement. Returns whether its identity is new.</summary>
     public bool Heard(in PeerIdentity identity, Announcement announcement)
     {
         ServerAddress address = identity.Address.Normalized;
-        if (!_listed.Contains(address) || address == _self)
+        if (!_initialPeers.Contains(address) || address == _self)
         {
             return false;
         }
 
-        bool isNews = !_met.TryGetValue(address, out Met? before) || before.Identity != identity;
-        _met[address] = new Met(identity, announcement);
-        _metPeers = isNews ? null : _metPeers;
-        return isNews;
+        bool isNew = !_discovered.TryGetValue(address, out DiscoveredPeer? before) || before.Identity != identity;
+        _discovered[address] = new DiscoveredPeer(identity, announcement);
+        _discoveredPeers = isNew ? null : _discoveredPeers;
+        return isNew;
     }
 
     /// <summary>
@@ -80,34 +80,34 @@ public sealed class FirstCluster
             return null;
         }
 
-        IReadOnlyList<PeerIdentity> mine = MetPeers;
+        IReadOnlyList<PeerIdentity> localView = MetPeers;
         foreach (ServerAddress address in Listed)
         {
-            if (!_met.TryGetValue(address, out Met? met))
+            if (!_discovered.TryGetValue(address, out DiscoveredPeer? entry))
             {
                 why = $"the server at {address} has not responded yet";
                 return null;
             }
 
-            if (met.Announcement is { } announcement && Objection(met, announcement, mine) is string objection)
+            if (entry.Announcement is { } announcement && RejectionReason(entry, announcement, localView) is string reason)
             {
-                why = $"the server at {address} {objection}";
+                why = $"the server at {address} {reason}";
                 return null;
             }
         }
 
-        if (mine.Select(peer => peer.Id).Distinct().Count() != mine.Count)
+        if (localView.Select(peer => peer.Id).Distinct().Count() != localView.Count)
         {
             why = "two initial peers have the same id";
             return null;
         }
 
         why = "";
-        return new Configuration([.. mine.Select(peer =>
+        return new Configuration([.. localView.Select(peer =>
             new ConfiguredServer(peer.Id, peer.Address, peer.Disk, Suffrage.Voter, new LogIndex(1)))]);
     }
 
-    private string? Objection(Met met, Announcement announcement, IReadOnlyList<PeerIdentity> mine)
+    private string? RejectionReason(DiscoveredPeer entry, Announcement announcement, IReadOnlyList<PeerIdentity> localView)
     {
         if (!announcement.IsEmpty)
         {
@@ -126,9 +126,9 @@ public sealed class FirstCluster
 
         // With many servers, each one announces itself many times before all agree. Agreement is cached to avoid comparing the
         // lists again.
-        if (met.AgreesWith == mine || announcement.Met.SequenceEqual(mine))
+        if (entry.AgreesWith == localView || announcement.Met.SequenceEqual(localView))
         {
-            met.AgreesWith = mine;
+            entry.AgreesWith = localView;
             return null;
         }
 
@@ -152,7 +152,7 @@ public sealed class FirstCluster
     }
 
     // The announcement is null for the local server.
-    private sealed class Met(in PeerIdentity identity, Announcement? announcement)
+    private sealed class DiscoveredPeer(in PeerIdentity identity, Announcement? announcement)
     {
         public PeerIdentity Identity { get; } = identity;
 

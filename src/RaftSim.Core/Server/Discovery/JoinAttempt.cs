@@ -18,21 +18,21 @@ internal sealed class JoinAttempt
     }
 
     /// <summary>When to retry the pending addresses.</summary>
-    public MonoTime AskAt { get; set; }
+    public MonoTime RetryAt { get; set; }
 
     /// <summary>Whether the outcome for every address is final.</summary>
-    public bool IsSettled => _outcomes.Values.All(static outcome => outcome.IsSettled);
+    public bool IsFinal => _outcomes.Values.All(static outcome => outcome.IsFinal);
 
     /// <summary>The addresses without a final outcome, which should be retried.</summary>
-    public IReadOnlyList<ServerAddress> Open =>
-        [.. _outcomes.Where(static pair => !pair.Value.IsSettled).Select(static pair => pair.Key)];
+    public IReadOnlyList<ServerAddress> PendingAddresses =>
+        [.. _outcomes.Where(static pair => !pair.Value.IsFinal).Select(static pair => pair.Key)];
 
     /// <summary>Records that a server has responded at an address.</summary>
-    public void Met(PeerIdentity identity)
+    public void RecordResponse(PeerIdentity identity)
     {
-        if (_outcomes.TryGetValue(identity.Address, out Outcome? outcome) && !outcome.IsSettled)
+        if (_outcomes.TryGetValue(identity.Address, out Outcome? outcome) && !outcome.IsFinal)
         {
-            (outcome.Server, outcome.Disk, outcome.Objection) = (identity.Id, identity.Disk, "");
+            (outcome.Server, outcome.Disk, outcome.FailureReason) = (identity.Id, identity.Disk, "");
         }
     }
 
@@ -40,52 +40,52 @@ internal sealed class JoinAttempt
     public bool Contains(ServerAddress address) => _outcomes.ContainsKey(address);
 
     /// <summary>Records the leader's rejection reason. It applies to all addresses that have no outcome yet.</summary>
-    public void Rejected(string reason) => _rejection = reason;
+    public void RecordRejection(string reason) => _rejection = reason;
 
     /// <summary>Records why an address was not joined. A final reason will not change.</summary>
-    public void Objected(ServerAddress address, string reason, bool isFinal)
+    public void RecordFailure(ServerAddress address, string reason, bool isFinal)
     {
-        if (_outcomes.TryGetValue(address, out Outcome? outcome) && !outcome.IsSettled)
+        if (_outcomes.TryGetValue(address, out Outcome? outcome) && !outcome.IsFinal)
         {
-            outcome.Objection = reason;
-            outcome.IsSettled = isFinal;
+            outcome.FailureReason = reason;
+            outcome.IsFinal = isFinal;
         }
     }
 
     /// <summary>Marks the addresses of servers that are now cluster members as joined.</summary>
-    public void Settle(Func<ServerId, DiskId, bool> isMember)
+    public void CompleteJoined(Func<ServerId, DiskId, bool> isMember)
     {
         foreach (Outcome outcome in _outcomes.Values)
         {
-            if (!outcome.IsSettled && !outcome.Server.IsNone && isMember(outcome.Server, outcome.Disk))
+            if (!outcome.IsFinal && !outcome.Server.IsNone && isMember(outcome.Server, outcome.Disk))
             {
-                outcome.Objection = "";
-                outcome.IsSettled = true;
+                outcome.FailureReason = "";
+                outcome.IsFinal = true;
             }
         }
     }
 
     /// <summary>Builds the reply from the outcomes so far.</summary>
-    public JoinReply Conclude()
+    public JoinReply ToReply()
     {
         List<string> problems = [];
         int joined = 0;
         foreach ((ServerAddress address, Outcome outcome) in _outcomes)
         {
-            if (outcome.Objection.Length > 0 || outcome.Server.IsNone)
+            if (outcome.FailureReason.Length > 0 || outcome.Server.IsNone)
             {
-                problems.Add(outcome.Objection.Length > 0 ? outcome.Objection : $"{address} did not respond");
+                problems.Add(outcome.FailureReason.Length > 0 ? outcome.FailureReason : $"{address} did not respond");
                 continue;
             }
 
-            if (!outcome.IsSettled && _rejection.Length > 0)
+            if (!outcome.IsFinal && _rejection.Length > 0)
             {
                 problems.Add(_rejection);
                 continue;
             }
 
             joined++;
-            if (!outcome.IsSettled)
+            if (!outcome.IsFinal)
             {
                 problems.Add($"{address} has responded, and admission is in progress");
             }
@@ -101,8 +101,8 @@ internal sealed class JoinAttempt
 
         public DiskId Disk { get; set; }
 
-        public string Objection { get; set; } = "";
+        public string FailureReason { get; set; } = "";
 
-        public bool IsSettled { get; set; }
+        public bool IsFinal { get; set; }
     }
 }

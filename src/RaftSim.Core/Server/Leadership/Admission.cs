@@ -16,10 +16,10 @@ internal sealed class Admission(
     /// </summary>
     public bool TryAdmit(in Envelope envelope, Announcement announcement, bool isReady, MonoTime now)
     {
-        bool asks = announcement.Intent == JoinIntent.Asks;
-        if (asks && compatibility.DifferenceFrom(envelope, announcement) is { } difference)
+        bool isJoinRequest = announcement.Intent == JoinIntent.Asks;
+        if (isJoinRequest && compatibility.FindMismatch(envelope, announcement) is { } mismatch)
         {
-            events.RefuseOnce(EventAction.AddServer, difference.Reason, $"{difference.Text}: it is not admitted", envelope.From);
+            events.ReportRefusal(EventAction.AddServer, mismatch.Reason, $"{mismatch.Text}: it is not admitted", envelope.From);
             return false;
         }
 
@@ -28,26 +28,26 @@ internal sealed class Admission(
             return false;
         }
 
-        string newcomer = $"{announcement.Name} at {envelope.FromAddress}";
+        string joiner = $"{announcement.Name} at {envelope.FromAddress}";
         bool isKnown = IsKnown(envelope);
-        if (!(isKnown || asks) || !string.Equals(announcement.Region, self.Options.Region, StringComparison.Ordinal))
+        if (!(isKnown || isJoinRequest) || !string.Equals(announcement.Region, self.Options.Region, StringComparison.Ordinal))
         {
             Reject(envelope, announcement, ReasonCode.NotListed,
-                $"{newcomer} in region {announcement.Region} is not one of the initial peers: it is not admitted");
+                $"{joiner} in region {announcement.Region} is not one of the initial peers: it is not admitted");
             return false;
         }
 
-        if (!HasVersion(envelope, announcement, newcomer)
-            || (!isKnown && !MayJoinUnlisted(envelope, announcement, newcomer, now)))
+        if (!CheckVersion(envelope, announcement, joiner)
+            || (!isKnown && !MayJoinByRequest(envelope, announcement, joiner, now)))
         {
             return false;
         }
 
-        if (removals.FindFormerSelf(envelope, announcement, now) is { } former)
+        if (removals.FindPredecessor(envelope, announcement, now) is { } predecessor)
         {
-            if (!removals.TryReplace(former, envelope, newcomer, now))
+            if (!removals.TryReplace(predecessor, envelope, joiner, now))
             {
-                RejectBeside(former, envelope, announcement, newcomer);
+                RejectConflict(predecessor, envelope, announcement, joiner);
             }
 
             return false;
@@ -57,11 +57,11 @@ internal sealed class Admission(
         if (member is not null && !members.Detector.MayJoin(member, now))
         {
             // Probe the server: once it responds, its next announcement admits it. No autopilot round has the number 0.
-            outbox.Answer(envelope, Lane.Datagram, ServerMessage.Of(new StatsRequest(0)));
+            outbox.Respond(envelope, Lane.Datagram, ServerMessage.Of(new StatsRequest(0)));
             return false;
         }
 
-        if (!self.HasNonVoters && !MayJoinAsFutureVoter(envelope, announcement, member, newcomer, now))
+        if (!self.HasNonVoters && !MayJoinAsFutureVoter(envelope, announcement, member, joiner, now))
         {
             return false;
         }
@@ -71,60 +71,60 @@ internal sealed class Admission(
         {
             JoinedAs = isKnown ? "" : announcement.MemberName,
         };
-        string text = self.HasNonVoters ? $"{newcomer} is added as a non-voter" : $"{newcomer} is added";
+        string text = self.HasNonVoters ? $"{joiner} is added as a non-voter" : $"{joiner} is added";
         bool isAdded = changes.TryPropose(add, envelope.From, now, new(EventAction.AddServer, EventPhase.Issued), text);
         if (isAdded)
         {
-            members.Heard(envelope, now).AdmittedAt = now;
+            members.RecordContact(envelope, now).AdmittedAt = now;
         }
 
         return isAdded;
     }
 
     // Rejects a server that is too old to apply a command in the log, and would halt there.
-    private bool HasVersion(in Envelope envelope, Announcement announcement, string newcomer)
+    private bool CheckVersion(in Envelope envelope, Announcement announcement, string joiner)
     {
         if (state.Clock > Duration.Zero && announcement.CommandLevel < ClusterCommand.ClockLevel
-            && AddedMachine.UsedFromStart(self.Machine) is not null)
+            && AddedMachineAdapter.UsedFromStart(self.Machine) is not null)
         {
-            Reject(envelope, announcement, ReasonCode.OlderRelease, $"{newcomer} is not admitted: it runs version "
+            Reject(envelope, announcement, ReasonCode.OlderRelease, $"{joiner} is not admitted: it runs version "
                 + $"{announcement.Version}, which lacks the cluster time that all others have begun to use: upgrade it first");
             return false;
         }
 
-        if (announcement.CodeVersion >= gate.LowestAdmitted)
+        if (announcement.CodeVersion >= gate.MinimumVersion)
         {
             return true;
         }
 
-        Reject(envelope, announcement, ReasonCode.OlderRelease, $"{newcomer} is not admitted: it has version "
-            + $"{announcement.CodeVersion} of the state machine, but the cluster has used version {gate.LowestAdmitted}");
+        Reject(envelope, announcement, ReasonCode.OlderRelease, $"{joiner} is not admitted: it has version "
+            + $"{announcement.CodeVersion} of the state machine, but the cluster has used version {gate.MinimumVersion}");
         return false;
     }
 
     // A leader without non-voter support treats every server in the configuration as a voter. So a read replica must not be
     // added, and any other server must first have been stable for the stabilization time.
     private bool MayJoinAsFutureVoter(
-        in Envelope envelope, Announcement announcement, Member? member, string newcomer, MonoTime now)
+        in Envelope envelope, Announcement announcement, Member? member, string joiner, MonoTime now)
     {
         if (ServerTraits.IsReadReplica(announcement.Meta))
         {
             Reject(envelope, announcement, ReasonCode.OlderRelease,
-                $"{newcomer} is a read replica, and is not admitted until every server supports non-voters: "
+                $"{joiner} is a read replica, and is not admitted until every server supports non-voters: "
                 + "upgrade, start or remove the others");
             return false;
         }
 
-        return member is null || now - member.SteadySince >= (state.Autopilot?.ServerStabilizationTime ?? Duration.Zero);
+        return member is null || now - member.StableSince >= (state.Autopilot?.ServerStabilizationTime ?? Duration.Zero);
     }
 
     // Refuses a server outside the initial peer list while any member runs an older release. That member would drop the
     // configuration field that distinguishes a server that joined by request from an initial peer.
-    private bool MayJoinUnlisted(in Envelope envelope, Announcement announcement, string newcomer, MonoTime now)
+    private bool MayJoinByRequest(in Envelope envelope, Announcement announcement, string joiner, MonoTime now)
     {
         if (announcement.Name.Length is 0 or > NameLengthMax)
         {
-            Reject(envelope, announcement, ReasonCode.None, $"the name of {newcomer} must have 1 to {NameLengthMax} characters");
+            Reject(envelope, announcement, ReasonCode.None, $"the name of {joiner} must have 1 to {NameLengthMax} characters");
             return false;
         }
 
@@ -145,7 +145,7 @@ internal sealed class Admission(
             if (known.Intent == JoinIntent.Unknown)
             {
                 Reject(envelope, announcement, ReasonCode.OlderRelease,
-                    $"{newcomer} is not an initial peer, and {members.Display(server.Id)} runs an older release, "
+                    $"{joiner} is not an initial peer, and {members.DisplayName(server.Id)} runs an older release, "
                     + "which admits only initial peers");
                 return false;
             }
@@ -158,48 +158,49 @@ internal sealed class Admission(
     private bool IsKnown(in Envelope envelope)
     {
         Configuration configuration = self.Raft.Configuration;
-        return members.IsListed(envelope.FromAddress)
+        return members.IsInitialPeer(envelope.FromAddress)
             || (configuration.TryFind(envelope.From, out ConfiguredServer server) && server.Disk == envelope.FromDisk)
             || configuration.FindAbsent(envelope.From)?.Disk == envelope.FromDisk;
     }
 
     // Rejects a server whose predecessor still responds.
-    private void RejectBeside(in ConfiguredServer server, in Envelope envelope, Announcement announcement, string newcomer)
+    private void RejectConflict(in ConfiguredServer server, in Envelope envelope, Announcement announcement, string joiner)
     {
-        ReasonCode overlap = Removals.Overlap(server, envelope);
-        bool isSameFolder = overlap == ReasonCode.NewAddress;
-        ServerAddress place = members.AddressOf(server);
+        ReasonCode overlap = Removals.ConflictKind(server, envelope);
+        bool isSameDisk = overlap == ReasonCode.NewAddress;
+        ServerAddress address = members.AddressOf(server);
         if (overlap == ReasonCode.SameName)
         {
             Reject(envelope, announcement, ReasonCode.SameName,
-                $"{newcomer} is not admitted: the name {announcement.Name} belongs to the running server at {place}");
+                $"{joiner} is not admitted: the name {announcement.Name} belongs to the running server at {address}");
         }
-        else if (isSameFolder && HasAnsweredBeside(server, place, envelope))
+        else if (isSameDisk && RespondedConcurrently(server, address, envelope))
         {
-            discovery.Twins.ReportCopy(server.Id, place, envelope.FromAddress);
+            discovery.Duplicates.ReportDuplicate(server.Id, address, envelope.FromAddress);
             Announcer announcer = discovery.Announcer;
-            announcer.Announce(envelope.FromAddress, announcer.Describe(envelope.FromAddress) with { TwinAt = place });
+            announcer.Announce(envelope.FromAddress, announcer.Build(envelope.FromAddress) with { TwinAt = address });
         }
         else
         {
-            string former = isSameFolder ? "it" : $"the member {members.Display(server.Id)}, which has the same id or address,";
+            string predecessor =
+                isSameDisk ? "it" : $"the member {members.DisplayName(server.Id)}, which has the same id or address,";
             Reject(envelope, announcement, ReasonCode.FormerSelfAnswers,
-                $"{newcomer} will be admitted once {former} has been silent at {place} for {self.Options.FailureTimeout}"
-                + (isSameFolder ? "" : " (FailureTimeout), or has been removed"));
+                $"{joiner} will be admitted once {predecessor} has been silent at {address} for {self.Options.FailureTimeout}"
+                + (isSameDisk ? "" : " (FailureTimeout), or has been removed"));
         }
     }
 
     // Whether the configured server responded while the other process with its data directory was also running.
-    private bool HasAnsweredBeside(in ConfiguredServer server, ServerAddress place, in Envelope envelope) =>
-        members.Table.Find(server.Id, server.Disk, place)?.AnsweredAt > members.SenderOf(envelope)?.SteadySince;
+    private bool RespondedConcurrently(in ConfiguredServer server, ServerAddress address, in Envelope envelope) =>
+        members.Table.Find(server.Id, server.Disk, address)?.AnsweredAt > members.SenderOf(envelope)?.StableSince;
 
     // Reports the rejection locally, and to the server if it requested a response.
     private void Reject(in Envelope envelope, Announcement announcement, ReasonCode reason, string text)
     {
-        events.RefuseOnce(EventAction.AddServer, reason, text, envelope.From);
+        events.ReportRefusal(EventAction.AddServer, reason, text, envelope.From);
         if (announcement.WantsAnswer)
         {
-            discovery.Announcer.Answer(envelope, announcement, text);
+            discovery.Announcer.Respond(envelope, announcement, text);
         }
     }
 }

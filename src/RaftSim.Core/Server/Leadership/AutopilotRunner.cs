@@ -16,7 +16,7 @@ internal sealed class AutopilotRunner(
     // The index of the entry that admits a server, until that entry is committed; 0 for none.
     private LogIndex _admission;
 
-    private readonly Resignation _resignation = new(self, events, members);
+    private readonly LeaderStepDown _stepDown = new(self, events, members);
 
     public MonoTime NextDeadline => autopilot.Driver.IsRunning ? autopilot.Driver.NextDeadline : MonoTime.Never;
 
@@ -28,7 +28,7 @@ internal sealed class AutopilotRunner(
     }
 
     /// <summary>Records that the latest configuration admits a server.</summary>
-    public void NoteAdmission() => _admission = self.Raft.ConfigurationIndex;
+    public void RecordAdmission() => _admission = self.Raft.ConfigurationIndex;
 
     /// <summary>Runs the work that is due. Returns whether an action was started.</summary>
     public bool Run(MonoTime now)
@@ -38,15 +38,15 @@ internal sealed class AutopilotRunner(
             return false;
         }
 
-        SettleAction(now);
+        CompleteActionIfDone(now);
         PruneAfterAdmission(now);
         bool acted = false;
         if (now >= autopilot.Driver.NextDeadline)
         {
-            ReportSilence(now);
-            autopilot.CompareOwnState(now);
-            autopilot.Driver.Tick(autopilot.Gather(now), now);
-            acted = _resignation.TryBegin(autopilot.State, now);
+            ReportLivenessChanges(now);
+            autopilot.CompareLocalState(now);
+            autopilot.Driver.Tick(autopilot.GatherInputs(now), now);
+            acted = _stepDown.TryBegin(autopilot.State, now);
             ReportIgnoredSettings();
         }
 
@@ -63,7 +63,7 @@ internal sealed class AutopilotRunner(
                 ServerEventKind kind = autopilotEvent.Kind == AutopilotEventKind.Health
                     ? ServerEventKind.HealthChanged : ServerEventKind.Autopilot;
                 events.Raise(kind, autopilotEvent.Code, autopilotEvent.Text, autopilotEvent.Server);
-                autopilot.Remember(autopilotEvent, now);
+                autopilot.RecordEvent(autopilotEvent, now);
             }
 
             if (ready.StatsFrom.Count > 0)
@@ -73,37 +73,37 @@ internal sealed class AutopilotRunner(
 
             foreach (ServerId server in ready.StatsFrom)
             {
-                AskStats(server, ready.StatsRound);
+                RequestStats(server, ready.StatsRound);
             }
 
             if (ready.Action is not null)
             {
                 acted = true;
-                Act(ready.Action, now);
+                Execute(ready.Action, now);
             }
         }
 
         return acted;
     }
 
-    private static ConfigurationChange ChangeOfVote(ConfigurationChangeKind kind, AutopilotAction action) =>
+    private static ConfigurationChange SuffrageChange(ConfigurationChangeKind kind, AutopilotAction action) =>
         new(kind, action.Server) { MayReturn = true };
 
-    private void AskStats(ServerId id, ulong round)
+    private void RequestStats(ServerId id, ulong round)
     {
         if (self.Raft.Configuration.TryFind(id, out ConfiguredServer server))
         {
-            StatsRequest request = new(round) { Roster = members.Roster.PartFor(id), Verdict = autopilot.VerdictOn(id) };
+            StatsRequest request = new(round) { Roster = members.Roster.DeltaFor(id), Verdict = autopilot.VerdictOn(id) };
             outbox.Send(server, Lane.Datagram, ServerMessage.Of(request));
         }
     }
 
-    private void Act(AutopilotAction action, MonoTime now)
+    private void Execute(AutopilotAction action, MonoTime now)
     {
         ProposeOutcome outcome = action.Kind switch
         {
-            AutopilotActionKind.Promote => changes.Propose(ChangeOfVote(ConfigurationChangeKind.Promote, action), now),
-            AutopilotActionKind.Demote => changes.Propose(ChangeOfVote(ConfigurationChangeKind.Demote, action), now),
+            AutopilotActionKind.Promote => changes.Propose(SuffrageChange(ConfigurationChangeKind.Promote, action), now),
+            AutopilotActionKind.Demote => changes.Propose(SuffrageChange(ConfigurationChangeKind.Demote, action), now),
             AutopilotActionKind.RemoveStale or AutopilotActionKind.RemoveFailed => removals.RemoveDead(action.Server, now),
             _ => self.Raft.TransferLeadership(action.Server, now),
         };
@@ -116,14 +116,14 @@ internal sealed class AutopilotRunner(
         else
         {
             bool isDone = outcome.Result == ProposeResult.NoChange;
-            autopilot.Driver.ActionCompleted(action.Id, isDone, ProposeTexts.Of(outcome.Result), now);
+            autopilot.Driver.ActionCompleted(action.Id, isDone, ProposeErrors.Of(outcome.Result), now);
         }
     }
 
     // An action completes when its index is committed. It succeeded if the entry there has the action's term, because no other
     // leader writes entries in that term. A leadership transfer has no entry: if it has ended and this server is still the
     // leader, it failed.
-    private void SettleAction(MonoTime now)
+    private void CompleteActionIfDone(MonoTime now)
     {
         if (_actionId != 0 && _actionIndex == LogIndex.Zero)
         {
@@ -131,7 +131,7 @@ internal sealed class AutopilotRunner(
             {
                 ulong failed = _actionId;
                 _actionId = 0;
-                autopilot.Driver.ActionCompleted(failed, false, ProposeTexts.TransferTimedOut, now);
+                autopilot.Driver.ActionCompleted(failed, false, ProposeErrors.TransferTimedOut, now);
             }
         }
         else if (_actionId != 0 && self.Raft.Commit >= _actionIndex)
@@ -158,16 +158,16 @@ internal sealed class AutopilotRunner(
         // By the time it computes its first state, a new leader knows which servers support non-voters.
         foreach (string text in autopilot.State is null ? [] : autopilot.IgnoredSettings)
         {
-            events.RefuseOnce(EventAction.ChangeSettings, ReasonCode.OlderRelease, text, default);
+            events.ReportRefusal(EventAction.ChangeSettings, ReasonCode.OlderRelease, text, default);
         }
 
         foreach (string text in autopilot.ConflictingSettings)
         {
-            events.RefuseOnce(EventAction.ChangeSettings, ReasonCode.None, text, default);
+            events.ReportRefusal(EventAction.ChangeSettings, ReasonCode.None, text, default);
         }
     }
 
-    private void ReportSilence(MonoTime now)
+    private void ReportLivenessChanges(MonoTime now)
     {
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
         {
@@ -175,11 +175,11 @@ internal sealed class AutopilotRunner(
             {
                 case true:
                     events.Raise(ServerEventKind.Membership, new(EventAction.Contact, EventPhase.Done),
-                        $"{members.Display(server.Id)} is responding again", server.Id);
+                        $"{members.DisplayName(server.Id)} is responding again", server.Id);
                     break;
                 case false:
                     events.Raise(ServerEventKind.Membership, new(EventAction.Contact, EventPhase.Failed, ReasonCode.Silent),
-                        $"{members.Display(server.Id)} has not responded for {self.Options.FailureTimeout}: "
+                        $"{members.DisplayName(server.Id)} has not responded for {self.Options.FailureTimeout}: "
                             + "it is marked as failed",
                         server.Id);
                     break;

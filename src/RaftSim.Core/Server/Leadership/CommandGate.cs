@@ -16,14 +16,14 @@ namespace RaftSim.Server;
 /// <summary>Rejects commands that some server's state machine could not apply, before they enter the leader's log.</summary>
 internal sealed class CommandGate(ThisServer self, MemberDirectory members, ClusterState state)
 {
-    private const int RememberedMax = 256;
+    private const int CachedRefusalsMax = 256;
 
     // Recent refusals that an upgrade could reverse while a duplicate of the request is still in flight.
     private readonly Queue<(CommandId Command, ErrorReply Refusal)> _refused = new();
-    private (Term Term, int Version) _passed;
+    private (Term Term, int Version) _approved;
 
     /// <summary>The version that a new server needs: the highest one in the log, committed or not.</summary>
-    public int LowestAdmitted => Math.Max(state.UsedVersion, _passed.Term == self.Raft.Term ? _passed.Version : 0);
+    public int MinimumVersion => Math.Max(state.UsedVersion, _approved.Term == self.Raft.Term ? _approved.Version : 0);
 
     /// <summary>
     /// Returns why the local state machine rejects a request. Otherwise returns <see langword="null"/>, and sets the version that
@@ -41,7 +41,7 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
         try
         {
             machine.ValidateCommand(propose.Payload);
-            int required = Math.Max(machine.RequiredVersion(propose.Payload), AddedMachine.VersionMin(machine));
+            int required = Math.Max(machine.RequiredVersion(propose.Payload), AddedMachineAdapter.VersionMin(machine));
             request = required > propose.RequiredVersion ? propose with { RequiredVersion = required } : propose;
             return null;
         }
@@ -56,7 +56,7 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
     /// Returns why the command of a request is refused. Otherwise returns <see langword="null"/>, and writes the version that the
     /// command requires into it.
     /// </summary>
-    public ErrorReply? Objection(PendingRequest pending, ref ClusterCommand command)
+    public ErrorReply? RejectionReason(PendingRequest pending, ref ClusterCommand command)
     {
         ServerRequest request = pending.Request;
         if (Check(self, ref request) is { } refusal)
@@ -69,7 +69,7 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
             command = command with { RequiredVersion = propose.RequiredVersion };
         }
 
-        return command.RequiredVersion > 0 ? ObjectionToVersion(pending, command.RequiredVersion) : null;
+        return command.RequiredVersion > 0 ? CheckVersion(pending, command.RequiredVersion) : null;
     }
 
     private static ErrorReply Refusal(string text) => new(ServerErrorKind.Refused, text) { Reason = ReasonCode.CommandRefused };
@@ -77,16 +77,16 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
     private ErrorReply Refusal(ServerRequest request, int required, string server, int? version)
     {
         string unknown = $"the version of {server} is not known: start it or remove it first";
-        if (LowestAdmitted < AddedMachine.VersionMin(self.Machine) && version is null or 0)
+        if (MinimumVersion < AddedMachineAdapter.VersionMin(self.Machine) && version is null or 0)
         {
-            return AddedMachine.Refusal(self.Machine!, version is null ? unknown : $"upgrade {server} first");
+            return AddedMachineAdapter.Rejection(self.Machine!, version is null ? unknown : $"upgrade {server} first");
         }
 
         return Refusal($"the {(request is ProposeRequest ? "command" : "saved state")} requires version {required} of the state "
             + $"machine, but {(version is null ? unknown : $"{server} has version {version}: upgrade it first")}");
     }
 
-    private ErrorReply? ObjectionToVersion(PendingRequest pending, int required)
+    private ErrorReply? CheckVersion(PendingRequest pending, int required)
     {
         foreach ((CommandId command, ErrorReply earlier) in _refused)
         {
@@ -96,22 +96,22 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
             }
         }
 
-        if (required <= LowestAdmitted)
+        if (required <= MinimumVersion)
         {
             return null;
         }
 
-        if (FirstWithout(required) is not { } obstacle)
+        if (FindServerBelow(required) is not { } blocker)
         {
-            _passed = (self.Raft.Term, required);
+            _approved = (self.Raft.Term, required);
             return null;
         }
 
-        ErrorReply refusal = Refusal(pending.Request, required, members.Display(obstacle.Server), obstacle.Version);
+        ErrorReply refusal = Refusal(pending.Request, required, members.DisplayName(blocker.Server), blocker.Version);
         if (pending is { Request.IsRepeatable: true, ForwardedBy: not null })
         {
             _refused.Enqueue((pending.Command, refusal));
-            if (_refused.Count > RememberedMax)
+            if (_refused.Count > CachedRefusalsMax)
             {
                 _refused.Dequeue();
             }
@@ -120,7 +120,7 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
         return refusal;
     }
 
-    private (ServerId Server, int? Version)? FirstWithout(int required)
+    private (ServerId Server, int? Version)? FindServerBelow(int required)
     {
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
         {

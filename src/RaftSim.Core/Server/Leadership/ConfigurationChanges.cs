@@ -9,9 +9,9 @@ namespace RaftSim.Server;
 internal sealed class ConfigurationChanges(ThisServer self, Reporter events, MemberDirectory members, LeaderAutopilot autopilot)
 {
     /// <summary>
-    /// Proposes a change. <paramref name="isWanted"/> is true if an operator or the server itself requested a removal.
+    /// Proposes a change. <paramref name="isRequested"/> is true if an operator or the server itself requested a removal.
     /// </summary>
-    public ProposeOutcome Propose(in ConfigurationChange change, MonoTime now, bool isWanted = false)
+    public ProposeOutcome Propose(in ConfigurationChange change, MonoTime now, bool isRequested = false)
     {
         bool isReplica = change.Kind == ConfigurationChangeKind.AddNonVoter
             && members.Table.FindLatest(change.Server)?.Announcement is { } announced
@@ -20,7 +20,7 @@ internal sealed class ConfigurationChanges(ThisServer self, Reporter events, Mem
         // The settings may have changed since the latest autopilot state, and with them the effective server versions.
         AutopilotState? state = autopilot.StateAt(now);
         return self.Raft.ChangeConfiguration(
-            VoterRecord.Into(change, self.Raft.Configuration, state, isWanted, isReplica), now);
+            UpgradeVoterRecord.AttachTo(change, self.Raft.Configuration, state, isRequested, isReplica), now);
     }
 
     /// <summary>

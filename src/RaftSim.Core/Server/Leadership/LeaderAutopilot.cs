@@ -8,11 +8,11 @@ namespace RaftSim.Server;
 /// its actions.
 /// </summary>
 internal sealed class LeaderAutopilot(
-    ThisServer self, Identities identities, MemberDirectory members, StatusReports reports, ClusterState state)
+    ThisServer self, IdGenerator identities, MemberDirectory members, StatusReports reports, ClusterState state)
 {
     private readonly AutopilotView _view = new(self.Options, members.Table, members.Detector, members.Names);
     private readonly AutopilotHistory _history = new();
-    private readonly ChecksumJury _jury = new(
+    private readonly DivergenceDetector _divergenceDetector = new(
         server => server.Id == self.Id ? self.CodeVersion : members.Find(server)?.Announcement?.CodeVersion);
 
     public AutopilotDriver Driver { get; } = new(
@@ -28,13 +28,13 @@ internal sealed class LeaderAutopilot(
     /// <summary>
     /// Whether autopilot is paused and only checks health. Only the simulator sets this, before a scenario begins.
     /// </summary>
-    public bool IsHeld { get; set; }
+    public bool IsPaused { get; set; }
 
     /// <summary>
     /// Whether autopilot makes no changes. A leader whose state has diverged could remove the correct servers, and promote
     /// replicas of its own state instead.
     /// </summary>
-    public bool IsPassive => IsHeld || Divergence.IsFound || State?.Find(self.Id) is { Stats.Divergence.IsFound: true };
+    public bool IsPassive => IsPaused || Divergence.IsDetected || State?.Find(self.Id) is { Stats.Divergence.IsDetected: true };
 
     /// <summary>Describes each setting that is enabled but has no effect without non-voters.</summary>
     public IReadOnlyList<string> IgnoredSettings
@@ -56,7 +56,7 @@ internal sealed class LeaderAutopilot(
     /// <summary>Describes settings that conflict with each other.</summary>
     public IEnumerable<string> ConflictingSettings =>
         EffectiveSettings is { } settings && State is { } current
-            ? SettingConflicts.Of(settings, current, self.HasOtherEngine ? null : self.Options.HeartbeatInterval)
+            ? SettingConflicts.Of(settings, current, self.HasCustomEngine ? null : self.Options.HeartbeatInterval)
             : [];
 
     private Divergence Divergence => reports.Checksums.Latest.Divergence;
@@ -76,7 +76,7 @@ internal sealed class LeaderAutopilot(
     {
         Driver.Stop();
         _history.Clear();
-        _jury.Clear();
+        _divergenceDetector.Clear();
     }
 
     /// <summary>Corrects all recorded times after the wall clock was set.</summary>
@@ -87,7 +87,7 @@ internal sealed class LeaderAutopilot(
     }
 
     /// <summary>Returns the current inputs of autopilot.</summary>
-    public AutopilotInputs Gather(MonoTime now)
+    public AutopilotInputs GatherInputs(MonoTime now)
     {
         RaftStatus status = self.Raft.Status;
         LogPosition last = new(status.LastIndex, status.LastTerm);
@@ -97,17 +97,17 @@ internal sealed class LeaderAutopilot(
     }
 
     /// <summary>Returns the checksum verdict on a server's state; <see langword="null"/> if there is none.</summary>
-    public ChecksumVerdict? VerdictOn(ServerId server) => _jury.Judge(server, self.Raft.Configuration);
+    public ChecksumVerdict? VerdictOn(ServerId server) => _divergenceDetector.Evaluate(server, self.Raft.Configuration);
 
     /// <summary>Includes the leader's own checksums in divergence detection, as a stats request does for followers.</summary>
-    public void CompareOwnState(MonoTime now)
+    public void CompareLocalState(MonoTime now)
     {
         reports.Checksums.Poll(VerdictOn(self.Id), now);
-        _jury.Hear(self.Id, reports.Checksums.Latest.Samples);
+        _divergenceDetector.Record(self.Id, reports.Checksums.Latest.Samples);
     }
 
     /// <summary>The state that the leader's autopilot would use at this moment. Reading it changes nothing.</summary>
-    public AutopilotState? StateAt(MonoTime now) => Driver.IsRunning ? Driver.StateBy(Gather(now)) : null;
+    public AutopilotState? StateAt(MonoTime now) => Driver.IsRunning ? Driver.CurrentState(GatherInputs(now)) : null;
 
     /// <summary>Handles a server's response to a stats request.</summary>
     public void HandleStats(in Envelope envelope, StatsReply reply, MonoTime now)
@@ -118,11 +118,11 @@ internal sealed class LeaderAutopilot(
         // Stats are accepted only from the configured data directory and the effective address. A wiped server's old identity
         // must not look healthy because of its successor's stats, nor an original because of its clone's.
         bool isMember = self.Raft.Configuration.TryFind(envelope.From, out ConfiguredServer server)
-            && server.Disk == envelope.FromDisk && members.Places.IsAt(server, envelope.FromAddress);
+            && server.Disk == envelope.FromDisk && members.Addresses.IsAt(server, envelope.FromAddress);
         if (isMember && Driver.IsRunning)
         {
             members.Roster.Acknowledge(envelope.From, reply.RosterVersion);
-            _jury.Hear(envelope.From, reply.Checksums);
+            _divergenceDetector.Record(envelope.From, reply.Checksums);
             Driver.StatsReceived(envelope.From, reply.Round, reply.Stats, now);
         }
     }
@@ -131,16 +131,16 @@ internal sealed class LeaderAutopilot(
     /// Adds an event to the history. The server's name is captured now, because it can no longer be resolved once the server has
     /// been removed and evicted.
     /// </summary>
-    public void Remember(AutopilotEvent happened, MonoTime now)
+    public void RecordEvent(AutopilotEvent autopilotEvent, MonoTime now)
     {
-        string name = happened.Server.IsNone ? "" : members.Names.At(members.AddressOf(happened.Server));
-        _history.Add(new(self.WallTimeAt(now), happened.Kind, happened.Server, name, happened.Text));
+        string name = autopilotEvent.Server.IsNone ? "" : members.Names.At(members.AddressOf(autopilotEvent.Server));
+        _history.Add(new(self.WallTimeAt(now), autopilotEvent.Kind, autopilotEvent.Server, name, autopilotEvent.Text));
     }
 
     /// <summary>Explains the current situation.</summary>
     public AutopilotExplanationReply Explain(MonoTime now)
     {
-        AutopilotExplanation explanation = Driver.Explain(Gather(now), now);
+        AutopilotExplanation explanation = Driver.Explain(GatherInputs(now), now);
         explanation = explanation with
         {
             Problem = ProblemOf(explanation),
@@ -155,7 +155,7 @@ internal sealed class LeaderAutopilot(
     private string ProblemOf(AutopilotExplanation explanation)
     {
         List<string> problems = explanation.Problem.Length > 0 ? [explanation.Problem] : [];
-        problems.AddRange(Divergence.IsFound ? ["autopilot makes no changes while the leader's state diverges"] : []);
+        problems.AddRange(Divergence.IsDetected ? ["autopilot makes no changes while the leader's state diverges"] : []);
         problems.AddRange(IgnoredSettings.Concat(ConflictingSettings));
         return string.Join("; ", problems);
     }

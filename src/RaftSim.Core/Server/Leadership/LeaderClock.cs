@@ -24,7 +24,7 @@ internal sealed class LeaderClock(ThisServer self, ClusterState state, Compatibi
     {
         if (self.Raft.Term != _term || _base == Duration.Zero)
         {
-            bool starts = state.Clock == Duration.Zero && compatibility.IsKnownToAll(ClusterCommand.ClockLevel);
+            bool starts = state.Clock == Duration.Zero && compatibility.IsSupportedByAll(ClusterCommand.ClockLevel);
             (_term, _base, _baseAt) = (self.Raft.Term, starts ? _first : state.Clock, now);
         }
 
@@ -33,7 +33,7 @@ internal sealed class LeaderClock(ThisServer self, ClusterState state, Compatibi
             return _base;
         }
 
-        Duration time = _base + new Duration((long)((Int128)(now - _baseAt).Nanos * Million / Slowness));
+        Duration time = _base + new Duration((long)((Int128)(now - _baseAt).Nanos * Million / DriftDivisor));
         if (state.Clock > time)
         {
             // Entries of earlier leaders, or a restore, were committed since.
@@ -44,7 +44,8 @@ internal sealed class LeaderClock(ThisServer self, ClusterState state, Compatibi
     }
 
     /// <summary>Returns the local time at which the cluster time will have advanced by a span.</summary>
-    public MonoTime After(Duration span, MonoTime now) => now + new Duration((long)((Int128)span.Nanos * Slowness / Million) + 1);
+    public MonoTime After(Duration span, MonoTime now) =>
+        now + new Duration((long)((Int128)span.Nanos * DriftDivisor / Million) + 1);
 
-    private long Slowness => Million + self.Options.ClockDriftPpmMax;
+    private long DriftDivisor => Million + self.Options.ClockDriftPpmMax;
 }

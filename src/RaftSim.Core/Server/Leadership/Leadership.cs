@@ -6,21 +6,22 @@ namespace RaftSim.Server;
 internal sealed class Leadership
 {
     private readonly ThisServer _self;
-    private readonly Identities _identities;
+    private readonly IdGenerator _identities;
     private readonly MemberDirectory _members;
     private readonly ClusterState _state;
     private readonly ConfigurationChanges _configuration;
     private readonly Admission _admission;
     private readonly AutopilotRunner _runner;
     private readonly LeaderClock _clock;
-    private readonly Ticks _ticks;
+    private readonly TickProposer _ticks;
     private readonly Applier _applier;
     private bool _isReady;
     private bool _awaitsSettings;
     private bool _isInitializing;
 
     public Leadership(
-        ThisServer self, Reporter events, Identities identities, MemberDirectory members, ServerOutbox outbox, Callers callers,
+        ThisServer self, Reporter events, IdGenerator identities, MemberDirectory members, ServerOutbox outbox,
+            ClientRequests clients,
         StatusReports reports, Applier applier, Compatibility compatibility, Discovery discovery)
     {
         _self = self;
@@ -30,24 +31,24 @@ internal sealed class Leadership
         _state = applier.State;
         Autopilot = new LeaderAutopilot(self, identities, members, reports, _state);
         _configuration = new ConfigurationChanges(self, events, members, Autopilot);
-        Removals = new Removals(self, members, callers, _configuration);
+        Removals = new Removals(self, members, clients, _configuration);
         CommandGate gate = new(self, members, _state);
         _admission = new Admission(
             self, events, members, outbox, _state, compatibility, gate, discovery, _configuration, Removals);
         _runner = new AutopilotRunner(self, events, members, outbox, reports, Autopilot, _configuration, Removals);
-        Transfers = new Transfers(self, members, callers);
+        Transfers = new LeadershipTransfers(self, members, clients);
         _clock = new LeaderClock(self, _state, compatibility);
-        Proposer = new Proposer(self, callers, _state, compatibility, _clock, gate);
-        _ticks = new Ticks(self, identities, applier, _clock, Proposer);
-        _ticks.NoteEmptyState();
-        RestoreSteps = new RestoreSteps(self, identities, members, callers, applier.Restores, compatibility, Proposer);
+        Proposer = new Proposer(self, clients, _state, compatibility, _clock, gate);
+        _ticks = new TickProposer(self, identities, applier, _clock, Proposer);
+        _ticks.RecordInitialWakeTime();
+        RestoreSteps = new RestoreSteps(self, identities, members, clients, applier.Restores, compatibility, Proposer);
     }
 
     public LeaderAutopilot Autopilot { get; }
 
     public Removals Removals { get; }
 
-    public Transfers Transfers { get; }
+    public LeadershipTransfers Transfers { get; }
 
     public Proposer Proposer { get; }
 
@@ -90,7 +91,7 @@ internal sealed class Leadership
     /// </summary>
     public bool TryBecomeReady(MonoTime now)
     {
-        if (_isReady || !(_self.BuiltIn?.HasHandedOutThisTerm ?? _self.Raft.HasCommittedThisTerm))
+        if (_isReady || !(_self.BuiltIn?.HasDeliveredThisTerm ?? _self.Raft.HasCommittedThisTerm))
         {
             return false;
         }
@@ -104,12 +105,12 @@ internal sealed class Leadership
     }
 
     /// <summary>Runs the leader work that is due. Returns whether the consensus engine may have new output.</summary>
-    public bool Act(MonoTime now)
+    public bool RunDueWork(MonoTime now)
     {
         bool acted = false;
         if (_isReady && _state.Autopilot is null && !_isInitializing)
         {
-            acted = _isInitializing = ProposeFirstSettings(now);
+            acted = _isInitializing = ProposeInitialSettings(now);
         }
 
         if (_isReady && _state.Autopilot is not null && !Autopilot.Driver.IsRunning)
@@ -117,11 +118,11 @@ internal sealed class Leadership
             Autopilot.Driver.Start(now);
         }
 
-        acted |= Proposer.ProposeHeldBack(now);
+        acted |= Proposer.ProposeDeferred(now);
         acted |= RestoreSteps.AbandonIfIdle(now);
         acted |= _isReady && _ticks.ProposeIfDue(now);
         acted |= _isReady && CorrectAddresses(now);
-        Removals.AnswerIfCommitted();
+        Removals.ReplyIfCommitted();
 
         // Autopilot must not act on settings that an operator has already replaced.
         _awaitsSettings = Proposer.HasSettingsAfter(_applier.Submitted);
@@ -129,38 +130,39 @@ internal sealed class Leadership
     }
 
     /// <summary>Handles the announcement of a server that is not in the configuration, or not at its address.</summary>
-    public void Welcome(in Envelope envelope, Announcement announcement, MonoTime now)
+    public void HandleNonMember(in Envelope envelope, Announcement announcement, MonoTime now)
     {
         if (_admission.TryAdmit(envelope, announcement, _isReady, now))
         {
-            _runner.NoteAdmission();
+            _runner.RecordAdmission();
         }
     }
 
-    private bool ProposeFirstSettings(MonoTime now)
+    private bool ProposeInitialSettings(MonoTime now)
     {
         InitializeAutopilotCommand first = new(_self.Options.InitialAutopilot)
         {
             Id = _identities.NextCommand(_self.Id),
             Time = _self.WallTimeAt(now),
         };
-        return Proposer.ProposeOwn(first, now) is not null;
+        return Proposer.ProposeInternal(first, now) is not null;
     }
 
     // Updates the addresses of all moved servers in one configuration change. If only the first were updated, the remaining moved
     // servers would no longer be a majority. Stragglers get the failure timeout to appear.
     private bool CorrectAddresses(MonoTime now)
     {
-        if (_members.Places.IsAtOwnAddress && !_members.Places.HasMoves)
+        if (_members.Addresses.IsAtConfiguredAddress && !_members.Addresses.HasMoves)
         {
             return false;
         }
 
         IReadOnlyList<ServerMove> moves =
-            _members.Places.Corrections(now, now - _members.LeadsSince >= _self.Options.FailureTimeout);
-        return moves.Count > 0 && (Removals.TryDispossess(moves, now) || _configuration.TryPropose(
+            _members.Addresses.AddressUpdates(now, now - _members.LeadsSince >= _self.Options.FailureTimeout);
+        return moves.Count > 0 && (Removals.TryEvictAddressOwner(moves, now) || _configuration.TryPropose(
             new ConfigurationChange(ConfigurationChangeKind.Readdress, _self.Id) { Moves = moves },
             default, now, new(EventAction.ChangeConfiguration, EventPhase.Issued, ReasonCode.NewAddress),
-            $"new addresses: {string.Join(", ", moves.Select(move => $"{_members.Display(move.Server)} at {move.Address}"))}"));
+            $"new addresses: "
+                + $"{string.Join(", ", moves.Select(move => $"{_members.DisplayName(move.Server)} at {move.Address}"))}"));
     }
 }

@@ -8,15 +8,15 @@ namespace RaftSim.Server;
 /// themselves are in the apply stage: <see cref="SessionMachine"/>.
 /// </summary>
 internal sealed class Proposer(
-    ThisServer self, Callers callers, ClusterState state, Compatibility compatibility, LeaderClock clock, CommandGate gate)
+    ThisServer self, ClientRequests clients, ClusterState state, Compatibility compatibility, LeaderClock clock, CommandGate gate)
 {
     // The latest session time, when it was computed, and the leader term for which it is valid.
     private Duration _sessionTime;
     private MonoTime _sessionTimeAt;
-    private Term _sessionTimeIn;
+    private Term _sessionTimeTerm;
 
     // Commands deferred by backpressure, in arrival order, until the consensus engine has capacity.
-    private readonly Queue<(PendingRequest Pending, ClusterCommand Command)> _heldBack = new();
+    private readonly Queue<(PendingRequest Pending, ClusterCommand Command)> _deferred = new();
 
     // Proposed entries that may change autopilot's settings, until they are delivered to the applier.
     private readonly Queue<LogPosition> _settingsAt = new();
@@ -24,33 +24,33 @@ internal sealed class Proposer(
     /// <summary>The reply to a command that is rejected for lack of capacity.</summary>
     public static ErrorReply Busy => new(ServerErrorKind.Busy, "too many commands are waiting to be committed");
 
-    private bool HasRoom => self.Raft.HasRoom;
+    private bool HasCapacity => self.Raft.HasCapacity;
 
     /// <summary>Proposes a client's command, or defers it if the consensus engine has no capacity.</summary>
     public void Propose(PendingRequest pending, ClusterCommand command, MonoTime now)
     {
-        if (_heldBack.Count == 0 && HasRoom)
+        if (_deferred.Count == 0 && HasCapacity)
         {
             ProposeNow(pending, command, now);
         }
         else
         {
-            pending.IsHeldBack = true;
-            _heldBack.Enqueue((pending, command));
+            pending.IsDeferred = true;
+            _deferred.Enqueue((pending, command));
         }
     }
 
     /// <summary>Proposes deferred commands while there is capacity. Returns whether there were any.</summary>
-    public bool ProposeHeldBack(MonoTime now)
+    public bool ProposeDeferred(MonoTime now)
     {
         bool acted = false;
-        while (_heldBack.Count > 0 && HasRoom)
+        while (_deferred.Count > 0 && HasCapacity)
         {
-            (PendingRequest pending, ClusterCommand command) = _heldBack.Dequeue();
-            pending.IsHeldBack = false;
+            (PendingRequest pending, ClusterCommand command) = _deferred.Dequeue();
+            pending.IsDeferred = false;
 
             // The request may have timed out.
-            if (callers.Pending.Find(pending.Command) == pending)
+            if (clients.Pending.Find(pending.Command) == pending)
             {
                 ProposeNow(pending, command, now);
                 acted = true;
@@ -74,25 +74,25 @@ internal sealed class Proposer(
     /// <summary>Releases the deferred commands for the next leader, because the term has ended.</summary>
     public void Stop()
     {
-        while (_heldBack.TryDequeue(out (PendingRequest Pending, ClusterCommand) held))
+        while (_deferred.TryDequeue(out (PendingRequest Pending, ClusterCommand) deferred))
         {
-            held.Pending.IsHeldBack = false;
+            deferred.Pending.IsDeferred = false;
         }
     }
 
     private void ProposeNow(PendingRequest pending, ClusterCommand command, MonoTime now)
     {
         // Every client command enters the log here, so it is validated regardless of earlier checks.
-        if (gate.Objection(pending, ref command) is { } refusal)
+        if (gate.RejectionReason(pending, ref command) is { } refusal)
         {
-            callers.Complete(pending, refusal);
+            clients.Complete(pending, refusal);
             return;
         }
 
         command = command is UserCommand or SessionCommand or RestoreCommand ? command with { Clock = clock.Read(now) } : command;
         if (!CommandWire.TryEncode(command, out ReadOnlyMemory<byte> bytes, out string problem))
         {
-            callers.Complete(pending, new ErrorReply(ServerErrorKind.Refused, problem));
+            clients.Complete(pending, new ErrorReply(ServerErrorKind.Refused, problem));
             return;
         }
 
@@ -100,7 +100,7 @@ internal sealed class Proposer(
         switch (outcome.Result)
         {
             case ProposeResult.Accepted:
-                callers.Pending.MarkProposed(pending, outcome.First, outcome.Term);
+                clients.Pending.MarkProposed(pending, outcome.First, outcome.Term);
                 if (command is SetAutopilotCommand or RestoreCommand { Step.Verb: RestoreVerb.Commit })
                 {
                     _settingsAt.Enqueue(new LogPosition(outcome.First, outcome.Term));
@@ -108,10 +108,10 @@ internal sealed class Proposer(
 
                 break;
             case ProposeResult.Busy:
-                callers.Complete(pending, Busy);
+                clients.Complete(pending, Busy);
                 break;
             default:
-                pending.Obstacle = null;
+                pending.BlockedReason = null;
                 break;
         }
     }
@@ -132,12 +132,12 @@ internal sealed class Proposer(
 
         SessionUse Of(SessionVerb verb, in SessionNumber target) => new(verb, target, Duration.Zero, time)
         {
-            ForgetsGaps = verb == SessionVerb.Propose && !compatibility.IsKnownToAll(ClusterCommand.SessionGapsLevel),
+            EvictsGaps = verb == SessionVerb.Propose && !compatibility.IsSupportedByAll(ClusterCommand.SessionGapsLevel),
         };
     }
 
     /// <summary>Proposes a command that this server originates. Returns its index; null if it was not accepted.</summary>
-    public LogIndex? ProposeOwn(ClusterCommand command, MonoTime now) =>
+    public LogIndex? ProposeInternal(ClusterCommand command, MonoTime now) =>
         self.Raft.Propose([new Proposal(WireCodec.EncodeCommand(command)) { Unblocks = command is SkipCommand }], now)
             is { IsAccepted: true } outcome
             ? outcome.First
@@ -149,11 +149,11 @@ internal sealed class Proposer(
     /// </summary>
     public Duration SessionTimeAt(MonoTime now)
     {
-        if (self.Raft.Term != _sessionTimeIn)
+        if (self.Raft.Term != _sessionTimeTerm)
         {
             // This server has just become the leader. Time without a leader is not counted. The first command may arrive in the
             // same step in which this server was elected.
-            (_sessionTimeIn, _sessionTime, _sessionTimeAt) = (self.Raft.Term, state.SessionTime, now);
+            (_sessionTimeTerm, _sessionTime, _sessionTimeAt) = (self.Raft.Term, state.SessionTime, now);
         }
 
         Duration time = _sessionTime + (now - _sessionTimeAt);

@@ -5,7 +5,7 @@ namespace RaftSim.Server;
 /// <param name="Count">The number of entries committed in the window.</param>
 /// <param name="Total">The sum of their latencies.</param>
 /// <param name="Longest">Their maximum latency.</param>
-internal sealed record CommitFigures(Duration Span, long Count, Duration Total, Duration Longest);
+internal sealed record CommitStats(Duration Span, long Count, Duration Total, Duration Longest);
 
 /// <summary>
 /// Aggregates a leader's commits over a sliding ten-second window. The host measures and records them, because only it can read
@@ -17,10 +17,10 @@ internal sealed class RecentCommits
     private const int Slots = 40;
 
     private Slot[] _slots = [];
-    private MonoTime _began;
+    private MonoTime _startedAt;
 
     /// <summary>Resets the window, because the server has become the leader of a new term.</summary>
-    public void Begin(MonoTime now) => (_slots, _began) = (new Slot[Slots], now);
+    public void Begin(MonoTime now) => (_slots, _startedAt) = (new Slot[Slots], now);
 
     /// <summary>Adds entries with the same latency that were committed now.</summary>
     public void Add(long count, Duration latency, MonoTime now)
@@ -32,18 +32,18 @@ internal sealed class RecentCommits
     }
 
     /// <summary>Returns the statistics; <see langword="null"/> if the host does not measure commits.</summary>
-    public CommitFigures? At(MonoTime now)
+    public CommitStats? At(MonoTime now)
     {
         long first = Math.Max(0, NumberAt(now) - Slots + 1);
         Slot[] recent = Array.FindAll(_slots, slot => slot.Number >= first);
         return _slots.Length == 0 ? null : new(
-            now - _began - new Duration(first * SlotNanos),
+            now - _startedAt - new Duration(first * SlotNanos),
             recent.Sum(static slot => slot.Count),
             new(recent.Sum(static slot => slot.Total)),
             new(recent.Select(static slot => slot.Longest).DefaultIfEmpty().Max()));
     }
 
-    private long NumberAt(MonoTime now) => (now - _began).Nanos / SlotNanos;
+    private long NumberAt(MonoTime now) => (now - _startedAt).Nanos / SlotNanos;
 
     private readonly record struct Slot(long Number, long Count, long Total, long Longest);
 }

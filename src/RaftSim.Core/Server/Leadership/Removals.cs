@@ -21,7 +21,7 @@ namespace RaftSim.Server;
 // removed only by an operator's offline recovery: MembershipRecovery.
 
 /// <summary>Decides when a server is removed from the Raft configuration, on the leader.</summary>
-internal sealed class Removals(ThisServer self, MemberDirectory members, Callers callers, ConfigurationChanges changes)
+internal sealed class Removals(ThisServer self, MemberDirectory members, ClientRequests clients, ConfigurationChanges changes)
 {
     // The latest request whose removal was proposed.
     private PendingRequest? _proposed;
@@ -29,24 +29,24 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, Callers
     /// <summary>
     /// Replies to a committed removal whose entry has not reached the applier yet, because the state machine lags.
     /// </summary>
-    public void AnswerIfCommitted()
+    public void ReplyIfCommitted()
     {
         if (_proposed is { Stage: PendingStage.Proposed } pending && pending.Term == self.Raft.Term
             && pending.Index <= self.Raft.Commit)
         {
-            callers.Complete(pending, new DoneReply());
+            clients.Complete(pending, new DoneReply());
         }
     }
 
     /// <summary>Executes a request to remove a server, leaves it waiting, or refuses it.</summary>
     public void Remove(PendingRequest pending, RemoveServerRequest request, MonoTime now)
     {
-        if (!NamedServer.TryFind(self.Raft.Configuration, request.Id, request.Address, out ConfiguredServer server))
+        if (!ServerLookup.TryFind(self.Raft.Configuration, request.Id, request.Address, out ConfiguredServer server))
         {
             // Until its removal is committed, the server is still a member: another leader may have it in its configuration.
-            if (NamedServer.TryFind(self.Raft.SettledConfiguration, request.Id, request.Address, out _))
+            if (ServerLookup.TryFind(self.Raft.SettledConfiguration, request.Id, request.Address, out _))
             {
-                pending.Obstacle = ProposeTexts.Of(ProposeResult.ChangePending);
+                pending.BlockedReason = ProposeErrors.Of(ProposeResult.ChangePending);
                 return;
             }
 
@@ -57,11 +57,11 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, Callers
                 return;
             }
 
-            callers.Complete(pending, NamedServer.NotFound(request.Id, request.Address));
+            clients.Complete(pending, ServerLookup.NotFound(request.Id, request.Address));
         }
-        else if (WhyMajorityIsLost(pending, server) is { } reason)
+        else if (QuorumLossReason(pending, server) is { } reason)
         {
-            pending.Obstacle = reason;
+            pending.BlockedReason = reason;
         }
         else if (!request.OnlyFailed || HasFailed(pending, server, now))
         {
@@ -70,102 +70,102 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, Callers
     }
 
     /// <summary>Removes a server that autopilot has chosen.</summary>
-    public ProposeOutcome RemoveDead(ServerId server, MonoTime now) => changes.Propose(ForNow(server), now);
+    public ProposeOutcome RemoveDead(ServerId server, MonoTime now) => changes.Propose(TemporaryRemoval(server), now);
 
     /// <summary>
     /// Returns a joining server's predecessor: the configured server with the same id, address or name. If there are several, a
     /// live one is preferred: it blocks the admission, so the others must not be removed.
     /// </summary>
-    public ConfiguredServer? FindFormerSelf(in Envelope envelope, Announcement announcement, MonoTime now)
+    public ConfiguredServer? FindPredecessor(in Envelope envelope, Announcement announcement, MonoTime now)
     {
-        ConfiguredServer? former = null;
+        ConfiguredServer? predecessor = null;
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
         {
             bool isSame = server.Id == envelope.From || server.Address.IsSameAs(envelope.FromAddress)
                 || string.Equals(members.NameOf(server), announcement.MemberName, StringComparison.Ordinal);
-            if (isSame && (former is null || members.IsAlive(server, now)))
+            if (isSame && (predecessor is null || members.IsAlive(server, now)))
             {
-                former = server;
+                predecessor = server;
             }
         }
 
-        return former;
+        return predecessor;
     }
 
     /// <summary>
-    /// Removes the predecessor of the joining server, which <paramref name="newcomer"/> describes. Returns false if the
+    /// Removes the predecessor of the joining server, which <paramref name="joiner"/> describes. Returns false if the
     /// predecessor is alive, and therefore stays.
     /// </summary>
-    public bool TryReplace(in ConfiguredServer server, in Envelope envelope, string newcomer, MonoTime now)
+    public bool TryReplace(in ConfiguredServer server, in Envelope envelope, string joiner, MonoTime now)
     {
         if (members.IsAlive(server, now))
         {
             return false;
         }
 
-        ReasonCode reason = Overlap(server, envelope);
+        ReasonCode reason = ConflictKind(server, envelope);
         string text = reason == ReasonCode.NewAddress
-            ? $"{server.Id} is removed at {server.Address}: it returns as {newcomer}"
-            : $"{server.Id} is removed: {newcomer} replaces it with another data folder";
+            ? $"{server.Id} is removed at {server.Address}: it returns as {joiner}"
+            : $"{server.Id} is removed: {joiner} replaces it with another data folder";
         changes.TryPropose(
-            ForNow(server.Id), envelope.From, now, new(EventAction.ReplaceServer, EventPhase.Issued, reason), text);
+            TemporaryRemoval(server.Id), envelope.From, now, new(EventAction.ReplaceServer, EventPhase.Issued, reason), text);
         return true;
     }
 
     /// <summary>Returns which part of its identity the sender of a message shares with its predecessor.</summary>
-    public static ReasonCode Overlap(in ConfiguredServer former, in Envelope envelope)
+    public static ReasonCode ConflictKind(in ConfiguredServer predecessor, in Envelope envelope)
     {
-        if (former.Id == envelope.From)
+        if (predecessor.Id == envelope.From)
         {
-            return former.Disk == envelope.FromDisk ? ReasonCode.NewAddress : ReasonCode.SameIdNewFolder;
+            return predecessor.Disk == envelope.FromDisk ? ReasonCode.NewAddress : ReasonCode.SameIdNewFolder;
         }
 
-        return former.Address.IsSameAs(envelope.FromAddress) ? ReasonCode.SameAddress : ReasonCode.SameName;
+        return predecessor.Address.IsSameAs(envelope.FromAddress) ? ReasonCode.SameAddress : ReasonCode.SameName;
     }
 
     /// <summary>
     /// Removes a failed server whose address now belongs to another member. It would otherwise block the configuration change
     /// with the new addresses of all others. If it returns, it is re-added.
     /// </summary>
-    public bool TryDispossess(IReadOnlyList<ServerMove> moves, MonoTime now)
+    public bool TryEvictAddressOwner(IReadOnlyList<ServerMove> moves, MonoTime now)
     {
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
         {
-            ServerMove there = moves.FirstOrDefault(move => move.Address.IsSameAs(server.Address));
-            if (!there.Server.IsNone && !members.IsAlive(server, now) && moves.All(move => move.Server != server.Id))
+            ServerMove incoming = moves.FirstOrDefault(move => move.Address.IsSameAs(server.Address));
+            if (!incoming.Server.IsNone && !members.IsAlive(server, now) && moves.All(move => move.Server != server.Id))
             {
                 return changes.TryPropose(
-                    ForNow(server.Id), server.Id, now,
+                    TemporaryRemoval(server.Id), server.Id, now,
                     new(EventAction.ReplaceServer, EventPhase.Issued, ReasonCode.SameAddress),
-                    $"{server.Id} is removed: {there.Server} has moved to its address, {server.Address}");
+                    $"{server.Id} is removed: {incoming.Server} has moved to its address, {server.Address}");
             }
         }
 
         return false;
     }
 
-    private static ConfigurationChange ForNow(ServerId server) =>
+    private static ConfigurationChange TemporaryRemoval(ServerId server) =>
         new(ConfigurationChangeKind.Remove, server) { MayReturn = true };
 
     private void RemoveOnRequest(PendingRequest pending, ServerId server, MonoTime now)
     {
-        ProposeOutcome outcome = changes.Propose(new(ConfigurationChangeKind.Remove, server), now, isWanted: true);
+        ProposeOutcome outcome = changes.Propose(new(ConfigurationChangeKind.Remove, server), now, isRequested: true);
         switch (outcome.Result)
         {
             case ProposeResult.Accepted:
-                callers.Pending.MarkProposed(pending, outcome.First, outcome.Term);
+                clients.Pending.MarkProposed(pending, outcome.First, outcome.Term);
                 _proposed = pending;
                 break;
             case ProposeResult.ChangePending or ProposeResult.NoCommitThisTerm or ProposeResult.NotLeader
                 or ProposeResult.TransferInProgress:
                 // The request waits, because nothing was done, and the change may be possible in a moment.
-                pending.Obstacle = outcome.Result == ProposeResult.NotLeader ? null : ProposeTexts.Of(outcome.Result);
+                pending.BlockedReason = outcome.Result == ProposeResult.NotLeader ? null : ProposeErrors.Of(outcome.Result);
                 break;
             case ProposeResult.NoChange:
-                callers.Complete(pending, new DoneReply());
+                clients.Complete(pending, new DoneReply());
                 break;
             default:
-                callers.Complete(pending, new ErrorReply(ServerErrorKind.Refused, ProposeTexts.Of(outcome.Result)));
+                clients.Complete(pending, new ErrorReply(ServerErrorKind.Refused, ProposeErrors.Of(outcome.Result)));
                 break;
         }
     }
@@ -173,7 +173,7 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, Callers
     // If too few of the other voters respond, neither the removal of a live voter nor any later entry could commit. Only
     // responses after the request count, because a voter may have stopped since an earlier one. Returns null if a quorum has
     // responded.
-    private string? WhyMajorityIsLost(PendingRequest pending, in ConfiguredServer removed)
+    private string? QuorumLossReason(PendingRequest pending, in ConfiguredServer removed)
     {
         Configuration configuration = self.Raft.Configuration;
         int voters = configuration.VoterCount - 1;
@@ -185,7 +185,7 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, Callers
         int alive = removed.Id != self.Id && configuration.IsVoter(self.Id) ? 1 : 0;
         foreach (ProgressStatus other in self.Raft.GetProgress())
         {
-            bool isAlive = other.LastContact is { } answered && answered > AskedAt(pending);
+            bool isAlive = other.LastContact is { } lastContact && lastContact > RequestedAt(pending);
             alive += isAlive && other.Server != removed.Id && configuration.IsVoter(other.Server) ? 1 : 0;
         }
 
@@ -201,19 +201,20 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, Callers
     // request. If the request waited for an election, the wait starts there, because servers respond only to their leader.
     private bool HasFailed(PendingRequest pending, in ConfiguredServer server, MonoTime now)
     {
-        string name = members.Display(server.Id);
-        MonoTime askedAt = AskedAt(pending);
-        MonoTime? answeredAt = members.Table.Find(server.Id, server.Disk, members.AddressOf(server))?.AnsweredAt;
-        if (server.Id == self.Id || answeredAt > askedAt)
+        string name = members.DisplayName(server.Id);
+        MonoTime requestedAt = RequestedAt(pending);
+        MonoTime? respondedAt = members.Table.Find(server.Id, server.Disk, members.AddressOf(server))?.AnsweredAt;
+        if (server.Id == self.Id || respondedAt > requestedAt)
         {
             string alive = $"{name} is alive, and only a failed server can be forced to leave: stop it first";
-            callers.Complete(pending, new ErrorReply(ServerErrorKind.Refused, alive));
+            clients.Complete(pending, new ErrorReply(ServerErrorKind.Refused, alive));
             return false;
         }
 
-        pending.Obstacle = $"{name} has not been silent for long enough to count as failed: try again";
-        return now - MonoTime.Max(askedAt, members.LeadsSince) >= self.Options.ElectionTimeout || !members.IsAlive(server, now);
+        pending.BlockedReason = $"{name} has not been silent for long enough to count as failed: try again";
+        return now - MonoTime.Max(requestedAt, members.LeadsSince) >= self.Options.ElectionTimeout
+            || !members.IsAlive(server, now);
     }
 
-    private MonoTime AskedAt(PendingRequest pending) => pending.HoldUntil + (self.Options.RpcHoldTimeout * -1);
+    private MonoTime RequestedAt(PendingRequest pending) => pending.HoldUntil + (self.Options.RpcHoldTimeout * -1);
 }

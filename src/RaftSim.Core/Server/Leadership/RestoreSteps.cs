@@ -16,7 +16,7 @@ namespace RaftSim.Server;
 
 /// <summary>Proposes the steps by which an operator replaces the replicated state with a saved one.</summary>
 internal sealed class RestoreSteps(
-    ThisServer self, Identities identities, MemberDirectory members, Callers callers, RestoreProgress restores,
+    ThisServer self, IdGenerator identities, MemberDirectory members, ClientRequests clients, RestoreProgress restores,
     Compatibility compatibility, Proposer proposer)
 {
     // The source cluster kept running after the state was saved, and its clients know those indexes as fencing tokens and watch
@@ -36,15 +36,15 @@ internal sealed class RestoreSteps(
             return;
         }
 
-        if (request.Step.Verb == RestoreVerb.Begin && LackOfSpace(request.Step.Bytes, now) is { } lack)
+        if (request.Step.Verb == RestoreVerb.Begin && CheckFreeSpace(request.Step.Bytes, now) is { } spaceError)
         {
-            callers.Complete(pending, new ErrorReply(ServerErrorKind.Refused, lack));
+            clients.Complete(pending, new ErrorReply(ServerErrorKind.Refused, spaceError));
             return;
         }
 
-        if (request.Step.Verb == RestoreVerb.Begin && VoterWithoutState() is { } voter)
+        if (request.Step.Verb == RestoreVerb.Begin && VoterNeedingSnapshot() is { } voter)
         {
-            pending.Obstacle = $"{members.Display(voter)} may need a snapshot, and would get none during the restore: "
+            pending.BlockedReason = $"{members.DisplayName(voter)} may need a snapshot, and would get none during the restore: "
                 + "wait until it has caught up, or remove it";
             return;
         }
@@ -53,9 +53,9 @@ internal sealed class RestoreSteps(
             && !restores.IsVerified(request.Step.Restore, request.Step.Number, out ErrorReply? refusal))
         {
             // The verify step may be among the committed entries that have not reached the applier yet.
-            if (refusal is not null && !self.Raft.IsHoldingCommitted)
+            if (refusal is not null && !self.Raft.HasApplyBacklog)
             {
-                callers.Complete(pending, refusal);
+                clients.Complete(pending, refusal);
             }
 
             return;
@@ -84,7 +84,7 @@ internal sealed class RestoreSteps(
         if (_lastStep != restore.LastStep || NextDeadline == MonoTime.Never || restores.IsVerifying)
         {
             _lastStep = restore.LastStep;
-            NextDeadline = now + StateCopies.OperatorPatience;
+            NextDeadline = now + StateCopies.IdleTimeout;
         }
 
         if (now < NextDeadline)
@@ -92,14 +92,14 @@ internal sealed class RestoreSteps(
             return false;
         }
 
-        NextDeadline = now + StateCopies.OperatorPatience;
+        NextDeadline = now + StateCopies.IdleTimeout;
         restores.ReportDropped("it paused for too long");
-        RestoreCommand abandon = new(new RestoreStep(RestoreVerb.Abandon, restore.Name), default)
+        RestoreCommand abandon = new(new RestoreStep(RestoreVerb.Abandon, restore.Id), default)
         {
             Id = identities.NextCommand(self.Id),
             Time = self.WallTimeAt(now),
         };
-        return proposer.ProposeOwn(abandon, now) is not null;
+        return proposer.ProposeInternal(abandon, now) is not null;
     }
 
     /// <summary>Stops watching the restore, because the term has ended.</summary>
@@ -110,7 +110,8 @@ internal sealed class RestoreSteps(
         try
         {
             return !WireCodec.Configurations.Decode(saved?.Configuration ?? default).Servers.ToArray().Any(
-                then => self.Raft.Configuration.TryFind(then.Id, out ConfiguredServer now) && now.Disk == then.Disk);
+                savedServer =>
+                    self.Raft.Configuration.TryFind(savedServer.Id, out ConfiguredServer now) && now.Disk == savedServer.Disk);
         }
         catch (InvariantException)
         {
@@ -120,20 +121,20 @@ internal sealed class RestoreSteps(
 
     // An on-disk state cannot be snapshotted during a restore. If the quorum came to depend on a voter that needs a snapshot, the
     // restore could never finish.
-    private ServerId? VoterWithoutState() => self.HasStateOnDisk
+    private ServerId? VoterNeedingSnapshot() => self.HasStateOnDisk
         ? self.Raft.GetProgress()
             .Where(other => other.Match < self.Raft.LogStart.Index && other.Server != self.Id)
             .Select(static other => (ServerId?)other.Server).FirstOrDefault(id => self.Raft.Configuration.IsVoter(id!.Value))
         : null;
 
     // The free space reported by a failed server may be stale.
-    private string? LackOfSpace(long bytes, MonoTime now)
+    private string? CheckFreeSpace(long bytes, MonoTime now)
     {
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
         {
             long? reported = members.IsAlive(server, now) ? members.Find(server)?.FreeBytes : null;
             long? free = server.Id == self.Id ? self.FreeBytes() : reported;
-            if (RestoreSpace.Problem(members.Display(server.Id), bytes, free) is { } problem)
+            if (RestoreSpace.Check(members.DisplayName(server.Id), bytes, free) is { } problem)
             {
                 return problem;
             }

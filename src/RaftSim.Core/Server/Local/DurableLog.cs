@@ -5,32 +5,32 @@ namespace RaftSim.Server;
 /// <summary>
 /// Connects the consensus engine to the write-ahead log: recovery, writes, reads, compaction and disk-full handling.
 /// </summary>
-internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shutdown, Identities identities, IDisk disk)
+internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shutdown, IdGenerator identities, IDisk disk)
 {
     // The bootstrap batch precedes all batches of the Raft engine, so their sequence numbers are offset by one.
-    private const ulong FormingSequence = 1;
+    private const ulong BootstrapSequence = 1;
 
     private readonly WriteAheadLog _wal = new(disk, new WriteAheadLogOptions
     {
         SegmentBytes = self.Options.SegmentBytes,
         MarksOnRequest = true,
-        Paging = self.HasOtherEngine ? null : new LogPaging(self.Options.Raft.Budget, IsLandmark),
+        Paging = self.HasCustomEngine ? null : new LogPaging(self.Options.Raft.Budget, IsAlwaysLoaded),
         RequestedId = self.Options.Id,
         NewId = identities.NewServerId(),
         NewDisk = identities.NewDiskId(),
     });
 
-    private RecoveredState? _forming;
+    private RecoveredState? _bootstrapState;
     private LogIndex _released;
 
     /// <summary>The backoff before retrying a write to a full disk.</summary>
-    public static Duration SpaceRetry => Duration.Seconds(1);
+    public static Duration DiskFullBackoff => Duration.Seconds(1);
 
     /// <summary>The recovered state, available once the log is open.</summary>
     public RecoveredState Recovered => _wal.Recovered;
 
     /// <summary>Whether a new cluster's bootstrap batch is being written. The server does not participate meanwhile.</summary>
-    public bool IsForming => _forming is not null;
+    public bool IsBootstrapping => _bootstrapState is not null;
 
     public bool IsDiskFull { get; private set; }
 
@@ -41,19 +41,19 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     public void Open() => _wal.Open();
 
     /// <summary>Writes the cluster id, term and initial configuration atomically, as one batch.</summary>
-    public void WriteFirst(RecoveredState first)
+    public void WriteBootstrap(RecoveredState first)
     {
-        _forming = first;
+        _bootstrapState = first;
         _wal.Append(new LogBatch(
-            FormingSequence, first.Cluster, first.HardState, null, new ReadOnlyMemory<LogEntry>[] { first.Entries.ToArray() }));
+            BootstrapSequence, first.Cluster, first.HardState, null, new ReadOnlyMemory<LogEntry>[] { first.Entries.ToArray() }));
         _wal.Flush();
     }
 
     /// <summary>Adds a batch from the consensus engine to the next group commit.</summary>
     public void Append(in LogBatch batch)
     {
-        _wal.Append(batch with { Sequence = batch.Sequence + FormingSequence, Cluster = self.TakeUnsavedCluster() });
-        self.Skips.Ahead.Note(batch);
+        _wal.Append(batch with { Sequence = batch.Sequence + BootstrapSequence, Cluster = self.TakeUnsavedCluster() });
+        self.Skips.Lookahead.Scan(batch);
     }
 
     /// <summary>
@@ -62,7 +62,7 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     /// <param name="waitsForStub">Whether that snapshot is not stored yet. Nothing is written or deleted until it is.</param>
     public void Flush(bool waitsForStub)
     {
-        _wal.IsHeld = waitsForStub;
+        _wal.IsPaused = waitsForStub;
         LogIndex start = self.Raft.LogStart.Index;
         if (start > _released && !waitsForStub)
         {
@@ -80,11 +80,11 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     /// <inheritdoc cref="WriteAheadLog.MarkIfIdle"/>
     public void MarkIfIdle() => _wal.MarkIfIdle();
 
-    /// <summary>Handles a disk completion. <see cref="TryReachMilestone"/> must be called next.</summary>
+    /// <summary>Handles a disk completion. <see cref="TryAdvanceStartup"/> must be called next.</summary>
     public void Complete(in DiskCompletion completion)
     {
         _wal.Complete(completion);
-        self.Identify(_wal.Id, _wal.Disk);
+        self.SetIdentity(_wal.Id, _wal.Disk);
         if (_wal.TakePage() is { } page)
         {
             self.BuiltIn!.ReadCompleted(page);
@@ -93,9 +93,9 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
 
     /// <summary>
     /// Processes the write-ahead log's events. Returns true as soon as the server must take its next startup step: the log is
-    /// open, or the batch of <see cref="WriteFirst"/> is durable, which is then returned in <paramref name="formed"/>.
+    /// open, or the batch of <see cref="WriteBootstrap"/> is durable, which is then returned in <paramref name="formed"/>.
     /// </summary>
-    public bool TryReachMilestone(MonoTime now, out RecoveredState? formed)
+    public bool TryAdvanceStartup(MonoTime now, out RecoveredState? formed)
     {
         formed = null;
         while (!self.IsFailed && _wal.TryTakeEvent(out WriteAheadLogEvent logEvent))
@@ -103,13 +103,13 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
             switch (logEvent.Kind)
             {
                 case WriteAheadLogEventKind.Opened:
-                    self.Skips.Ahead.Note(_wal.Recovered);
+                    self.Skips.Lookahead.Scan(_wal.Recovered);
                     return true;
-                case WriteAheadLogEventKind.Durable when _forming is not null:
-                    (formed, _forming) = (_forming, null);
+                case WriteAheadLogEventKind.Durable when _bootstrapState is not null:
+                    (formed, _bootstrapState) = (_bootstrapState, null);
                     return true;
-                case WriteAheadLogEventKind.Durable when logEvent.Sequence > FormingSequence:
-                    self.Raft.WriteCompleted(logEvent.Sequence - FormingSequence, now);
+                case WriteAheadLogEventKind.Durable when logEvent.Sequence > BootstrapSequence:
+                    self.Raft.WriteCompleted(logEvent.Sequence - BootstrapSequence, now);
                     break;
                 case WriteAheadLogEventKind.Durable:
                     break;
@@ -133,7 +133,7 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     }
 
     /// <summary>Retries the write to a full disk once the backoff has elapsed.</summary>
-    public void RetrySpaceIfDue(MonoTime now)
+    public void RetryFullDiskIfDue(MonoTime now)
     {
         if (now >= NextDeadline)
         {
@@ -142,14 +142,14 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
         }
     }
 
-    private static bool IsLandmark(EntryKind kind, ReadOnlySpan<byte> payload) =>
-        kind == EntryKind.Configuration || SkipsAhead.IsSkip(kind, payload);
+    private static bool IsAlwaysLoaded(EntryKind kind, ReadOnlySpan<byte> payload) =>
+        kind == EntryKind.Configuration || SkipLookahead.IsSkip(kind, payload);
 
     // A server survives a full disk: acknowledged data is safe, and all other writes wait. A leader that cannot write steps down,
     // like one with a stalled disk.
     private void WaitForSpace(MonoTime now)
     {
-        NextDeadline = now + SpaceRetry;
+        NextDeadline = now + DiskFullBackoff;
         if (!IsDiskFull)
         {
             IsDiskFull = true;

@@ -1,21 +1,21 @@
 namespace RaftSim.Server;
 
 /// <summary>Delivers a server's events and replies to its host.</summary>
-internal sealed class Reporter(ThisServer self, IServerEvents shell)
+internal sealed class Reporter(ThisServer self, IServerEvents host)
 {
     private const int RefusalsMax = 1_000;
 
     private readonly SortedSet<string> _refusals = new(StringComparer.Ordinal);
 
     /// <summary>Delivers the single reply to a local client's request.</summary>
-    public void Reply(ulong requestId, ServerReply reply) => shell.Replied(requestId, reply);
+    public void Reply(ulong requestId, ServerReply reply) => host.Replied(requestId, reply);
 
     /// <summary>Raises an operator-facing event.</summary>
     public void Raise(ServerEventKind kind, in EventCode code, string text, ServerId subject = default) =>
-        shell.Raised(new ServerEvent(kind, text, subject, self.HasConsensus ? self.Raft.Term : Term.Zero) { Code = code });
+        host.Raised(new ServerEvent(kind, text, subject, self.HasConsensus ? self.Raft.Term : Term.Zero) { Code = code });
 
     /// <summary>Reports each distinct refusal once per incarnation, because a refused peer retries every second.</summary>
-    public void RefuseOnce(EventAction action, ReasonCode reason, string text, ServerId subject)
+    public void ReportRefusal(EventAction action, ReasonCode reason, string text, ServerId subject)
     {
         if (_refusals.Count < RefusalsMax && _refusals.Add(text))
         {

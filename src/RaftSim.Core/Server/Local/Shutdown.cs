@@ -6,13 +6,13 @@ namespace RaftSim.Server;
 /// Stops a server. In a graceful stop, leadership is first transferred to another voter (dissertation §3.10), and in-flight
 /// requests are completed. After a fatal error, the server stops immediately.
 /// </summary>
-internal sealed class Shutdown(ThisServer self, Reporter events, Callers callers, Departure departure)
+internal sealed class Shutdown(ThisServer self, Reporter events, ClientRequests clients, GracefulLeave departure)
 {
     private MonoTime _stopBy = MonoTime.Never;
     private bool _isFinished;
 
     // The last term in which this server attempted a leadership transfer while stopping, and whether it found a successor.
-    private Term _handedOverIn;
+    private Term _transferTerm;
     private bool _hasSuccessor;
 
     /// <summary>Whether a stop was requested, and the server can be stopped now.</summary>
@@ -29,7 +29,7 @@ internal sealed class Shutdown(ThisServer self, Reporter events, Callers callers
     public void Fail(string text)
     {
         self.MarkFailed();
-        callers.AnswerAll();
+        clients.FailAll();
         events.Raise(ServerEventKind.Fatal, new(EventAction.Stop, EventPhase.Issued), text);
     }
 
@@ -43,15 +43,15 @@ internal sealed class Shutdown(ThisServer self, Reporter events, Callers callers
     }
 
     /// <summary>Attempts a leadership transfer, once per term that this server leads while stopping.</summary>
-    public void HandOverIfStopping(MonoTime now)
+    public void TransferIfStopping(MonoTime now)
     {
-        if (_stopBy == MonoTime.Never || self.Raft.Role != RaftRole.Leader || _handedOverIn == self.Raft.Term)
+        if (_stopBy == MonoTime.Never || self.Raft.Role != RaftRole.Leader || _transferTerm == self.Raft.Term)
         {
             return;
         }
 
         ProposeOutcome outcome = self.Raft.TransferLeadership(null, now);
-        _handedOverIn = self.Raft.Term;
+        _transferTerm = self.Raft.Term;
         _hasSuccessor = outcome.Result is ProposeResult.Accepted or ProposeResult.TransferInProgress;
     }
 
@@ -68,19 +68,19 @@ internal sealed class Shutdown(ThisServer self, Reporter events, Callers callers
             return false;
         }
 
-        _isFinished |= !self.HasConsensus || now >= _stopBy || !(IsSaving || IsWorthWaiting(self.Raft));
+        _isFinished |= !self.HasConsensus || now >= _stopBy || !(IsSaving || ShouldWait(self.Raft));
         return true;
     }
 
-    private bool IsWorthWaiting(IConsensus raft)
+    private bool ShouldWait(IConsensus raft)
     {
         if (raft.Role == RaftRole.Leader)
         {
             // A single voter can complete its pending requests on its own.
-            return _hasSuccessor || (raft.Configuration.VoterCount == 1 && callers.Pending.Count > 0);
+            return _hasSuccessor || (raft.Configuration.VoterCount == 1 && clients.Pending.Count > 0);
         }
 
         // There is no leader at the moment: the successor is being elected.
-        return raft.Leader.IsNone ? _hasSuccessor : callers.Pending.Count > 0;
+        return raft.Leader.IsNone ? _hasSuccessor : clients.Pending.Count > 0;
     }
 }

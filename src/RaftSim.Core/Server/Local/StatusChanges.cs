@@ -8,10 +8,10 @@ namespace RaftSim.Server;
 /// </summary>
 internal sealed class StatusChanges(ThisServer self, Reporter events, MemberDirectory members, LeaderAutopilot autopilot)
 {
-    private Reported _reported;
+    private ReportedStatus _reported;
 
     /// <summary>Captures the initial status of a consensus engine that has just started.</summary>
-    public void Start() => _reported = Reported.Of(self.Raft);
+    public void Start() => _reported = ReportedStatus.Of(self.Raft);
 
     /// <summary>Reports the state recovered from the data directory.</summary>
     public void ReportStart(SnapshotHandle? snapshot)
@@ -26,7 +26,7 @@ internal sealed class StatusChanges(ThisServer self, Reporter events, MemberDire
     /// <summary>Reports what has changed since the last call.</summary>
     public void Report(MonoTime now)
     {
-        if (!_reported.IsTrueOf(self.Raft))
+        if (!_reported.Matches(self.Raft))
         {
             ReportChanges(now);
         }
@@ -34,8 +34,8 @@ internal sealed class StatusChanges(ThisServer self, Reporter events, MemberDire
 
     private void ReportChanges(MonoTime now)
     {
-        Reported last = _reported;
-        Reported status = Reported.Of(self.Raft);
+        ReportedStatus last = _reported;
+        ReportedStatus status = ReportedStatus.Of(self.Raft);
         _reported = status;
         if (status.Role != last.Role || status.Term != last.Term || status.Leader != last.Leader)
         {
@@ -51,7 +51,7 @@ internal sealed class StatusChanges(ThisServer self, Reporter events, MemberDire
                 RaftRole.Candidate => $"{self.Options.Name} is a candidate in term {status.Term}",
                 RaftRole.PreCandidate => $"{self.Options.Name} has not heard from a leader and starts a pre-vote",
                 _ when status.Leader.IsNone => $"{self.Options.Name} is a follower without a leader in term {status.Term}",
-                _ => $"{self.Options.Name} follows {members.Display(status.Leader)} in term {status.Term}",
+                _ => $"{self.Options.Name} follows {members.DisplayName(status.Leader)} in term {status.Term}",
             }, status.Leader);
         }
 
@@ -59,7 +59,7 @@ internal sealed class StatusChanges(ThisServer self, Reporter events, MemberDire
         if (status.ConfigurationIndex != last.ConfigurationIndex
             || !status.Configuration.Servers.SequenceEqual(last.Configuration.Servers))
         {
-            members.FollowConfiguration(now);
+            members.ApplyConfiguration(now);
             events.Raise(ServerEventKind.ConfigurationChanged, new(EventAction.ChangeConfiguration, EventPhase.Done),
                 $"configuration {status.ConfigurationIndex}: {Describe(status.Configuration)}");
             foreach (ref readonly ConfiguredServer server in last.Configuration.Servers)
@@ -79,7 +79,7 @@ internal sealed class StatusChanges(ThisServer self, Reporter events, MemberDire
         StringBuilder text = new();
         foreach (ConfiguredServer server in configuration.Servers)
         {
-            text.Append(text.Length > 0 ? ", " : "").Append(members.Display(server.Id))
+            text.Append(text.Length > 0 ? ", " : "").Append(members.DisplayName(server.Id))
                 .Append(server.Suffrage == Suffrage.Voter ? "" : " (non-voter)");
         }
 
@@ -87,14 +87,14 @@ internal sealed class StatusChanges(ThisServer self, Reporter events, MemberDire
     }
 
     // The last reported status, used to detect changes.
-    private readonly record struct Reported(
+    private readonly record struct ReportedStatus(
         RaftRole Role, Term Term, ServerId Leader, LogIndex ConfigurationIndex, Configuration Configuration)
     {
-        public static Reported Of(IConsensus raft) =>
+        public static ReportedStatus Of(IConsensus raft) =>
             new(raft.Role, raft.Term, raft.Leader, raft.ConfigurationIndex, raft.Configuration);
 
         // Called after every step, so it compares field by field and copies nothing.
-        public bool IsTrueOf(IConsensus raft) => Role == raft.Role && Term == raft.Term
+        public bool Matches(IConsensus raft) => Role == raft.Role && Term == raft.Term
             && ConfigurationIndex == raft.ConfigurationIndex && ReferenceEquals(Configuration, raft.Configuration)
             && Leader == raft.Leader;
     }

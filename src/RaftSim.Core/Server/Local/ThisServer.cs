@@ -24,8 +24,8 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
     /// <inheritdoc cref="Storage.IDisk.FreeBytes"/>
     public Func<long?> FreeBytes { get; init; } = static () => null;
 
-    /// <inheritdoc cref="WatchedDisk.SilenceAt"/>
-    public Func<MonoTime, Duration> DiskSilenceAt { get; init; } = static _ => Duration.Zero;
+    /// <inheritdoc cref="WatchedDisk.StallAt"/>
+    public Func<MonoTime, Duration> DiskStallAt { get; init; } = static _ => Duration.Zero;
 
     /// <inheritdoc cref="IStateMachine.CodeVersion"/>
     public int CodeVersion => Math.Max(0, Machine?.CodeVersion ?? 0);
@@ -54,7 +54,7 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
     /// <summary>The built-in engine; <see langword="null"/> before startup, and with a custom engine.</summary>
     public RaftNode? BuiltIn => _raft as RaftNode;
 
-    public bool HasOtherEngine => engine is not null;
+    public bool HasCustomEngine => engine is not null;
 
     /// <inheritdoc cref="IConsensusEngine.HasNonVoters"/>
     public bool HasNonVoters => engine is null or { HasNonVoters: true };
@@ -80,7 +80,7 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
     public LogIndex RecoveredThrough { get; private set; }
 
     /// <summary>Records the identity that the data directory holds.</summary>
-    public void Identify(ServerId id, DiskId disk) => (Id, Disk) = (id, disk);
+    public void SetIdentity(ServerId id, DiskId disk) => (Id, Disk) = (id, disk);
 
     /// <summary>Records the server's cluster, and whether the log has stored it already.</summary>
     public void EnterCluster(ClusterId cluster, bool isSaved) => (Cluster, _isClusterUnsaved) = (cluster, !isSaved);

@@ -5,21 +5,21 @@ namespace RaftSim.Server;
 /// <summary>Tracks in-flight disk operations to detect a stalled disk.</summary>
 internal sealed class WatchedDisk(IDisk disk) : IDisk
 {
-    private int _underWay;
-    private MonoTime? _silentSince;
+    private int _inFlight;
+    private MonoTime? _stalledSince;
 
     long? IDisk.FreeBytes => disk.FreeBytes;
 
     public void Submit(in DiskOp op)
     {
-        _underWay++;
+        _inFlight++;
         disk.Submit(op);
     }
 
-    public void NoteCompleted() => (_underWay, _silentSince) = (_underWay - 1, null);
+    public void RecordCompletion() => (_inFlight, _stalledSince) = (_inFlight - 1, null);
 
     /// <summary>
     /// Returns how long operations have been in flight with none completing, measured from the first call that observed this.
     /// </summary>
-    public Duration SilenceAt(MonoTime now) => _underWay > 0 ? now - (_silentSince ??= now) : Duration.Zero;
+    public Duration StallAt(MonoTime now) => _inFlight > 0 ? now - (_stalledSince ??= now) : Duration.Zero;
 }

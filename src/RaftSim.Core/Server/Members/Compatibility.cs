@@ -6,30 +6,30 @@ namespace RaftSim.Server;
 /// Checks that servers are compatible. A server halts at a command that it does not support, so commands of later versions are
 /// proposed only if every server in the cluster supports them.
 /// </summary>
-internal sealed class Compatibility(ThisServer self, MemberDirectory members, Callers callers)
+internal sealed class Compatibility(ThisServer self, MemberDirectory members, ClientRequests clients)
 {
     /// <summary>
     /// Returns why this server and another one can never be in the same cluster; null if they can. Both servers come to the
     /// same result.
     /// </summary>
-    public (ReasonCode Reason, string Text)? DifferenceFrom(in Envelope envelope, Announcement other)
+    public (ReasonCode Reason, string Text)? FindMismatch(in Envelope envelope, Announcement other)
     {
-        string who = $"{other.Name} at {envelope.FromAddress}";
+        string peer = $"{other.Name} at {envelope.FromAddress}";
         if (!string.Equals(other.Region, self.Options.Region, StringComparison.Ordinal))
         {
             return (ReasonCode.OtherRegion,
-                $"{who} is in region {other.Region}, and {self.Options.Name} is in region {self.Options.Region}");
+                $"{peer} is in region {other.Region}, and {self.Options.Name} is in region {self.Options.Region}");
         }
 
         if (other.RaftProtocol != AutopilotView.RaftProtocol)
         {
-            return (ReasonCode.OtherProtocol, $"{who} uses Raft protocol version {other.RaftProtocol}, and "
+            return (ReasonCode.OtherProtocol, $"{peer} uses Raft protocol version {other.RaftProtocol}, and "
                 + $"{self.Options.Name} uses version {AutopilotView.RaftProtocol}");
         }
 
         return !self.IsEmpty && !other.IsEmpty && envelope.Cluster != self.Cluster
             ? (ReasonCode.OtherCluster,
-                $"{who} has a log of cluster {envelope.Cluster}, and {self.Options.Name} of cluster {self.Cluster}")
+                $"{peer} has a log of cluster {envelope.Cluster}, and {self.Options.Name} of cluster {self.Cluster}")
             : null;
     }
 
@@ -39,7 +39,7 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Ca
     /// </summary>
     public bool IsWaitingForVersions(PendingRequest pending)
     {
-        pending.Obstacle = null;
+        pending.BlockedReason = null;
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
         {
             if (server.Id == self.Id)
@@ -49,20 +49,21 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Ca
 
             if (members.Find(server)?.Announcement is not { } announcement)
             {
-                pending.Obstacle = $"the version of {members.Display(server.Id)} is not known: start it or remove it first";
+                pending.BlockedReason =
+                    $"the version of {members.DisplayName(server.Id)} is not known: start it or remove it first";
             }
             else if (announcement.CommandLevel < pending.Request.Level)
             {
-                callers.Complete(pending, TooOld(server.Id, announcement, pending.Request));
+                clients.Complete(pending, TooOld(server.Id, announcement, pending.Request));
                 return true;
             }
         }
 
-        return pending.Obstacle is not null;
+        return pending.BlockedReason is not null;
     }
 
     /// <summary>Whether every server in the configuration has announced support for a command level.</summary>
-    public bool IsKnownToAll(int level)
+    public bool IsSupportedByAll(int level)
     {
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
         {
@@ -76,19 +77,20 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Ca
     }
 
     /// <summary>Refuses a request that an older leader would never reply to.</summary>
-    public ErrorReply? ObjectionForLeader(ServerRequest request)
+    public ErrorReply? CheckLeaderSupport(ServerRequest request)
     {
-        bool isForAdded = AddedMachine.IsNeededBy(self.Machine, request);
-        if ((request.Level == 0 && !isForAdded) || members.FindLeader(self.Raft.Leader)?.Announcement is not { } announcement)
+        bool needsAddedMachine = AddedMachineAdapter.IsNeededBy(self.Machine, request);
+        if ((request.Level == 0 && !needsAddedMachine)
+            || members.FindLeader(self.Raft.Leader)?.Announcement is not { } announcement)
         {
             return null;
         }
 
         // A query needs only a read index, if the leader supports those.
-        if (isForAdded && announcement.CodeVersion == 0
+        if (needsAddedMachine && announcement.CodeVersion == 0
             && (request is not QueryRequest || announcement.CommandLevel < ClusterCommand.ClockLevel))
         {
-            return AddedMachine.Refusal(self.Machine!, $"upgrade {members.Display(self.Raft.Leader)} first");
+            return AddedMachineAdapter.Rejection(self.Machine!, $"upgrade {members.DisplayName(self.Raft.Leader)} first");
         }
 
         return announcement.CommandLevel < request.Level ? TooOld(self.Raft.Leader, announcement, request) : null;
@@ -100,16 +102,16 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Ca
     /// </summary>
     public bool IsWaitingForLeader(ServerRequest request) =>
         (request is ProposeRequest { RequiredVersion: > 0 } or RestoreSnapshotRequest { IsLarge: true }
-            || AddedMachine.IsNeededBy(self.Machine, request))
+            || AddedMachineAdapter.IsNeededBy(self.Machine, request))
         && members.FindLeader(self.Raft.Leader)?.Announcement is null;
 
     private ErrorReply TooOld(ServerId server, Announcement announcement, ServerRequest request)
     {
         string what = request is RestoreSnapshotRequest { IsLarge: true }
-            ? $"restore more than {ByteCount.Text(Limits.RestoreBytesMax)}"
+            ? $"restore more than {ByteCount.Format(Limits.RestoreBytesMax)}"
             : "do this";
         return new(
             ServerErrorKind.Refused,
-            $"{members.Display(server)} runs version {announcement.Version}, which cannot {what}: upgrade it first");
+            $"{members.DisplayName(server)} runs version {announcement.Version}, which cannot {what}: upgrade it first");
     }
 }

@@ -13,7 +13,7 @@ namespace RaftSim.Server;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class FailureDetector(MemberTable members, Duration timeout)
 {
-    private const int PauseTimeouts = 20;
+    private const int BackoffTimeouts = 20;
 
     private readonly SortedSet<ServerId> _failed = [];
     private ServerId _self;
@@ -22,7 +22,7 @@ public sealed class FailureDetector(MemberTable members, Duration timeout)
     /// <summary>
     /// The current addresses of servers that have moved. Without it, each server is at its configured address.
     /// </summary>
-    internal MemberPlaces? Places { get; set; }
+    internal MemberAddresses? Addresses { get; set; }
 
     /// <summary>
     /// Starts a term as leader. Followers do not hear from each other, so every server gets a grace period of one timeout.
@@ -39,7 +39,7 @@ public sealed class FailureDetector(MemberTable members, Duration timeout)
     /// </summary>
     public bool IsAlive(in ConfiguredServer server, MonoTime now) =>
         server.Id == _self || now - _leadingSince <= timeout
-        || (members.Find(server.Id, server.Disk, Places?.AddressOf(server) ?? server.Address) is { } member
+        || (members.Find(server.Id, server.Disk, Addresses?.AddressOf(server) ?? server.Address) is { } member
             && (now - member.AnsweredAt <= timeout || now - member.AdmittedAt <= timeout));
 
     /// <summary>
@@ -50,9 +50,9 @@ public sealed class FailureDetector(MemberTable members, Duration timeout)
     public bool MayJoin(Member member, MonoTime now)
     {
         ArgumentNullException.ThrowIfNull(member);
-        return member.AnsweredAt is { } answered
-            ? now - answered <= timeout + timeout
-            : member.AdmittedAt is not { } admitted || now - admitted > timeout * PauseTimeouts;
+        return member.AnsweredAt is { } respondedAt
+            ? now - respondedAt <= timeout + timeout
+            : member.AdmittedAt is not { } admitted || now - admitted > timeout * BackoffTimeouts;
     }
 
     /// <summary>

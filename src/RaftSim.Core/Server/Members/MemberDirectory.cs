@@ -12,7 +12,7 @@ internal sealed class MemberDirectory
     private readonly Reporter _events;
 
     // The leader at the address it was last heard from, regardless of the configuration.
-    private Member? _leaderPlace;
+    private Member? _lastHeardLeader;
 
     public MemberDirectory(ThisServer self, Reporter events, ulong firstRosterVersion)
     {
@@ -23,7 +23,7 @@ internal sealed class MemberDirectory
         Names = new NodeNames(self.Options, Table) { Roster = Roster };
         View = new MemberView(self.Options, Table, Roster, Names);
         Detector = new FailureDetector(Table, self.Options.FailureTimeout);
-        Places = new MemberPlaces(self.Options, Table, default);
+        Addresses = new MemberAddresses(self.Options, Table, default);
     }
 
     public MemberTable Table { get; }
@@ -36,7 +36,7 @@ internal sealed class MemberDirectory
 
     public FailureDetector Detector { get; }
 
-    public MemberPlaces Places { get; private set; }
+    public MemberAddresses Addresses { get; private set; }
 
     /// <summary>When this server last became the leader.</summary>
     public MonoTime LeadsSince { get; private set; }
@@ -45,17 +45,17 @@ internal sealed class MemberDirectory
     /// This server's entry in the configuration, or the default value if it has no entry. A removed server keeps its previous
     /// entry until it knows that the removal is committed, because the others may need it to elect a leader (§4.2.2).
     /// </summary>
-    public ConfiguredServer OwnEntry =>
-        _self.Raft.Configuration.TryFind(_self.Id, out ConfiguredServer own)
-        || _self.Raft.SettledConfiguration.TryFind(_self.Id, out own)
-            ? own
+    public ConfiguredServer LocalEntry =>
+        _self.Raft.Configuration.TryFind(_self.Id, out ConfiguredServer entry)
+        || _self.Raft.SettledConfiguration.TryFind(_self.Id, out entry)
+            ? entry
             : default;
 
     /// <summary>Initializes from a consensus engine that has just started.</summary>
     public void Start(MonoTime now)
     {
-        Detector.Places = Places = new MemberPlaces(_self.Options, Table, _self.Id);
-        FollowConfiguration(now);
+        Detector.Addresses = Addresses = new MemberAddresses(_self.Options, Table, _self.Id);
+        ApplyConfiguration(now);
     }
 
     /// <summary>Begins a term in which this server leads.</summary>
@@ -67,7 +67,7 @@ internal sealed class MemberDirectory
     }
 
     /// <summary>Records contact with the sender of a message.</summary>
-    public Member Heard(in Envelope envelope, MonoTime now) =>
+    public Member RecordContact(in Envelope envelope, MonoTime now) =>
         Table.Heard(envelope.From, envelope.FromDisk, envelope.FromAddress, now);
 
     /// <summary>Finds the process that sent a message; <see langword="null"/> if it was never recorded.</summary>
@@ -79,23 +79,23 @@ internal sealed class MemberDirectory
     public Member? Find(in ConfiguredServer server) => Table.Find(server.Id, server.Disk);
 
     /// <summary>Finds a leader, preferring the process that last sent a leader's message.</summary>
-    public Member? FindLeader(ServerId id) => _leaderPlace?.Id == id ? _leaderPlace : Table.FindLatest(id);
+    public Member? FindLeader(ServerId id) => _lastHeardLeader?.Id == id ? _lastHeardLeader : Table.FindLatest(id);
 
     /// <summary>Leader only: whether a configured server is considered alive.</summary>
     public bool IsAlive(in ConfiguredServer server, MonoTime now) => Detector.IsAlive(server, now);
 
     /// <summary>Whether the address is in this server's initial peer list.</summary>
-    public bool IsListed(ServerAddress address) => Places.IsListed(address);
+    public bool IsInitialPeer(ServerAddress address) => Addresses.IsInitialPeer(address);
 
-    /// <summary>Returns a configured server's effective address (see <see cref="MemberPlaces"/>).</summary>
-    public ServerAddress AddressOf(in ConfiguredServer server) => Places.AddressOf(server);
+    /// <summary>Returns a configured server's effective address (see <see cref="MemberAddresses"/>).</summary>
+    public ServerAddress AddressOf(in ConfiguredServer server) => Addresses.AddressOf(server);
 
     /// <summary>Returns the address of any known server, in the configuration or not; none if it is unknown.</summary>
     public ServerAddress AddressOf(ServerId id)
     {
-        if (id == _self.Raft.Leader && _leaderPlace?.Id == id)
+        if (id == _self.Raft.Leader && _lastHeardLeader?.Id == id)
         {
-            return _leaderPlace.Address;
+            return _lastHeardLeader.Address;
         }
 
         return _self.Raft.Configuration.TryFind(id, out ConfiguredServer server)
@@ -107,7 +107,7 @@ internal sealed class MemberDirectory
     public string NameOf(in ConfiguredServer server) => server.Id == _self.Id ? Names.Own : Names.Of(server);
 
     /// <summary>The human-readable name of a server: its node name, or its id if the name is not known.</summary>
-    public string Display(ServerId id)
+    public string DisplayName(ServerId id)
     {
         string name = id == _self.Id ? Names.Own : Names.At(AddressOf(id));
         int dot = name.LastIndexOf('.');
@@ -115,40 +115,41 @@ internal sealed class MemberDirectory
     }
 
     /// <summary>Whether this server has not heard from a leader for the failure timeout.</summary>
-    public bool IsLongLeaderless(MonoTime now)
+    public bool IsLeaderOverdue(MonoTime now)
     {
         RaftStatus status = _self.Raft.Status;
         return status.Leader.IsNone && now - (status.LeaderContact ?? _self.StartedAt) > _self.Options.FailureTimeout;
     }
 
     /// <summary>Adopts the latest configuration.</summary>
-    public void FollowConfiguration(MonoTime now)
+    public void ApplyConfiguration(MonoTime now)
     {
-        Places.Follow(_self.Raft.Configuration);
+        Addresses.ApplyConfiguration(_self.Raft.Configuration);
         Names.Configuration = _self.Raft.Configuration;
-        JudgeOwnPlace(now);
+        UpdateDisplaced(now);
     }
 
     /// <summary>Updates the consensus engine on whether this server may campaign from its current address.</summary>
-    public void JudgeOwnPlace(MonoTime now) => _self.Raft.IsDisplaced = !Places.MayCampaign(OwnEntry, now, IsLongLeaderless(now));
+    public void UpdateDisplaced(MonoTime now) =>
+        _self.Raft.IsDisplaced = !Addresses.MayCampaign(LocalEntry, now, IsLeaderOverdue(now));
 
     /// <summary>Records a refused connection. If it was to the leader's address, an election can start immediately.</summary>
-    public void NoteRefusedConnection(ServerAddress address, MonoTime now)
+    public void RecordRefusedConnection(ServerAddress address, MonoTime now)
     {
         if (_self.BuiltIn is { Leader: { IsNone: false } leader } raft && AddressOf(leader) == address)
         {
-            raft.NoteStopped(leader, now);
+            raft.ReportStopped(leader, now);
         }
     }
 
     /// <summary>Records the leader's address, if the message is from the leader.</summary>
-    public void NoteLeaderPlace(in Envelope envelope, in RaftMessage message)
+    public void RecordLeaderAddress(in Envelope envelope, in RaftMessage message)
     {
         bool isFromLeader = message.From == _self.Raft.Leader
             && message.Kind is RaftMessageKind.Append or RaftMessageKind.Heartbeat or RaftMessageKind.Snapshot;
         if (isFromLeader)
         {
-            _leaderPlace = SenderOf(envelope);
+            _lastHeardLeader = SenderOf(envelope);
         }
     }
 
@@ -156,27 +157,27 @@ internal sealed class MemberDirectory
     /// Whether an announcement comes from a configured server's effective address. Accepts a move to that address if the rules
     /// allow it.
     /// </summary>
-    public bool IsInPlace(in Envelope envelope, MonoTime now)
+    public bool TryAcceptAddress(in Envelope envelope, MonoTime now)
     {
         if (!_self.Raft.Configuration.TryFind(envelope.From, out ConfiguredServer server) || server.Disk != envelope.FromDisk)
         {
             return false;
         }
 
-        if (Places.IsAt(server, envelope.FromAddress))
+        if (Addresses.IsAt(server, envelope.FromAddress))
         {
             return true;
         }
 
         ServerAddress before = AddressOf(server);
         Member member = SenderOf(envelope)!;
-        if (!Places.Announced(server, member, now, IsLongLeaderless(now), _self.Raft.SettledConfiguration))
+        if (!Addresses.TryAcceptMove(server, member, now, IsLeaderOverdue(now), _self.Raft.SettledConfiguration))
         {
             return false;
         }
 
         _events.Raise(ServerEventKind.Membership, new(EventAction.Contact, EventPhase.Done, ReasonCode.NewAddress),
-            $"{Display(server.Id)} has moved from {before} to {envelope.FromAddress}", server.Id);
+            $"{DisplayName(server.Id)} has moved from {before} to {envelope.FromAddress}", server.Id);
         return true;
     }
 }

@@ -12,7 +12,7 @@ public sealed class Member
     internal Member(ServerId id, DiskId disk, ServerAddress address, MonoTime now)
     {
         Id = id;
-        SteadySince = now;
+        StableSince = now;
         HeardAt = now;
         Disk = disk;
         Address = address;
@@ -28,7 +28,7 @@ public sealed class Member
     public ServerAddress Address { get; }
 
     /// <summary>Since when it has been in contact without a gap longer than <see cref="MemberTable.SilenceMax"/>.</summary>
-    internal MonoTime SteadySince { get; set; }
+    internal MonoTime StableSince { get; set; }
 
     /// <summary>When its latest message arrived.</summary>
     public MonoTime HeardAt { get; internal set; }
@@ -89,15 +89,15 @@ public sealed class MemberTable
         Member? member = Find(id, disk, address);
         if (member is null)
         {
-            DropOldestIfFull();
+            EvictOldestIfFull();
             member = new Member(id, disk, address, now);
             _members.Add(member);
             _known[(id, disk, address)] = member;
-            Enter(_byId, id, member);
-            Enter(_byAddress, address, member);
+            AddToIndex(_byId, id, member);
+            AddToIndex(_byAddress, address, member);
         }
 
-        member.SteadySince = now - member.HeardAt > SilenceMax ? now : member.SteadySince;
+        member.StableSince = now - member.HeardAt > SilenceMax ? now : member.StableSince;
         member.HeardAt = now;
         _lastHeard = member;
         return member;
@@ -161,7 +161,7 @@ public sealed class MemberTable
     }
 
     // The lists are sorted, so that ties between members heard from at the same time are broken deterministically.
-    private static void Enter<TKey>(Lookup<TKey, List<Member>> table, TKey key, Member member)
+    private static void AddToIndex<TKey>(Lookup<TKey, List<Member>> table, TKey key, Member member)
         where TKey : notnull
     {
         if (!table.TryFind(key, out List<Member> members))
@@ -172,7 +172,7 @@ public sealed class MemberTable
         members.Insert(~members.BinarySearch(member, _order), member);
     }
 
-    private static void Leave<TKey>(Lookup<TKey, List<Member>> table, TKey key, Member member)
+    private static void RemoveFromIndex<TKey>(Lookup<TKey, List<Member>> table, TKey key, Member member)
         where TKey : notnull
     {
         List<Member> members = table[key];
@@ -183,7 +183,7 @@ public sealed class MemberTable
         }
     }
 
-    private void DropOldestIfFull()
+    private void EvictOldestIfFull()
     {
         if (_members.Count >= MembersMax)
         {
@@ -191,8 +191,8 @@ public sealed class MemberTable
             _members.Remove(oldest);
             _known.Remove((oldest.Id, oldest.Disk, oldest.Address));
             _lastHeard = null;
-            Leave(_byId, oldest.Id, oldest);
-            Leave(_byAddress, oldest.Address, oldest);
+            RemoveFromIndex(_byId, oldest.Id, oldest);
+            RemoveFromIndex(_byAddress, oldest.Address, oldest);
         }
     }
 

@@ -19,15 +19,15 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
     /// <summary>Returns the servers, ordered by id, including those that others have replaced.</summary>
     /// <param name="status">The status of this server's consensus engine.</param>
     /// <param name="leadsSince">When this server last became the leader.</param>
-    /// <param name="startedWith">Its last log index at startup.</param>
+    /// <param name="recoveredThrough">Its last log index at startup.</param>
     /// <param name="now">The current time.</param>
-    public Sighting[] List(RaftStatus status, MonoTime leadsSince, LogIndex startedWith, MonoTime now)
+    public Observation[] List(RaftStatus status, MonoTime leadsSince, LogIndex recoveredThrough, MonoTime now)
     {
         // A new leader, and a follower that has lost its leader, need some time to hear from the others directly.
         bool leads = status.Role == RaftRole.Leader;
         bool trustsLeader = (leads ? leadsSince : status.LeaderContact) is { } contact
             && IsRecent(MonoTime.Min(contact, roster.MissingSince), now);
-        SortedDictionary<ServerId, Sighting> seen = [];
+        SortedDictionary<ServerId, Observation> seen = [];
         foreach ((AgentMember member, MonoTime at, _) in roster.All)
         {
             seen[member.Id] = new(member, trustsLeader && member.Status == NodeStatus.Alive, at);
@@ -44,7 +44,7 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
         foreach (ConfiguredServer server in status.Configuration.Servers)
         {
             // The entry that adds a server reaches a follower before the roster does.
-            bool isNew = !leads && trustsLeader && server.AddedAt > startedWith;
+            bool isNew = !leads && trustsLeader && server.AddedAt > recoveredThrough;
             if (!seen.ContainsKey(server.Id))
             {
                 seen[server.Id] = new(Describe(server.Id, server.Address, null), isNew, now);
@@ -59,7 +59,7 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
     }
 
     /// <summary>Omits each server that has left, if a later one has its address or its name.</summary>
-    public static AgentMember[] WithoutReplaced(Sighting[] all) =>
+    public static AgentMember[] WithoutReplaced(Observation[] all) =>
     [
         .. all.Where(one => one.Member.Status != NodeStatus.Left || !Array.Exists(all, other => Replaces(other, one)))
             .Select(static one => one.Member),
@@ -67,22 +67,23 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
 
     // The newer description wins, unless it is not based on an announcement. A follower may never hear from a server again, and
     // its last message may have been delayed. So the leader's description of a live server eventually wins.
-    private Sighting Merge(Sighting? told, Member heard, MonoTime now)
+    private Observation Merge(Observation? reported, Member heard, MonoTime now)
     {
-        bool isNewer = heard.AnnouncedAt >= told?.At && (told is { IsAlive: false } || IsRecent(heard.AnnouncedAt, now));
-        bool isOwnBetter = told is null || (heard.Announcement is not null && (isNewer || told.Member.Version.Length == 0));
+        bool isNewer = heard.AnnouncedAt >= reported?.At && (reported is { IsAlive: false } || IsRecent(heard.AnnouncedAt, now));
+        bool preferLocal =
+            reported is null || (heard.Announcement is not null && (isNewer || reported.Member.Version.Length == 0));
         return new(
-            isOwnBetter ? Describe(heard.Id, heard.Address, heard.Announcement) : told!.Member,
-            told is { IsAlive: true } || IsRecent(heard.HeardAt, now),
-            told?.At > heard.HeardAt ? told.At : heard.HeardAt);
+            preferLocal ? Describe(heard.Id, heard.Address, heard.Announcement) : reported!.Member,
+            reported is { IsAlive: true } || IsRecent(heard.HeardAt, now),
+            reported?.At > heard.HeardAt ? reported.At : heard.HeardAt);
     }
 
-    private static bool Replaces(Sighting later, Sighting left) =>
+    private static bool Replaces(Observation later, Observation left) =>
         (later.Member.Status != NodeStatus.Left || later.At > left.At)
         && (later.Member.Address.IsSameAs(left.Member.Address)
             || (left.Member.Node is not Unknown && string.Equals(later.Member.Node, left.Member.Node, StringComparison.Ordinal)));
 
-    private static NodeStatus StatusOf(Sighting server, Configuration configuration)
+    private static NodeStatus StatusOf(Observation server, Configuration configuration)
     {
         NodeStatus silent = configuration.Contains(server.Member.Id) ? NodeStatus.Failed : NodeStatus.Left;
         return server.IsAlive ? NodeStatus.Alive : silent;
@@ -108,5 +109,5 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
     private bool IsRecent(MonoTime time, MonoTime now) => now - time <= options.FailureTimeout;
 
     /// <summary>What is known about a server, and when that was last updated.</summary>
-    internal sealed record Sighting(AgentMember Member, bool IsAlive, MonoTime At);
+    internal sealed record Observation(AgentMember Member, bool IsAlive, MonoTime At);
 }

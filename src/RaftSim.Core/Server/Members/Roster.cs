@@ -6,7 +6,7 @@ namespace RaftSim.Server;
 /// <param name="Since">The version that the receiver must have; 0 for any.</param>
 /// <param name="Through">The receiver's version after applying the delta.</param>
 /// <param name="Members">The entries.</param>
-internal sealed record RosterPart(ulong Since, ulong Through, IReadOnlyList<AgentMember> Members);
+internal sealed record RosterDelta(ulong Since, ulong Through, IReadOnlyList<AgentMember> Members);
 
 /// <summary>
 /// The leader's member list. Followers do not hear from each other, so the leader piggybacks roster deltas on its stats requests.
@@ -16,7 +16,7 @@ internal sealed record RosterPart(ulong Since, ulong Through, IReadOnlyList<Agen
 internal sealed class Roster(ulong firstVersion)
 {
     // Keeps a message small. A larger roster takes several rounds.
-    private const int PartMembersMax = 64;
+    private const int DeltaMembersMax = 64;
     private const int EntriesMax = 2 * Limits.ConfigurationServersMax;
 
     private readonly SortedDictionary<ServerId, Entry> _entries = [];
@@ -63,13 +63,13 @@ internal sealed class Roster(ulong firstVersion)
     }
 
     /// <summary>On the leader: returns the oldest changes that a follower does not have.</summary>
-    public RosterPart PartFor(ServerId follower)
+    public RosterDelta DeltaFor(ServerId follower)
     {
         ulong since = _followers.TryFind(follower, out ulong known) && known >= _termVersion && known <= _lastVersion ? known : 0;
         Entry[] changed = since == _lastVersion
             ? []
             : [.. All.Where(entry => entry.Version > Math.Max(since, _termVersion)).OrderBy(static entry => entry.Version)
-                .Take(PartMembersMax)];
+                .Take(DeltaMembersMax)];
         return new(since, changed.Length > 0 ? changed[^1].Version : since, [.. changed.Select(static entry => entry.Member)]);
     }
 
@@ -80,33 +80,33 @@ internal sealed class Roster(ulong firstVersion)
     /// On a follower: applies a delta from the leader, or records that there was none. A delta that does not continue from the
     /// follower's version is skipped. The leader learns that from the response.
     /// </summary>
-    public void Take(RosterPart? part, MonoTime now)
+    public void Apply(RosterDelta? delta, MonoTime now)
     {
-        MissingSince = part is null ? MonoTime.Min(MissingSince, now) : MonoTime.Never;
-        if (part is null || (part.Since != 0 && part.Since != Version))
+        MissingSince = delta is null ? MonoTime.Min(MissingSince, now) : MonoTime.Never;
+        if (delta is null || (delta.Since != 0 && delta.Since != Version))
         {
             return;
         }
 
-        if (part.Since == 0)
+        if (delta.Since == 0)
         {
             _unconfirmed.UnionWith(_entries.Keys);
         }
 
-        Version = part.Through;
-        foreach (AgentMember member in part.Members)
+        Version = delta.Through;
+        foreach (AgentMember member in delta.Members)
         {
             Put(new Entry(member, now, Version: 0));
         }
 
-        if (part.Members.Count < PartMembersMax)
+        if (delta.Members.Count < DeltaMembersMax)
         {
-            DistrustUnconfirmed();
+            MarkUnconfirmedLeft();
         }
     }
 
     // The leader does not know these servers, so it would never report their failure.
-    private void DistrustUnconfirmed()
+    private void MarkUnconfirmedLeft()
     {
         foreach (ServerId id in _unconfirmed)
         {

@@ -15,9 +15,9 @@ internal sealed record ServerLabel(string Id, string Node, string Address, strin
     };
 
     /// <summary>Whether a string is its name, with or without the region.</summary>
-    public bool IsCalled(string text) =>
+    public bool HasName(string text) =>
         Name.Length > 0 && (text.Equals(Name, StringComparison.Ordinal) || text.Equals(Node, StringComparison.Ordinal));
 
     /// <summary>Whether a string is its address, after normalization.</summary>
-    public bool IsAt(string text) => Address.Length > 0 && new ServerAddress(Address).IsSameAs(new ServerAddress(text));
+    public bool HasAddress(string text) => Address.Length > 0 && new ServerAddress(Address).IsSameAs(new ServerAddress(text));
 }

@@ -6,9 +6,9 @@ namespace RaftSim.Server;
 
 /// <summary>Builds reports on this server, the other members and the configuration, with or without a leader.</summary>
 internal sealed class StatusReports(
-    ThisServer self, MemberDirectory members, ServerOutbox outbox, DurableLog log, OwnChecksums checksums)
+    ThisServer self, MemberDirectory members, ServerOutbox outbox, DurableLog log, LocalChecksums checksums)
 {
-    public OwnChecksums Checksums => checksums;
+    public LocalChecksums Checksums => checksums;
 
     /// <summary>Describes this server and all members that it knows.</summary>
     public AgentReply DescribeAgent(MonoTime now)
@@ -23,7 +23,7 @@ internal sealed class StatusReports(
     }
 
     /// <summary>Lists all servers, including those that others have replaced.</summary>
-    public MemberView.Sighting[] ListMembers(RaftStatus status, MonoTime now) =>
+    public MemberView.Observation[] ListMembers(RaftStatus status, MonoTime now) =>
         members.View.List(status, members.LeadsSince, self.RecoveredThrough, now);
 
     /// <summary>Describes the latest Raft configuration.</summary>
@@ -57,19 +57,19 @@ internal sealed class StatusReports(
     /// <summary>
     /// Responds to the leader's stats request, and applies the roster delta and checksum verdict that come with it.
     /// </summary>
-    public void AnswerStats(in Envelope envelope, StatsRequest request, MonoTime now)
+    public void RespondWithStats(in Envelope envelope, StatsRequest request, MonoTime now)
     {
         RaftStatus status = self.Raft.Status;
         if (envelope.From == status.Leader && request.Round != 0)
         {
-            members.Roster.Take(request.Roster, now);
+            members.Roster.Apply(request.Roster, now);
             checksums.Poll(request.Verdict, now);
         }
 
         Duration contact = status.LeaderContact is { } heard ? now - heard : new Duration(-1);
         contact = status.Role == RaftRole.Leader ? Duration.Zero : contact;
         ServerStats stats = new(contact, status.LastTerm, status.LastIndex) { Divergence = checksums.Latest.Divergence };
-        outbox.Answer(envelope, Lane.Datagram, ServerMessage.Of(
+        outbox.Respond(envelope, Lane.Datagram, ServerMessage.Of(
             new StatsReply(request.Round, stats)
             {
                 Checksums = checksums.Latest.Samples,
@@ -86,14 +86,14 @@ internal sealed class StatusReports(
     public ErrorReply ExplainNoLeader(MonoTime now)
     {
         // Without a leader, every server announces itself to all others, so each should have been heard from recently.
-        Duration patience = self.Options.AnnounceInterval * 3;
+        Duration timeout = self.Options.AnnounceInterval * 3;
         List<string> silent = [];
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
         {
-            bool isHeard = members.Find(server) is { } member && now - member.HeardAt <= patience;
+            bool isHeard = members.Find(server) is { } member && now - member.HeardAt <= timeout;
             if (server.Suffrage == Suffrage.Voter && server.Id != self.Id && !isHeard)
             {
-                silent.Add($"{members.Display(server.Id)} ({server.Address})");
+                silent.Add($"{members.DisplayName(server.Id)} ({server.Address})");
             }
         }
 
@@ -103,10 +103,10 @@ internal sealed class StatusReports(
             causes.Add($"no response from the voters {string.Join(", ", silent)}");
         }
 
-        if (self.Raft.IsDisplaced && self.Raft.Configuration.TryFind(self.Id, out ConfiguredServer own))
+        if (self.Raft.IsDisplaced && self.Raft.Configuration.TryFind(self.Id, out ConfiguredServer localEntry))
         {
             causes.Add(
-                $"{self.Options.Name} runs at {self.Options.Address} and was at {own.Address}, where the original "
+                $"{self.Options.Name} runs at {self.Options.Address} and was at {localEntry.Address}, where the original "
                 + "server may still be running");
         }
 
@@ -116,8 +116,8 @@ internal sealed class StatusReports(
         }
 
         return causes.Count == 0
-            ? Callers.NoLeader
-            : Callers.NoLeader with { Text = $"{Callers.NoLeader.Text}: {string.Join("; ", causes)}" };
+            ? ClientRequests.NoLeader
+            : ClientRequests.NoLeader with { Text = $"{ClientRequests.NoLeader.Text}: {string.Join("; ", causes)}" };
     }
 
     private string NodeNameAt(ServerAddress address)

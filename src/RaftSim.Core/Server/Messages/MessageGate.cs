@@ -6,27 +6,28 @@ namespace RaftSim.Server;
 /// Validates the ids on incoming messages, so that the other components see only messages that are meant for this server.
 /// </summary>
 internal sealed class MessageGate(
-    ThisServer self, Reporter events, MemberDirectory members, ServerOutbox outbox, Strays strays, Twins twins)
+    ThisServer self, Reporter events, MemberDirectory members, ServerOutbox outbox, MisroutedMessageHandler misroutedHandler,
+        DuplicateIdentityDetector duplicates)
 {
     /// <summary>Whether a message is for this server and from another one. All other messages are handled here.</summary>
     public bool IsForThisServer(in Envelope received, MonoTime now)
     {
-        if (received.Message.Body is Announcement { NotAt: { IsNone: false } misrouted }
+        if (received.Message.Body is Announcement { MisroutedAddress: { IsNone: false } misrouted }
             && received.ToAddress.IsSameAs(self.Options.Address))
         {
             outbox.Reroute(misrouted);
             return false;
         }
 
-        if (!NamesThisServer(received))
+        if (!IsAddressedToSelf(received))
         {
-            strays.Handle(received, now);
+            misroutedHandler.Handle(received, now);
             return false;
         }
 
         if (received.From == self.Id)
         {
-            twins.Meet(received, now);
+            duplicates.Handle(received, now);
             return false;
         }
 
@@ -36,7 +37,7 @@ internal sealed class MessageGate(
     /// <summary>
     /// Returns the sender's configured address if the message has an equivalent form of it, which is not a move. Otherwise none.
     /// </summary>
-    public ServerAddress OtherSpellingOf(in Envelope envelope) =>
+    public ServerAddress EquivalentAddressOf(in Envelope envelope) =>
         self.Raft.Configuration.TryFind(envelope.From, out ConfiguredServer server)
         && server.Address != envelope.FromAddress && server.Address.IsSameAs(envelope.FromAddress) ? server.Address : default;
 
@@ -48,8 +49,8 @@ internal sealed class MessageGate(
             return false;
         }
 
-        Member member = members.Heard(envelope, now);
-        member.AnsweredAt = IsAnswer(envelope.Message) ? now : member.AnsweredAt;
+        Member member = members.RecordContact(envelope, now);
+        member.AnsweredAt = IsResponse(envelope.Message) ? now : member.AnsweredAt;
         return true;
     }
 
@@ -62,16 +63,16 @@ internal sealed class MessageGate(
             return;
         }
 
-        if (IsFromItsPlace(envelope, message))
+        if (IsFromEffectiveAddress(envelope, message))
         {
             self.Raft.Receive(message with { Disk = envelope.FromDisk }, now);
-            members.NoteLeaderPlace(envelope, message);
+            members.RecordLeaderAddress(envelope, message);
         }
     }
 
     // A message to this server's predecessor, which had another disk id, is not for this server: it must not vote or respond
     // under that identity.
-    private bool NamesThisServer(in Envelope envelope) =>
+    private bool IsAddressedToSelf(in Envelope envelope) =>
         (envelope.To.IsNone || envelope.To == self.Id) && (envelope.ToDisk.IsNone || envelope.ToDisk == self.Disk);
 
     private bool IsOfThisCluster(in Envelope envelope)
@@ -82,15 +83,15 @@ internal sealed class MessageGate(
         }
 
         // A leader probes a former member before re-adding it. That server may have lost its cluster id in a crash.
-        bool isCalledByName = envelope.Message.Kind is ServerMessageKind.Raft or ServerMessageKind.StatsRequest
+        bool isAddressedById = envelope.Message.Kind is ServerMessageKind.Raft or ServerMessageKind.StatsRequest
             && envelope.To == self.Id && envelope.ToDisk == self.Disk && !envelope.Cluster.IsNone;
-        if (isCalledByName && self.IsEmpty)
+        if (isAddressedById && self.IsEmpty)
         {
             Join(envelope.Cluster);
             return true;
         }
 
-        events.RefuseOnce(EventAction.AcceptMessage, ReasonCode.OtherCluster, self.Cluster.IsNone
+        events.ReportRefusal(EventAction.AcceptMessage, ReasonCode.OtherCluster, self.Cluster.IsNone
             ? $"{self.Options.Name} is waiting to be admitted by the cluster {envelope.Cluster}"
             : $"{envelope.FromAddress} belongs to another cluster, {envelope.Cluster}", envelope.From);
         return false;
@@ -108,10 +109,10 @@ internal sealed class MessageGate(
     // Responses are accepted only from the server's effective address. So are vote requests, unless the candidate was re-added
     // after the configuration that this server knows. A leader's messages are always accepted, because it was elected by these
     // rules.
-    private bool IsFromItsPlace(in Envelope envelope, in RaftMessage message)
+    private bool IsFromEffectiveAddress(in Envelope envelope, in RaftMessage message)
     {
         bool isVote = message.Kind is RaftMessageKind.PreVote or RaftMessageKind.Vote;
-        if (!isVote && !IsAnswer(envelope.Message))
+        if (!isVote && !IsResponse(envelope.Message))
         {
             return true;
         }
@@ -119,16 +120,16 @@ internal sealed class MessageGate(
         if (!self.Raft.Configuration.TryFind(message.From, out ConfiguredServer server))
         {
             // For a candidate that is not at its configured address, only the peer list shows whether it has moved or is a clone.
-            return !isVote || message.AddedAt > LogIndex.Zero || members.IsListed(envelope.FromAddress);
+            return !isVote || message.AddedAt > LogIndex.Zero || members.IsInitialPeer(envelope.FromAddress);
         }
 
         // If a server's disk was wiped after it was added, its responses must not be attributed to its predecessor.
         return server.Disk == envelope.FromDisk
-            ? members.Places.IsAt(server, envelope.FromAddress) || (isVote && message.AddedAt > server.AddedAt)
+            ? members.Addresses.IsAt(server, envelope.FromAddress) || (isVote && message.AddedAt > server.AddedAt)
             : isVote;
     }
 
-    private static bool IsAnswer(in ServerMessage message) => message.Kind switch
+    private static bool IsResponse(in ServerMessage message) => message.Kind switch
     {
         ServerMessageKind.StatsReply => true,
         ServerMessageKind.Raft => message.Raft.Kind is RaftMessageKind.VoteReply or RaftMessageKind.PreVoteReply

@@ -184,7 +184,7 @@ public sealed record Announcement
     internal LogIndex Applied { get; init; }
 
     /// <summary>An address to which the receiver sent a message for another server, which reached the sender instead.</summary>
-    internal ServerAddress NotAt { get; init; }
+    internal ServerAddress MisroutedAddress { get; init; }
 }
 
 /// <summary>
@@ -212,7 +212,7 @@ public enum JoinIntent : byte
 public sealed record StatsRequest(ulong Round)
 {
     /// <summary>The roster delta. Leaders on older versions send none.</summary>
-    internal RosterPart? Roster { get; init; }
+    internal RosterDelta? Roster { get; init; }
 
     /// <summary>The leader's checksum verdict on the receiver's state; <see langword="null"/> if there is none.</summary>
     internal ChecksumVerdict? Verdict { get; init; }

@@ -27,8 +27,8 @@ internal sealed class ServerOutbox(ThisServer self, MemberDirectory members, ITr
         Send(server.Id, server.Disk, members.AddressOf(server), lane, message);
 
     /// <summary>Sends a response to the exact process that sent the request.</summary>
-    public void Answer(in Envelope question, Lane lane, ServerMessage message) =>
-        Send(question.From, question.FromDisk, question.FromAddress, lane, message);
+    public void Respond(in Envelope request, Lane lane, ServerMessage message) =>
+        Send(request.From, request.FromDisk, request.FromAddress, lane, message);
 
     /// <summary>
     /// Sends a message to a server by its id. Servers outside the configuration, such as a removed candidate, are addressed at
@@ -88,14 +88,14 @@ internal sealed class ServerOutbox(ThisServer self, MemberDirectory members, ITr
         if (message.Kind is RaftMessageKind.PreVote or RaftMessageKind.Vote)
         {
             // Only a candidate at its configured address can refer to the entry that added it.
-            ConfiguredServer own = members.OwnEntry;
-            LogIndex addedAt = members.Places.AddressLeft(own).IsNone ? own.AddedAt : LogIndex.Zero;
+            ConfiguredServer localEntry = members.LocalEntry;
+            LogIndex addedAt = members.Addresses.PreviousAddress(localEntry).IsNone ? localEntry.AddedAt : LogIndex.Zero;
             return SendTo(message.To, lane, ServerMessage.Of(message with { AddedAt = addedAt }));
         }
 
-        if (!message.Disk.IsNone && members.Table.Find(message.To, message.Disk) is { } asker)
+        if (!message.Disk.IsNone && members.Table.Find(message.To, message.Disk) is { } requester)
         {
-            return Send(asker.Id, asker.Disk, asker.Address, lane, ServerMessage.Of(message));
+            return Send(requester.Id, requester.Disk, requester.Address, lane, ServerMessage.Of(message));
         }
 
         // This acknowledgement is not the response to a message: a snapshot was installed.

@@ -94,7 +94,7 @@ public sealed class LogContents
     /// <summary>Like <see cref="Of"/>, for the log of a custom engine, which has no entries that the snapshot includes.</summary>
     /// <param name="reading">The log.</param>
     /// <param name="first">The initial configuration, which the server keeps outside that log; null if it has none.</param>
-    internal static LogContents OfOtherEngine(LogReading reading, LogEntry? first)
+    internal static LogContents OfCustomEngine(LogReading reading, LogEntry? first)
     {
         LogContents contents = new() { Last = reading.State.LogStart };
         if (reading.Snapshot is { } stored)

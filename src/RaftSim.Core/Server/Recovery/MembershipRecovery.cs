@@ -82,24 +82,24 @@ public sealed record MembershipRecovery
             throw new ArgumentException("a log that a server would refuse", nameof(reading));
         }
 
-        return PlanFrom(reading, contents, isInForce: true, listed, prng, out problem);
+        return PlanFrom(reading, contents, isEffective: true, listed, prng, out problem);
     }
 
     /// <summary>Like <see cref="Plan"/>, for a log that was already replayed and validated.</summary>
     /// <param name="reading">The whole log of the server.</param>
     /// <param name="contents">The result of replaying that log.</param>
-    /// <param name="isInForce">
+    /// <param name="isEffective">
     /// Whether the engine counts votes by the latest configuration. If not, a recovery may repeat that configuration.
     /// </param>
     /// <param name="listed">The addresses of the surviving servers.</param>
     /// <param name="prng">A random number generator, which must yield different values for every call.</param>
     /// <param name="problem">Why the recovery is not possible; empty if it is.</param>
     internal static MembershipRecovery? PlanFrom(
-        LogReading reading, LogContents contents, bool isInForce, IReadOnlyList<ServerAddress> listed, Prng prng,
+        LogReading reading, LogContents contents, bool isEffective, IReadOnlyList<ServerAddress> listed, Prng prng,
         out string problem)
     {
         Configuration before = contents.Configuration;
-        problem = Objection(reading, contents, isInForce, listed);
+        problem = RejectionReason(reading, contents, isEffective, listed);
         if (problem.Length > 0)
         {
             return null;
@@ -148,7 +148,8 @@ public sealed record MembershipRecovery
         return unknown.Length == 1 && !listed.Any(self.Address.IsSameAs) ? unknown[0] : default;
     }
 
-    private static string Objection(LogReading reading, LogContents contents, bool isInForce, IReadOnlyList<ServerAddress> listed)
+    private static string RejectionReason(
+        LogReading reading, LogContents contents, bool isEffective, IReadOnlyList<ServerAddress> listed)
     {
         Configuration before = contents.Configuration;
         if (before.Servers.IsEmpty)
@@ -168,12 +169,12 @@ public sealed record MembershipRecovery
         }
 
         ServerAddress moved = MovedTo(before, self, listed);
-        string there = string.Join(", ", before.Servers.ToArray().Select(server => server.Address.Value));
+        string addresses = string.Join(", ", before.Servers.ToArray().Select(server => server.Address.Value));
         foreach (ServerAddress address in listed)
         {
             if (address != moved && !before.Servers.ToArray().Any(server => server.Address.IsSameAs(address)))
             {
-                return $"{address} is not in {latest}; it lists {there}";
+                return $"{address} is not in {latest}; it lists {addresses}";
             }
         }
 
@@ -182,7 +183,7 @@ public sealed record MembershipRecovery
             return $"must include {self.Address}, the server that this folder belongs to";
         }
 
-        bool isSame = isInForce && moved.IsNone && before.Servers.Length == listed.Count && before.VoterCount == listed.Count;
+        bool isSame = isEffective && moved.IsNone && before.Servers.Length == listed.Count && before.VoterCount == listed.Count;
         return isSame ? $"these are already the voters of {latest}: there is nothing to recover" : "";
     }
 }

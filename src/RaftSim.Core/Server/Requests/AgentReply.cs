@@ -38,7 +38,7 @@ public sealed record AgentReply(RaftStatus Status, IReadOnlyList<AgentMember> Me
     internal AgentSetup? Setup { get; init; }
 
     /// <summary>The server's leader metrics, which its host adds.</summary>
-    internal LeaderFigures? Figures { get; init; }
+    internal LeaderStats? Stats { get; init; }
 }
 
 /// <summary>A server's leader metrics, since startup and for the last interval.</summary>
@@ -47,7 +47,7 @@ public sealed record AgentReply(RaftStatus Status, IReadOnlyList<AgentMember> Me
 /// <param name="RecentContacts">The last interval's samples of the time since a voter has responded, in milliseconds.</param>
 /// <param name="ContactCount">The number of all such samples.</param>
 /// <param name="ContactSum">Their sum.</param>
-internal sealed record LeaderFigures(
+internal sealed record LeaderStats(
     long Entries, long RecentEntries, IReadOnlyList<long> RecentContacts, long ContactCount, long ContactSum)
 {
     /// <summary>The interval over which Nomad aggregates its metrics.</summary>

@@ -8,24 +8,24 @@ namespace RaftSim.Server;
 /// so <see cref="RequestRouter"/> retries them and times them out like any other read.
 /// </summary>
 internal sealed class FollowerReads(
-    ThisServer self, Identities identities, MemberDirectory members, ServerOutbox outbox, PendingRequests requests,
+    ThisServer self, IdGenerator identities, MemberDirectory members, ServerOutbox outbox, PendingRequests requests,
     Applier applier, Queries queries)
 {
     private static readonly ReadIndexRequest _request = new();
 
     // Queries are batched while a read index request is in flight, but only this long: the leader may be far away, or the message
     // lost.
-    private static readonly Duration _gatherMax = Duration.Milliseconds(10);
+    private static readonly Duration _batchDelayMax = Duration.Milliseconds(10);
 
     private CommandId _latest;
-    private MonoTime _gatherUntil;
+    private MonoTime _batchUntil;
     private bool _isRequestDue;
 
     // The lowest index that a query waits for.
     private LogIndex? _awaited;
 
     /// <summary>When <see cref="Advance"/> is due.</summary>
-    public MonoTime NextDeadline => _isRequestDue ? _gatherUntil : MonoTime.Never;
+    public MonoTime NextDeadline => _isRequestDue ? _batchUntil : MonoTime.Never;
 
     private bool HasCapableLeader => self.Raft is { Role: not RaftRole.Leader, Leader: { IsNone: false } leader }
         && members.FindLeader(leader)?.Announcement?.CommandLevel >= _request.Level;
@@ -58,7 +58,7 @@ internal sealed class FollowerReads(
     {
         if (message.Command == _latest)
         {
-            _gatherUntil = default;
+            _batchUntil = default;
         }
         else if (message.Reply is not ReadIndexReply)
         {
@@ -71,9 +71,9 @@ internal sealed class FollowerReads(
     /// <summary>Parks a query until this server has reached its read index.</summary>
     public void Await(PendingRequest pending, LogIndex index)
     {
-        requests.MarkUnderWay(pending, PendingStage.CatchingUp);
+        requests.MarkInProgress(pending, PendingStage.CatchingUp);
         pending.Index = index;
-        NoteAwaited(index);
+        RecordAwaited(index);
     }
 
     /// <summary>
@@ -83,7 +83,7 @@ internal sealed class FollowerReads(
     {
         if (_awaited <= applier.Submitted)
         {
-            PassOn();
+            DispatchReady();
         }
 
         if (now >= NextDeadline)
@@ -93,7 +93,7 @@ internal sealed class FollowerReads(
         }
     }
 
-    private void PassOn()
+    private void DispatchReady()
     {
         _awaited = null;
         foreach (PendingRequest pending in requests.Of(PendingStage.CatchingUp))
@@ -104,7 +104,7 @@ internal sealed class FollowerReads(
             }
             else
             {
-                NoteAwaited(pending.Index);
+                RecordAwaited(pending.Index);
             }
         }
     }
@@ -115,7 +115,7 @@ internal sealed class FollowerReads(
         ForwardedRequest forwarded = new(_latest, _request) { Term = self.Raft.Term };
         if (HasCapableLeader && outbox.SendToLeader(self.Raft.Leader, Lane.Bulk, ServerMessage.Of(forwarded)))
         {
-            _gatherUntil = now + _gatherMax;
+            _batchUntil = now + _batchDelayMax;
             return;
         }
 
@@ -129,5 +129,5 @@ internal sealed class FollowerReads(
         pending.Request is QueryRequest && pending.Command.Incarnation == request.Incarnation
         && pending.Command.Sequence <= request.Sequence);
 
-    private void NoteAwaited(LogIndex index) => _awaited = _awaited < index ? _awaited : index;
+    private void RecordAwaited(LogIndex index) => _awaited = _awaited < index ? _awaited : index;
 }

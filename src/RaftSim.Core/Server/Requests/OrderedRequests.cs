@@ -11,42 +11,42 @@ internal sealed class OrderedRequests
     private static readonly CommandOrder _order = new();
 
     // The slots before _first are empty.
-    private readonly List<PendingRequest> _places = [];
+    private readonly List<PendingRequest> _slots = [];
     private int _first;
 
     /// <summary>The number of requests.</summary>
-    public int Count => _places.Count - _first;
+    public int Count => _slots.Count - _first;
 
     /// <summary>The requests. They are valid until the next change.</summary>
-    public ReadOnlySpan<PendingRequest> All => CollectionsMarshal.AsSpan(_places)[_first..];
+    public ReadOnlySpan<PendingRequest> All => CollectionsMarshal.AsSpan(_slots)[_first..];
 
     /// <summary>Adds a request with a new id.</summary>
     public void Add(PendingRequest pending)
     {
-        bool isLast = Count == 0 || _order.Compare(_places[^1], pending) < 0;
-        _places.Insert(isLast ? _places.Count : ~PlaceOf(pending), pending);
+        bool isLast = Count == 0 || _order.Compare(_slots[^1], pending) < 0;
+        _slots.Insert(isLast ? _slots.Count : ~IndexOf(pending), pending);
     }
 
     /// <summary>Removes a request that was added.</summary>
     public void Remove(PendingRequest pending)
     {
-        if (_places[_first] == pending)
+        if (_slots[_first] == pending)
         {
-            _places[_first++] = null!;
+            _slots[_first++] = null!;
         }
         else
         {
-            _places.RemoveAt(PlaceOf(pending));
+            _slots.RemoveAt(IndexOf(pending));
         }
 
         if (_first > Count)
         {
-            _places.RemoveRange(0, _first);
+            _slots.RemoveRange(0, _first);
             _first = 0;
         }
     }
 
-    private int PlaceOf(PendingRequest pending) => _places.BinarySearch(_first, Count, pending, _order);
+    private int IndexOf(PendingRequest pending) => _slots.BinarySearch(_first, Count, pending, _order);
 
     private sealed class CommandOrder : IComparer<PendingRequest>
     {

@@ -53,10 +53,10 @@ internal sealed class PendingRequest(in CommandId command, ServerRequest request
     public MonoTime Deadline { get; init; }
 
     /// <summary>Why the request is blocked, if the reason is not a missing leader.</summary>
-    public string? Obstacle { get; set; }
+    public string? BlockedReason { get; set; }
 
     /// <summary>Whether this leader has deferred the request's command until the log has capacity.</summary>
-    public bool IsHeldBack { get; set; }
+    public bool IsDeferred { get; set; }
 
     /// <summary>When the request was sent to the leader.</summary>
     public MonoTime SentAt { get; set; }
@@ -85,5 +85,5 @@ internal sealed class PendingRequest(in CommandId command, ServerRequest request
     /// <summary>
     /// Whether an earlier attempt may have succeeded. The reply must then not claim that the request had no effect.
     /// </summary>
-    public bool MayBeDone { get; set; }
+    public bool MayBeApplied { get; set; }
 }

@@ -22,7 +22,7 @@ internal sealed class PendingRequests
             return false;
         }
 
-        Enter(pending);
+        AddToStage(pending);
         return true;
     }
 
@@ -37,9 +37,9 @@ internal sealed class PendingRequests
     public void MarkWaiting(PendingRequest pending) => Move(pending, PendingStage.Waiting);
 
     /// <summary>Requeues an idempotent request for a retry, although it may have been executed.</summary>
-    public void MarkRepeated(PendingRequest pending)
+    public void MarkForRetry(PendingRequest pending)
     {
-        pending.MayBeDone |= pending.Request.IsWrite;
+        pending.MayBeApplied |= pending.Request.IsWrite;
         MarkWaiting(pending);
     }
 
@@ -62,12 +62,12 @@ internal sealed class PendingRequests
     }
 
     /// <summary>Moves a request to a stage that needs no log entry.</summary>
-    public void MarkUnderWay(PendingRequest pending, PendingStage stage) => Move(pending, stage);
+    public void MarkInProgress(PendingRequest pending, PendingStage stage) => Move(pending, stage);
 
     /// <summary>Removes a request.</summary>
     public void Remove(PendingRequest pending)
     {
-        Leave(pending);
+        RemoveFromStage(pending);
         _all.Remove(pending.Command);
 
         // Code that still holds a reference sees that the request is no longer in progress.
@@ -87,14 +87,14 @@ internal sealed class PendingRequests
 
     private void Move(PendingRequest pending, PendingStage stage)
     {
-        Leave(pending);
+        RemoveFromStage(pending);
         pending.Stage = stage;
-        Enter(pending);
+        AddToStage(pending);
     }
 
-    private void Enter(PendingRequest pending) => _stages[(int)pending.Stage].Add(pending);
+    private void AddToStage(PendingRequest pending) => _stages[(int)pending.Stage].Add(pending);
 
-    private void Leave(PendingRequest pending)
+    private void RemoveFromStage(PendingRequest pending)
     {
         if (pending.Stage == PendingStage.Proposed && FindProposed(pending.Index) == pending)
         {

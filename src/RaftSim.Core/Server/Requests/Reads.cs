@@ -5,23 +5,23 @@ namespace RaftSim.Server;
 /// <summary>
 /// Makes reads linearizable: the result was current at some point between the request and the reply (dissertation §6.4).
 /// </summary>
-internal sealed class Reads(ThisServer self, Identities identities, MemberDirectory members, PendingRequests requests)
+internal sealed class Reads(ThisServer self, IdGenerator identities, MemberDirectory members, PendingRequests requests)
 {
     private readonly Lookup<ulong, PendingRequest> _reads = new();
     private readonly Queue<ReadReady> _confirmed = new();
 
     // Confirmed reads that wait for committed entries, which are delivered only as fast as they are applied.
-    private readonly Queue<PendingRequest> _early = new();
+    private readonly Queue<PendingRequest> _awaitingApply = new();
 
     /// <summary>Starts a read on the leader. A majority has to confirm it.</summary>
     public void Begin(PendingRequest pending, MonoTime now)
     {
         ulong number = identities.NextNumber();
-        ProposeResult result = pending is { Request: ReadIndexRequest, ForwardedBy: { } by } && IsFromItsPlace(by)
+        ProposeResult result = pending is { Request: ReadIndexRequest, ForwardedBy: { } by } && IsFromEffectiveAddress(by)
             && self.BuiltIn is { } raft ? raft.RequestReadFor(by.Id, number, now) : self.Raft.RequestRead(number, now);
         if (result == ProposeResult.Accepted)
         {
-            requests.MarkUnderWay(pending, PendingStage.Reading);
+            requests.MarkInProgress(pending, PendingStage.Reading);
             _reads.Add(number, pending);
             if (pending is { Request: ReadIndexRequest or QueryRequest { TakesReadIndex: true }, ForwardedBy: { } follower })
             {
@@ -32,7 +32,7 @@ internal sealed class Reads(ThisServer self, Identities identities, MemberDirect
         else
         {
             // The read waits for an entry of this term, or for another leader.
-            pending.Obstacle = null;
+            pending.BlockedReason = null;
         }
     }
 
@@ -51,11 +51,12 @@ internal sealed class Reads(ThisServer self, Identities identities, MemberDirect
     /// </summary>
     public PendingRequest? NextConfirmed(LogIndex submitted)
     {
-        while (_early.TryPeek(out PendingRequest? early) && (early.Index <= submitted || early.Stage != PendingStage.Reading))
+        while (_awaitingApply.TryPeek(out PendingRequest? waiting)
+            && (waiting.Index <= submitted || waiting.Stage != PendingStage.Reading))
         {
-            if (_early.Dequeue().Stage == PendingStage.Reading)
+            if (_awaitingApply.Dequeue().Stage == PendingStage.Reading)
             {
-                return early;
+                return waiting;
             }
         }
 
@@ -69,7 +70,7 @@ internal sealed class Reads(ThisServer self, Identities identities, MemberDirect
                     return pending;
                 }
 
-                _early.Enqueue(pending);
+                _awaitingApply.Enqueue(pending);
             }
         }
 
@@ -84,13 +85,14 @@ internal sealed class Reads(ThisServer self, Identities identities, MemberDirect
         requests.Of(PendingStage.Reading).ForEach(requests.MarkWaiting);
         _reads.Clear();
         _confirmed.Clear();
-        _early.Clear();
+        _awaitingApply.Clear();
     }
 
     private static bool ReadsState(ServerRequest request) =>
         request is not (ReadIndexRequest or QueryRequest { TakesReadIndex: true } or GetRaftConfigurationRequest);
 
     // As with a heartbeat response, neither a server with a new disk nor a clone may stand in for the configured server.
-    private bool IsFromItsPlace(in ForwardOrigin by) => self.Raft.Configuration.TryFind(by.Id, out ConfiguredServer server)
-        && server.Disk == by.Disk && members.Places.IsAt(server, by.Address);
+    private bool IsFromEffectiveAddress(in ForwardOrigin by) =>
+        self.Raft.Configuration.TryFind(by.Id, out ConfiguredServer server)
+        && server.Disk == by.Disk && members.Addresses.IsAt(server, by.Address);
 }

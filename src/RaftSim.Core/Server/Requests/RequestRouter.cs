@@ -7,26 +7,27 @@ namespace RaftSim.Server;
 /// idempotent. So a client always gets an accurate reply: done, refused, or outcome unknown.
 /// </summary>
 internal sealed class RequestRouter(
-    ThisServer self, Reporter events, Identities identities, ServerOutbox outbox, Callers callers, Departure departure,
-    DurableLog log, Applier applier, LostWrites lostWrites, Compatibility compatibility, Reads reads, RequestTable table,
+    ThisServer self, Reporter events, IdGenerator identities, ServerOutbox outbox, ClientRequests clients,
+        GracefulLeave departure,
+    DurableLog log, Applier applier, InDoubtWrites inDoubtWrites, Compatibility compatibility, Reads reads, RequestTable table,
     FollowerReads followerReads)
 {
     private static readonly Duration _waitingCheck = Duration.Milliseconds(50);
-    private static readonly Duration _answerCheck = Duration.Milliseconds(250);
-    private static readonly Duration _repeatAfter = Duration.Seconds(1);
+    private static readonly Duration _replyCheck = Duration.Milliseconds(250);
+    private static readonly Duration _retryAfter = Duration.Seconds(1);
 
-    private readonly CommandWindow _taken = new();
+    private readonly CommandWindow _accepted = new();
     private MonoTime _checkAt = MonoTime.Never;
 
     /// <summary>When <see cref="Check"/> is due.</summary>
-    public MonoTime NextDeadline => callers.Pending.Count > 0 ? _checkAt : MonoTime.Never;
+    public MonoTime NextDeadline => clients.Pending.Count > 0 ? _checkAt : MonoTime.Never;
 
     /// <summary>Accepts a local client's request.</summary>
     public void Accept(ulong requestId, ServerRequest request, MonoTime now)
     {
-        if (Objection(request, now) is ErrorReply objection)
+        if (RejectionReason(request, now) is ErrorReply rejection)
         {
-            events.Reply(requestId, objection);
+            events.Reply(requestId, rejection);
             return;
         }
 
@@ -37,8 +38,8 @@ internal sealed class RequestRouter(
             HoldUntil = now + self.Options.RpcHoldTimeout,
             Deadline = now + self.Options.RequestTimeout,
         };
-        Invariant.Require(callers.Pending.TryAdd(pending));
-        self.Options.Accepted?.Invoke(requestId, pending.Command);
+        Invariant.Require(clients.Pending.TryAdd(pending));
+        self.Options.OnRequestAccepted?.Invoke(requestId, pending.Command);
         Advance(pending, now);
         ScheduleCheck(now);
     }
@@ -59,17 +60,17 @@ internal sealed class RequestRouter(
 
         if (self.Raft.Role != RaftRole.Leader || self.Raft.Term != forwarded.Term)
         {
-            callers.Reply(pending, new ErrorReply(ServerErrorKind.NotLeader, "not the leader"));
+            clients.Reply(pending, new ErrorReply(ServerErrorKind.NotLeader, "not the leader"));
             return;
         }
 
-        if (Objection(forwarded.Request, now) is ErrorReply objection)
+        if (RejectionReason(forwarded.Request, now) is ErrorReply rejection)
         {
-            callers.Reply(pending, objection);
+            clients.Reply(pending, rejection);
             return;
         }
 
-        if (!callers.Pending.TryAdd(pending))
+        if (!clients.Pending.TryAdd(pending))
         {
             return;
         }
@@ -88,7 +89,7 @@ internal sealed class RequestRouter(
                 HandleReply(query, message, now);
             }
         }
-        else if (callers.Pending.Find(message.Command) is { Stage: PendingStage.Forwarded } pending
+        else if (clients.Pending.Find(message.Command) is { Stage: PendingStage.Forwarded } pending
             && pending.Term == message.Term)
         {
             HandleReply(pending, message, now);
@@ -98,31 +99,31 @@ internal sealed class RequestRouter(
     private void HandleReply(PendingRequest pending, ForwardedReply message, MonoTime now)
     {
         // For a write that is sent only once, the leader's reply is authoritative, even if a snapshot was installed meanwhile.
-        pending.MayBeDone &= pending.Request.IsRepeatable;
+        pending.MayBeApplied &= pending.Request.IsRepeatable;
         switch (message.Reply)
         {
             case ErrorReply { Kind: ServerErrorKind.NotLeader } when pending.Request.IsRepeatable:
-                callers.Pending.MarkRepeated(pending);
+                clients.Pending.MarkForRetry(pending);
                 ScheduleCheck(now);
                 break;
             case ErrorReply { Kind: ServerErrorKind.NotLeader }:
-                callers.Pending.MarkWaiting(pending);
+                clients.Pending.MarkWaiting(pending);
                 ScheduleCheck(now);
                 break;
             case ErrorReply { Kind: not ServerErrorKind.SessionGone, Reason: not ReasonCode.CommandRefused }
                 when pending.Request is { IsRepeatable: true, IsWrite: true }:
                 // Despite this error, a duplicate of the message may still be accepted, so only a result completes the request.
                 // The leader may be overloaded, so the retry waits as long as if there had been no reply.
-                pending.MayBeDone = true;
+                pending.MayBeApplied = true;
                 break;
             case ErrorReply error:
-                callers.Complete(pending, error with { Forwarded = true });
+                clients.Complete(pending, error with { Forwarded = true });
                 break;
             case ReadIndexReply read:
                 followerReads.Await(pending, read.Index);
                 break;
             default:
-                callers.Complete(pending, message.Reply);
+                clients.Complete(pending, message.Reply);
                 break;
         }
     }
@@ -130,27 +131,27 @@ internal sealed class RequestRouter(
     /// <summary>Retries the requests whose retry interval has elapsed, and fails those that have timed out.</summary>
     public void Check(MonoTime now)
     {
-        foreach (PendingRequest pending in callers.Pending.Of(PendingStage.Forwarded))
+        foreach (PendingRequest pending in clients.Pending.Of(PendingStage.Forwarded))
         {
             // An idempotent request may be retried. Any other write can only wait for its reply.
-            if (IsLate(pending, now))
+            if (IsTimedOut(pending, now))
             {
-                callers.Complete(
-                    pending, pending.Request.IsQuestion ? TimedOut("the leader has not responded") : OutcomeOf(pending, now));
+                clients.Complete(
+                    pending, pending.Request.IsStateRead ? TimedOut("the leader has not responded") : OutcomeOf(pending, now));
             }
-            else if (pending.Request.IsRepeatable && now >= pending.SentAt + _repeatAfter)
+            else if (pending.Request.IsRepeatable && now >= pending.SentAt + _retryAfter)
             {
-                callers.Pending.MarkRepeated(pending);
+                clients.Pending.MarkForRetry(pending);
             }
         }
 
-        foreach (PendingStage stage in Callers.UnderWay)
+        foreach (PendingStage stage in ClientRequests.InProgress)
         {
-            foreach (PendingRequest pending in callers.Pending.Of(stage))
+            foreach (PendingRequest pending in clients.Pending.Of(stage))
             {
-                if (IsLate(pending, now))
+                if (IsTimedOut(pending, now))
                 {
-                    callers.Complete(pending, stage switch
+                    clients.Complete(pending, stage switch
                     {
                         PendingStage.Querying => TimedOut("the state machine has not responded"),
                         PendingStage.CatchingUp => TimedOut($"{self.Options.Name} has not caught up with the leader"),
@@ -166,33 +167,33 @@ internal sealed class RequestRouter(
     }
 
     /// <summary>Serves the reads that a majority has confirmed.</summary>
-    public void AnswerReads()
+    public void ServeConfirmedReads()
     {
         while (reads.NextConfirmed(applier.Submitted) is { } pending)
         {
-            table.AnswerNow(pending);
+            table.ServeRead(pending);
         }
     }
 
     /// <summary>Starts the timeout for writes sent to earlier leaders, once this server knows the leader of a new term.</summary>
-    public void NoteLeader(MonoTime now)
+    public void RecordLeader(MonoTime now)
     {
-        if (lostWrites.NoteLeader(now))
+        if (inDoubtWrites.RecordLeader(now))
         {
             ScheduleCheck(now);
         }
     }
 
     /// <summary>Reroutes the requests, because this server now leads the given term, or no longer leads.</summary>
-    public void NoteOwnTerm(Term? leads, MonoTime now)
+    public void OnLeadershipChanged(Term? leads, MonoTime now)
     {
         if (leads is { } term)
         {
-            _taken.Begin(term);
+            _accepted.Begin(term);
         }
 
         reads.Abandon();
-        RepeatProposed(leads);
+        RetryProposed(leads);
         if (AdvanceWaiting(now))
         {
             ScheduleCheck(now);
@@ -202,9 +203,9 @@ internal sealed class RequestRouter(
     /// <summary>
     /// Retries writes that were definitely not applied on the next leader. Returns whether any request was waiting.
     /// </summary>
-    public bool SettleLostWrites(MonoTime now)
+    public bool ResolveInDoubtWrites(MonoTime now)
     {
-        if (!lostWrites.TrySettle(applier.Submitted))
+        if (!inDoubtWrites.TryResolve(applier.Submitted))
         {
             return false;
         }
@@ -217,39 +218,39 @@ internal sealed class RequestRouter(
     /// <summary>Takes the next step for each waiting request. Returns whether there was one.</summary>
     public bool AdvanceWaiting(MonoTime now)
     {
-        bool hasWaiting = callers.Pending.WaitingCount > 0;
+        bool hasWaiting = clients.Pending.WaitingCount > 0;
 
         // Of() returns a shared buffer, so this list does not change when Advance completes or moves a request.
-        foreach (PendingRequest pending in callers.Pending.Of(PendingStage.Waiting))
+        foreach (PendingRequest pending in clients.Pending.Of(PendingStage.Waiting))
         {
-            if (now < GiveUpAt(pending) || table.HasNoTimeLimit(pending))
+            if (now < WaitDeadline(pending) || table.HasNoTimeout(pending))
             {
                 Advance(pending, now);
             }
             else
             {
-                callers.Complete(pending, GiveUp(pending, now));
+                clients.Complete(pending, TimeoutReply(pending, now));
             }
         }
 
         return hasWaiting;
     }
 
-    private ErrorReply? Objection(ServerRequest request, MonoTime now)
+    private ErrorReply? RejectionReason(ServerRequest request, MonoTime now)
     {
-        if (callers.Pending.Count >= Limits.PendingRequestsMax)
+        if (clients.Pending.Count >= Limits.PendingRequestsMax)
         {
-            return new ErrorReply(ServerErrorKind.Busy, $"{callers.Pending.Count} requests are already waiting");
+            return new ErrorReply(ServerErrorKind.Busy, $"{clients.Pending.Count} requests are already waiting");
         }
 
-        return table.Objection(request, now)
+        return table.RejectionReason(request, now)
             ?? (request.SizeProblem() is { } problem ? new ErrorReply(ServerErrorKind.Refused, problem) : null);
     }
 
     // Executes a request locally, forwards it to the leader, or leaves it waiting.
     private void Advance(PendingRequest pending, MonoTime now)
     {
-        if (!self.IsStarted || log.IsForming)
+        if (!self.IsStarted || log.IsBootstrapping)
         {
             return;
         }
@@ -263,7 +264,7 @@ internal sealed class RequestRouter(
         {
             // This applies even if this server leads again: the server that forwarded the request relies on it being
             // proposed in that term only.
-            callers.Complete(pending, new ErrorReply(ServerErrorKind.NotLeader, "not the leader"));
+            clients.Complete(pending, new ErrorReply(ServerErrorKind.NotLeader, "not the leader"));
         }
         else if (raft.Role == RaftRole.Leader)
         {
@@ -279,9 +280,9 @@ internal sealed class RequestRouter(
     {
         IConsensus raft = self.Raft;
         ServerRequest request = pending.Request;
-        if ((CommandGate.Check(self, ref request) ?? compatibility.ObjectionForLeader(request)) is { } objection)
+        if ((CommandGate.Check(self, ref request) ?? compatibility.CheckLeaderSupport(request)) is { } rejection)
         {
-            callers.Complete(pending, objection);
+            clients.Complete(pending, rejection);
         }
         else if (!HasRefused(raft.Leader, raft.Term, pending) && !compatibility.IsWaitingForLeader(request)
             && !followerReads.TryBegin(pending, now))
@@ -289,7 +290,7 @@ internal sealed class RequestRouter(
             ForwardedRequest forwarded = new(pending.Command, FollowerReads.ForLeader(request)) { Term = raft.Term };
             if (outbox.SendToLeader(raft.Leader, Lane.Bulk, ServerMessage.Of(forwarded)))
             {
-                callers.Pending.MarkForwarded(pending, raft.Leader, raft.Term, now);
+                clients.Pending.MarkForwarded(pending, raft.Leader, raft.Term, now);
             }
         }
     }
@@ -302,54 +303,54 @@ internal sealed class RequestRouter(
     // was accepted before, perhaps before a restart of this server, must get no reply at all. No server leads the same term
     // twice, so a write that is not accepted in its term never will be.
     private bool MayAccept(ForwardedRequest forwarded) =>
-        _taken.LedTerm == forwarded.Term && _taken.TryTake(forwarded.Command);
+        _accepted.LedTerm == forwarded.Term && _accepted.TryTake(forwarded.Command);
 
     // Retries commands that this server proposed for its local clients in earlier terms: it cannot finish them, but the next
     // leader can. Commands that it proposed in the same step in which it was elected are still in progress.
-    private void RepeatProposed(Term? leads)
+    private void RetryProposed(Term? leads)
     {
-        foreach (PendingRequest pending in callers.Pending.Of(PendingStage.Proposed))
+        foreach (PendingRequest pending in clients.Pending.Of(PendingStage.Proposed))
         {
             if (pending.Request.IsRepeatable && pending.ForwardedBy is null && pending.Term != leads)
             {
-                callers.Pending.MarkRepeated(pending);
+                clients.Pending.MarkForRetry(pending);
             }
         }
     }
 
     private void ScheduleCheck(MonoTime now)
     {
-        if (callers.Pending.Count == 0)
+        if (clients.Pending.Count == 0)
         {
             _checkAt = MonoTime.Never;
             return;
         }
 
-        MonoTime due = now + (callers.Pending.WaitingCount > 0 ? _waitingCheck : _answerCheck);
-        due = lostWrites.OverdueAt > now ? MonoTime.Min(due, lostWrites.OverdueAt) : due;
+        MonoTime due = now + (clients.Pending.WaitingCount > 0 ? _waitingCheck : _replyCheck);
+        due = inDoubtWrites.OverdueAt > now ? MonoTime.Min(due, inDoubtWrites.OverdueAt) : due;
 
         // A check that is already due stays due. Otherwise a server that always has inputs would never check.
         _checkAt = MonoTime.Min(_checkAt, due);
     }
 
-    private bool IsLate(PendingRequest pending, MonoTime now) =>
-        (now >= pending.Deadline && !table.HasNoTimeLimit(pending)) || lostWrites.IsOverdue(pending, applier.Submitted, now);
+    private bool IsTimedOut(PendingRequest pending, MonoTime now) =>
+        (now >= pending.Deadline && !table.HasNoTimeout(pending)) || inDoubtWrites.IsOverdue(pending, applier.Submitted, now);
 
     // The hold timeout limits only the search for a leader. Once one is found, a query or snapshot save may take longer.
-    private MonoTime GiveUpAt(PendingRequest pending)
+    private MonoTime WaitDeadline(PendingRequest pending)
     {
-        bool isQuestion = pending.Request.IsQuestion && !pending.SentTo.IsNone;
-        MonoTime hold = isQuestion ? pending.SentAt + self.Options.RpcHoldTimeout : pending.HoldUntil;
+        bool isSentQuery = pending.Request.IsStateRead && !pending.SentTo.IsNone;
+        MonoTime hold = isSentQuery ? pending.SentAt + self.Options.RpcHoldTimeout : pending.HoldUntil;
 
         // With a custom engine, a leader that is to be removed transfers leadership first, which may exceed the hold timeout.
         bool awaitsSuccessor = pending.Request is RemoveServerRequest
-            && self is { HasOtherEngine: true, IsStarted: true, Raft.Role: not RaftRole.Leader };
-        return pending.MayBeDone || pending.IsHeldBack || awaitsSuccessor
+            && self is { HasCustomEngine: true, IsStarted: true, Raft.Role: not RaftRole.Leader };
+        return pending.MayBeApplied || pending.IsDeferred || awaitsSuccessor
             ? pending.Deadline
             : MonoTime.Min(hold, pending.Deadline);
     }
 
-    private ServerReply GiveUp(PendingRequest pending, MonoTime now)
+    private ServerReply TimeoutReply(PendingRequest pending, MonoTime now)
     {
         if (table.PartialResult(pending) is { } result)
         {
@@ -362,8 +363,8 @@ internal sealed class RequestRouter(
             return table.NoLeaderFor(pending, now);
         }
 
-        return pending.Obstacle is string obstacle
-            ? new ErrorReply(ServerErrorKind.Refused, obstacle)
+        return pending.BlockedReason is string reason
+            ? new ErrorReply(ServerErrorKind.Refused, reason)
             : new ErrorReply(ServerErrorKind.NotReady, "Not ready to serve consistent reads");
     }
 
@@ -371,5 +372,5 @@ internal sealed class RequestRouter(
         new(ServerErrorKind.NoLeader, $"{what} within {self.Options.RequestTimeout}") { Reason = ReasonCode.Silent };
 
     private ErrorReply OutcomeOf(PendingRequest pending, MonoTime now) =>
-        pending.Request.IsWrite ? Callers.OutcomeUnknown : table.NoLeaderFor(pending, now);
+        pending.Request.IsWrite ? ClientRequests.OutcomeUnknown : table.NoLeaderFor(pending, now);
 }

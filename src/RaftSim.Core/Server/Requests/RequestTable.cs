@@ -2,23 +2,24 @@ namespace RaftSim.Server;
 
 /// <summary>
 /// Dispatches each kind of request to the component that serves it, and holds the kind-specific rules.
-/// <see cref="RequestRouter"/> treats all kinds alike. A new read needs a case in <see cref="AnswerNow"/>, a new write one in
+/// <see cref="RequestRouter"/> treats all kinds alike. A new read needs a case in <see cref="ServeRead"/>, a new write one in
 /// <see cref="Execute"/>.
 /// </summary>
 internal sealed class RequestTable(
-    ThisServer self, Callers callers, StatusReports reports, Applier applier, StateCopies copies, Compatibility compatibility,
+    ThisServer self, ClientRequests clients, StatusReports reports, Applier applier, StateCopies copies,
+        Compatibility compatibility,
     Discovery discovery, Leadership leadership, Reads reads, Queries queries)
 {
     /// <summary>Returns why a request is refused before anything is done; <see langword="null"/> if it is not.</summary>
-    public ErrorReply? Objection(ServerRequest request, MonoTime now) => request switch
+    public ErrorReply? RejectionReason(ServerRequest request, MonoTime now) => request switch
     {
         LeaveRequest when !self.IsStarted =>
             new ErrorReply(ServerErrorKind.Refused, $"{self.Options.Name} has not read its data folder yet"),
 
         // The first record written is the bootstrap token. It must not be issued by a cluster that an operator mistakes for the
         // old one.
-        WriteRecordsRequest when applier.State.Records.Index == LogIndex.Zero => discovery.Strays.ObjectionOfFormerCluster(now),
-        _ => SessionObjection(request),
+        WriteRecordsRequest when applier.State.Records.Index == LogIndex.Zero => discovery.Misrouted.CheckClusterConflict(now),
+        _ => ValidateSession(request),
     };
 
     /// <summary>Serves a request that needs no leader.</summary>
@@ -27,17 +28,17 @@ internal sealed class RequestTable(
         switch (pending.Request)
         {
             case GetAgentRequest:
-                callers.Complete(pending, reports.DescribeAgent(now));
+                clients.Complete(pending, reports.DescribeAgent(now));
                 break;
             case JoinRequest:
                 if (discovery.Joining.Continue(pending, now) is { } joined)
                 {
-                    callers.Complete(pending, joined);
+                    clients.Complete(pending, joined);
                 }
 
                 break;
             default:
-                AnswerNow(pending);
+                ServeRead(pending);
                 break;
         }
     }
@@ -45,7 +46,7 @@ internal sealed class RequestTable(
     /// <summary>Serves a request on the leader. One that cannot be served yet stays waiting.</summary>
     public void Execute(PendingRequest pending, MonoTime now)
     {
-        if (pending.IsHeldBack)
+        if (pending.IsDeferred)
         {
             return;
         }
@@ -80,10 +81,10 @@ internal sealed class RequestTable(
                 leadership.RestoreSteps.Propose(pending, restore, now);
                 break;
             case SaveSnapshotRequest { Save: > 0 } or GetAutopilotHealthRequest:
-                AnswerNow(pending);
+                ServeRead(pending);
                 break;
             case GetAutopilotExplanationRequest:
-                callers.Complete(pending, leadership.Autopilot.Explain(now));
+                clients.Complete(pending, leadership.Autopilot.Explain(now));
                 break;
             case { IsWrite: false }:
                 reads.Begin(pending, now);
@@ -96,32 +97,32 @@ internal sealed class RequestTable(
     /// <summary>
     /// Serves a read from the current state: after leadership is confirmed, or for a client that accepts stale data.
     /// </summary>
-    public void AnswerNow(PendingRequest pending)
+    public void ServeRead(PendingRequest pending)
     {
         ClusterState state = applier.State;
         switch (pending.Request)
         {
             case ReadIndexRequest or QueryRequest { TakesReadIndex: true }:
-                callers.Complete(pending, new ReadIndexReply(pending.Index));
+                clients.Complete(pending, new ReadIndexReply(pending.Index));
                 break;
             case QueryRequest query:
                 queries.Begin(pending, query);
                 break;
             case SaveSnapshotRequest { Stale: false } when self.IsOutvoted:
-                callers.Complete(pending, new ErrorReply(
+                clients.Complete(pending, new ErrorReply(
                     ServerErrorKind.Refused, $"the state of the leader {self.Options.Name} differs from that of the majority"));
                 break;
             case SaveSnapshotRequest save:
                 copies.Save(pending, save);
                 break;
             case GetRaftConfigurationRequest:
-                callers.Complete(pending, reports.DescribeConfiguration());
+                clients.Complete(pending, reports.DescribeConfiguration());
                 break;
             case GetAutopilotHealthRequest:
-                callers.Complete(pending, new AutopilotHealthReply(leadership.Autopilot.State));
+                clients.Complete(pending, new AutopilotHealthReply(leadership.Autopilot.State));
                 break;
             case GetAutopilotConfigRequest:
-                callers.Complete(pending, state.Autopilot is null
+                clients.Complete(pending, state.Autopilot is null
                     ? new ErrorReply(ServerErrorKind.NotFound, "autopilot config not initialized yet")
                     : new AutopilotConfigReply(state.Autopilot, state.CreateIndex, state.ModifyIndex)
                     {
@@ -129,7 +130,7 @@ internal sealed class RequestTable(
                     });
                 break;
             case GetRecordsRequest get:
-                callers.Complete(pending, state.Records.Read(get) with { IndexShift = state.IndexShift });
+                clients.Complete(pending, state.Records.Read(get) with { IndexShift = state.IndexShift });
                 break;
             default:
                 throw new InvariantException($"{pending.Request.GetType().Name} cannot be served locally");
@@ -140,13 +141,13 @@ internal sealed class RequestTable(
     /// Whether a request is exempt from its deadline. A state machine may take a long time to verify a large state for a restore.
     /// The result eventually arrives, unless the restore ends or the leader is lost.
     /// </summary>
-    public bool HasNoTimeLimit(PendingRequest pending) => IsReadingStateOnDisk(pending) || IsEndingRestore(pending);
+    public bool HasNoTimeout(PendingRequest pending) => IsReadingStateOnDisk(pending) || IsEndingRestore(pending);
 
     // An on-disk state may have to be copied before its first part can be read. A follower leaves the timeout to the leader, and
     // keeps retrying.
     private bool IsReadingStateOnDisk(PendingRequest pending) => pending.Request is SaveSnapshotRequest && self.HasStateOnDisk
         && (pending.Stage == PendingStage.Querying
-            ? !applier.Gate.IsHolding
+            ? !applier.Gate.IsBlocked
             : !pending.SentTo.IsNone && pending.SentTo == self.Raft.Leader && pending.Term == self.Raft.Term);
 
     private bool IsEndingRestore(PendingRequest pending) => pending.Request is RestoreSnapshotRequest restore
@@ -157,20 +158,21 @@ internal sealed class RequestTable(
     /// <summary>Returns the partial result of a request that has timed out; <see langword="null"/> for most kinds.</summary>
     public ServerReply? PartialResult(PendingRequest pending) => pending switch
     {
-        { Join: { } attempt } => discovery.Joining.Conclude(attempt),
-        { IsHeldBack: true } => Proposer.Busy,
+        { Join: { } attempt } => discovery.Joining.Finish(attempt),
+        { IsDeferred: true } => Proposer.Busy,
         _ => null,
     };
 
     /// <summary>Returns the no-leader error: Nomad's message, plus the causes if the client requested an explanation.</summary>
     public ErrorReply NoLeaderFor(PendingRequest pending, MonoTime now) =>
-        pending.Request is GetAutopilotExplanationRequest && self.IsStarted ? reports.ExplainNoLeader(now) : Callers.NoLeader;
+        pending.Request is GetAutopilotExplanationRequest
+            && self.IsStarted ? reports.ExplainNoLeader(now) : ClientRequests.NoLeader;
 
     // No entry has the index 0, so an index from before the shift matches nothing.
     private ulong? CasOf(SetAutopilotConfigRequest set) =>
         set is { IsCasShifted: true, Cas: { } cas } ? cas - Math.Min(cas, applier.State.IndexShift) : set.Cas;
 
-    private static ErrorReply? SessionObjection(ServerRequest request) => request switch
+    private static ErrorReply? ValidateSession(ServerRequest request) => request switch
     {
         OpenSessionRequest open when open.Lifetime < OpenSessionRequest.LifetimeMin
             || open.Lifetime > OpenSessionRequest.LifetimeMax => new ErrorReply(

@@ -96,7 +96,7 @@ public sealed record AutopilotExplanationReply(AutopilotExplanation Explanation)
     /// <summary>
     /// The leader's recent commit statistics; <see langword="null"/> if it is simulated, or its release does not measure them.
     /// </summary>
-    internal CommitFigures? Commits { get; init; }
+    internal CommitStats? Commits { get; init; }
 }
 
 /// <summary>Why a request failed. The values are part of the wire format and must never change; new ones may be added.</summary>

@@ -34,7 +34,7 @@ public abstract record ServerRequest
     public virtual bool IsStale => false;
 
     /// <summary>Whether this is a read that the state machine serves, which may be slow.</summary>
-    internal bool IsQuestion => this is QueryRequest or SaveSnapshotRequest;
+    internal bool IsStateRead => this is QueryRequest or SaveSnapshotRequest;
 
     /// <summary>The kind of log entry that the request becomes; <see langword="null"/> if it leaves no entry.</summary>
     internal virtual EntryKind? Entry => IsWrite ? EntryKind.Command : null;
@@ -53,10 +53,10 @@ public abstract record ServerRequest
     [EditorBrowsable(EditorBrowsableState.Never)]
     public string? SizeProblem() => this switch
     {
-        ProposeRequest propose => Limits.SizeProblem("command", propose.Payload.Length),
-        QueryRequest query => Limits.SizeProblem("query", query.Query.Length),
-        RestoreSnapshotRequest restore => Limits.SizeProblem("part of a state", restore.Payload.Length),
-        _ => Limits.SizeProblem("request", RequestMap.SizeOf(this)),
+        ProposeRequest propose => Limits.SizeError("command", propose.Payload.Length),
+        QueryRequest query => Limits.SizeError("query", query.Query.Length),
+        RestoreSnapshotRequest restore => Limits.SizeError("part of a state", restore.Payload.Length),
+        _ => Limits.SizeError("request", RequestMap.SizeOf(this)),
     };
 }
 

@@ -8,15 +8,15 @@ namespace RaftSim.Server;
 /// <see cref="ServerOptions.SkipCommands"/>, on the wire and in storage.
 /// </summary>
 /// <param name="Index">The index of the entry in Raft's log.</param>
-/// <param name="Check">A checksum that distinguishes the entry from others at that index, such as in other clusters.</param>
+/// <param name="Checksum">A checksum that distinguishes the entry from others at that index, such as in other clusters.</param>
 /// <param name="WakeAt">
 /// The <see cref="IStateMachine.WakeAt"/> whose Wake call is skipped from this entry on; <see langword="null"/> if the entry's
 /// command is skipped.
 /// </param>
-internal readonly record struct Skip(LogIndex Index, uint Check, TimeSpan? WakeAt)
+internal readonly record struct Skip(LogIndex Index, uint Checksum, TimeSpan? WakeAt)
 {
     /// <summary>Describes the call for an operator.</summary>
-    public string What => $"{(WakeAt is null ? "the command" : "the call of Wake")} at index {Index}";
+    public string Description => $"{(WakeAt is null ? "the command" : "the call of Wake")} at index {Index}";
 
     public static Skip Of(in AppliedEntry entry, TimeSpan? wakeAt)
     {
@@ -50,9 +50,9 @@ internal readonly record struct Skip(LogIndex Index, uint Check, TimeSpan? WakeA
         ulong ticks = 0;
         return parts is [_, { Length: 8 }] or [_, { Length: 8 }, _]
             && ulong.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out ulong index)
-            && uint.TryParse(parts[1], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out uint check)
+            && uint.TryParse(parts[1], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out uint checksum)
             && (parts.Length == 2 || ulong.TryParse(parts[2], NumberStyles.None, CultureInfo.InvariantCulture, out ticks))
-                ? new Skip(new(index), check, parts.Length == 2 ? null : new TimeSpan(unchecked((long)ticks)))
+                ? new Skip(new(index), checksum, parts.Length == 2 ? null : new TimeSpan(unchecked((long)ticks)))
                 : null;
     }
 
@@ -61,7 +61,7 @@ internal readonly record struct Skip(LogIndex Index, uint Check, TimeSpan? WakeA
     {
         foreach (Skip skip in entry.Skips ?? [])
         {
-            if (skip.WakeAt is null && skip.Names(entry))
+            if (skip.WakeAt is null && skip.Matches(entry))
             {
                 return true;
             }
@@ -84,8 +84,8 @@ internal readonly record struct Skip(LogIndex Index, uint Check, TimeSpan? WakeA
         return wakeAt;
     }
 
-    public bool Names(in AppliedEntry entry) => Index == entry.Index && this == Of(entry, WakeAt);
+    public bool Matches(in AppliedEntry entry) => Index == entry.Index && this == Of(entry, WakeAt);
 
     public override string ToString() => FormattableString.Invariant(
-        $"{Index.Value}-{Check:x8}{(WakeAt is null ? "" : "-")}{unchecked((ulong?)WakeAt?.Ticks)}");
+        $"{Index.Value}-{Checksum:x8}{(WakeAt is null ? "" : "-")}{unchecked((ulong?)WakeAt?.Ticks)}");
 }

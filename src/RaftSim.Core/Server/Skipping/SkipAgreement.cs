@@ -12,23 +12,24 @@ namespace RaftSim.Server;
 /// counts as agreeing: it cannot have applied the command, and its snapshot will list the skip.
 /// </remarks>
 internal sealed class SkipAgreement(
-    ThisServer self, Reporter events, Identities identities, MemberDirectory members, Shutdown shutdown, SkipGate gate,
+    ThisServer self, Reporter events, IdGenerator identities, MemberDirectory members, Shutdown shutdown, SkipGate gate,
     Announcer announcer, Proposer proposer, Func<ServerId, LogIndex, MonoTime, bool> isWaitingForSnapshot)
 {
     private (Term Term, Skip Skip) _proposed;
-    private Skip? _asked;
+    private Skip? _polledSkip;
 
     /// <summary>When to poll the other servers again.</summary>
     public MonoTime NextDeadline { get; private set; } = MonoTime.Never;
 
     /// <summary>Handles the announcement of another server.</summary>
-    public void Hear(in Envelope envelope, Announcement announcement)
+    public void HandleAnnouncement(in Envelope envelope, Announcement announcement)
     {
-        gate.Hear(announcement.Skips);
+        gate.AddPeerSkips(announcement.Skips);
         if (self.Skips.Awaited is { } skip && envelope.Cluster == self.Cluster
             && announcement.Applied >= skip.Index && !announcement.Skips.Contains(skip))
         {
-            shutdown.Fail($"{self.Options.Name} cannot skip {skip.What}, because {announcement.Name} has applied it: remove "
+            shutdown.Fail(
+                $"{self.Options.Name} cannot skip {skip.Description}, because {announcement.Name} has applied it: remove "
                 + $"{skip} from {self.Options.SkipSetting}, and look for the cause of the failure on this server");
         }
     }
@@ -57,26 +58,26 @@ internal sealed class SkipAgreement(
     {
         List<ConfiguredServer> others = [.. self.Raft.Configuration.Servers.ToArray().Where(server => server.Id != self.Id)];
         List<ConfiguredServer> missing = others.FindAll(server => !Agrees(server, skip, now));
-        if (skip != _asked || now >= NextDeadline)
+        if (skip != _polledSkip || now >= NextDeadline)
         {
-            if (skip == _asked && missing.Count > 0)
+            if (skip == _polledSkip && missing.Count > 0)
             {
-                Report(skip, string.Join(", ", missing.Select(server => members.Display(server.Id))));
+                ReportMissing(skip, string.Join(", ", missing.Select(server => members.DisplayName(server.Id))));
             }
 
-            (_asked, NextDeadline) = (skip, now + self.Options.AnnounceInterval);
-            others.ForEach(server => announcer.Announce(members.AddressOf(server), wantsAnswer: true));
+            (_polledSkip, NextDeadline) = (skip, now + self.Options.AnnounceInterval);
+            others.ForEach(server => announcer.Announce(members.AddressOf(server), wantsResponse: true));
         }
 
         return missing.Count == 0 && TryPropose(skip, now);
     }
 
-    private bool Agrees(in ConfiguredServer server, Skip skip, MonoTime now) => members.Find(server)?.Announcement is { } heard
-        && (heard.AwaitedSkip == skip
-            || (heard.CommandLevel >= ClusterCommand.ClockLevel && isWaitingForSnapshot(server.Id, skip.Index, now)));
+    private bool Agrees(in ConfiguredServer server, Skip skip, MonoTime now) => members.Find(server)?.Announcement is { } peer
+        && (peer.AwaitedSkip == skip
+            || (peer.CommandLevel >= ClusterCommand.ClockLevel && isWaitingForSnapshot(server.Id, skip.Index, now)));
 
-    private void Report(Skip skip, string missing) => events.RefuseOnce(EventAction.Contact, ReasonCode.NotKnown,
-        $"{skip.What} is skipped only when all servers agree: start {missing} with {skip} in {self.Options.SkipSetting}, "
+    private void ReportMissing(Skip skip, string missing) => events.ReportRefusal(EventAction.Contact, ReasonCode.NotKnown,
+        $"{skip.Description} is skipped only when all servers agree: start {missing} with {skip} in {self.Options.SkipSetting}, "
         + "and remove a server that cannot start from the cluster", self.Id);
 
     private bool TryPropose(Skip skip, MonoTime now)
@@ -87,7 +88,7 @@ internal sealed class SkipAgreement(
         }
 
         SkipCommand command = new(skip) { Id = identities.NextCommand(self.Id), Time = self.WallTimeAt(now) };
-        bool isAccepted = proposer.ProposeOwn(command, now) is not null;
+        bool isAccepted = proposer.ProposeInternal(command, now) is not null;
         _proposed = isAccepted ? (self.Raft.Term, skip) : default;
         return isAccepted;
     }

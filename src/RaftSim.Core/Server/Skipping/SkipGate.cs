@@ -13,14 +13,14 @@ namespace RaftSim.Server;
 /// </summary>
 internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage stage) : IApplyStage
 {
-    private const int HeardMax = 1_000;
+    private const int PeerSkipsMax = 1_000;
 
     private readonly Queue<Job> _jobs = new();
-    private readonly List<Skip> _wanted = [.. Skip.Split(self.Options.SkipCommands)!.Distinct().OrderBy(skip => skip.Index)];
+    private readonly List<Skip> _configured = [.. Skip.Split(self.Options.SkipCommands)!.Distinct().OrderBy(skip => skip.Index)];
 
     // Skips that peers report as agreed. Each counts only once its entry arrives, as the peer may be in another cluster.
-    private readonly List<Skip> _heard = [];
-    private LogIndex _passed;
+    private readonly List<Skip> _peerSkips = [];
+    private LogIndex _submitted;
 
     /// <inheritdoc/>
     IStateMachine? IApplyStage.Machine => stage.Machine;
@@ -32,7 +32,7 @@ internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage sta
     public string? Failure { get; private set; }
 
     /// <summary>Whether any work is queued.</summary>
-    public bool IsHolding => _jobs.Count > 0;
+    public bool IsBlocked => _jobs.Count > 0;
 
     private SkipState State => self.Skips;
 
@@ -45,9 +45,9 @@ internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage sta
     /// <inheritdoc/>
     public void Query(ulong number, QueryRequest request)
     {
-        if (IsHolding)
+        if (IsBlocked)
         {
-            Hold(number, request);
+            Defer(number, request);
         }
         else
         {
@@ -58,9 +58,9 @@ internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage sta
     /// <inheritdoc/>
     public void Submit(in SnapshotOp op)
     {
-        if (IsHolding)
+        if (IsBlocked)
         {
-            Hold(op);
+            Defer(op);
         }
         else
         {
@@ -76,23 +76,23 @@ internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage sta
             return;
         }
 
-        Hear(State.Ahead.TakeCommitted(self.Raft));
+        AddPeerSkips(State.Lookahead.TakeCommitted(self.Raft));
         State.Awaited = null;
         while (_jobs.TryPeek(out Job job) && (State.Awaited = FirstUndecided(job.Entries.Span)) is null)
         {
             _jobs.Dequeue();
-            if (job.Other is { } other)
+            if (job.Callback is { } callback)
             {
-                other();
+                callback();
             }
             else
             {
                 stage.Submit(WithSkips(job.Entries), job.Through);
-                _passed = LogIndex.Max(_passed, job.Through);
+                _submitted = LogIndex.Max(_submitted, job.Through);
             }
         }
 
-        DropUseless();
+        DropObsolete();
     }
 
     /// <summary>Handles a committed <see cref="SkipCommand"/>.</summary>
@@ -103,7 +103,7 @@ internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage sta
             return;
         }
 
-        if (skip.Index <= _passed)
+        if (skip.Index <= _submitted)
         {
             FailAsApplied(skip);
             return;
@@ -111,38 +111,38 @@ internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage sta
 
         State.Agreed = [.. State.Agreed, skip];
         events.Raise(ServerEventKind.Refused, new(EventAction.None, EventPhase.Done, ReasonCode.CommandSkipped),
-            $"{skip.What} is skipped, as all servers have agreed");
+            $"{skip.Description} is skipped, as all servers have agreed");
     }
 
     /// <summary>Resumes from a snapshot, given the skips that its state honored.</summary>
-    public void Restore(Skip[] obeyed, LogIndex last)
+    public void Restore(Skip[] honored, LogIndex last)
     {
-        foreach (Skip ignored in State.Agreed.Where(skip => skip.Index <= last && !obeyed.Contains(skip)))
+        foreach (Skip ignored in State.Agreed.Where(skip => skip.Index <= last && !honored.Contains(skip)))
         {
             FailAsApplied(ignored);
         }
 
-        State.Agreed = [.. State.Agreed.Union(obeyed)];
-        _passed = last;
+        State.Agreed = [.. State.Agreed.Union(honored)];
+        _submitted = last;
     }
 
     /// <summary>Records the skips that a peer reports as agreed.</summary>
-    public void Hear(Skip[] agreed)
+    public void AddPeerSkips(Skip[] agreed)
     {
         foreach (Skip skip in agreed)
         {
-            if (skip.Index > _passed && _heard.Count < HeardMax && !_heard.Contains(skip))
+            if (skip.Index > _submitted && _peerSkips.Count < PeerSkipsMax && !_peerSkips.Contains(skip))
             {
-                _heard.Add(skip);
+                _peerSkips.Add(skip);
             }
         }
     }
 
-    private static bool IsAmong(in Skip skip, ReadOnlySpan<AppliedEntry> entries)
+    private static bool MatchesAny(in Skip skip, ReadOnlySpan<AppliedEntry> entries)
     {
         foreach (ref readonly AppliedEntry entry in entries)
         {
-            if (skip.Names(entry))
+            if (skip.Matches(entry))
             {
                 return true;
             }
@@ -152,24 +152,24 @@ internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage sta
     }
 
     // Separate methods, so that nothing is allocated unless work is deferred.
-    private void Hold(ulong number, QueryRequest query) =>
+    private void Defer(ulong number, QueryRequest query) =>
         _jobs.Enqueue(new Job(default, default, () => stage.Query(number, query)));
 
-    private void Hold(SnapshotOp op) => _jobs.Enqueue(new Job(default, default, () => stage.Submit(op)));
+    private void Defer(SnapshotOp op) => _jobs.Enqueue(new Job(default, default, () => stage.Submit(op)));
 
     private Skip? FirstUndecided(ReadOnlySpan<AppliedEntry> entries)
     {
-        foreach (Skip skip in _heard)
+        foreach (Skip skip in _peerSkips)
         {
-            if (IsAmong(skip, entries))
+            if (MatchesAny(skip, entries))
             {
                 Agree(skip);
             }
         }
 
-        foreach (Skip skip in _wanted)
+        foreach (Skip skip in _configured)
         {
-            if (!State.Agreed.Contains(skip) && IsAmong(skip, entries))
+            if (!State.Agreed.Contains(skip) && MatchesAny(skip, entries))
             {
                 return skip;
             }
@@ -182,35 +182,36 @@ internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage sta
         ? entries
         : Array.ConvertAll(entries.ToArray(), entry => entry with { Skips = State.Agreed });
 
-    private void DropUseless()
+    private void DropObsolete()
     {
-        if (_heard.Count > 0)
+        if (_peerSkips.Count > 0)
         {
-            _heard.RemoveAll(skip => skip.Index <= _passed);
+            _peerSkips.RemoveAll(skip => skip.Index <= _submitted);
         }
 
         // A skip past the end of the log is kept, because this server may just be lagging.
-        for (int i = _wanted.Count - 1; i >= 0; i--)
+        for (int i = _configured.Count - 1; i >= 0; i--)
         {
-            Skip skip = _wanted[i];
-            bool isPast = skip.Index <= _passed;
-            if (!State.Agreed.Contains(skip) && (isPast || (_passed > LogIndex.Zero && skip.Index > self.Raft.LastIndex)))
+            Skip skip = _configured[i];
+            bool isPast = skip.Index <= _submitted;
+            if (!State.Agreed.Contains(skip) && (isPast || (_submitted > LogIndex.Zero && skip.Index > self.Raft.LastIndex)))
             {
-                events.RefuseOnce(EventAction.Start, ReasonCode.None, $"{self.Options.SkipSetting}={skip} has no effect: "
+                events.ReportRefusal(EventAction.Start, ReasonCode.None, $"{self.Options.SkipSetting}={skip} has no effect: "
                     + $"{self.Options.Name} has no such entry to apply", self.Id);
             }
 
             if (isPast)
             {
-                _wanted.RemoveAt(i);
+                _configured.RemoveAt(i);
             }
         }
     }
 
-    private void FailAsApplied(Skip skip) => Failure ??= $"{self.Options.Name} has not skipped {skip.What}, but the cluster has: "
+    private void FailAsApplied(Skip skip) =>
+        Failure ??= $"{self.Options.Name} has not skipped {skip.Description}, but the cluster has: "
         + $"start it with the setting {self.Options.SkipSetting}={Skip.Join(State.Agreed.Union([skip]))}, "
         + "and empty its data folder if it stops again";
 
     // Entries to apply, or another call to the apply stage that must stay ordered with them.
-    private readonly record struct Job(ReadOnlyMemory<AppliedEntry> Entries, LogIndex Through, Action? Other);
+    private readonly record struct Job(ReadOnlyMemory<AppliedEntry> Entries, LogIndex Through, Action? Callback);
 }

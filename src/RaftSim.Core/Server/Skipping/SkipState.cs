@@ -13,5 +13,5 @@ internal sealed class SkipState
     public Skip? Awaited { get; set; }
 
     /// <summary>The skips in the log that this server has not reached.</summary>
-    public SkipsAhead Ahead { get; } = new();
+    public SkipLookahead Lookahead { get; } = new();
 }

@@ -27,13 +27,13 @@ public static class ByteSnapshot
 
     private sealed class Source(ReadOnlyMemory<byte> state) : ISnapshotSource
     {
-        private ReadOnlyMemory<byte> _rest = state;
+        private ReadOnlyMemory<byte> _remaining = state;
 
         public int Read(Span<byte> buffer)
         {
-            int length = Math.Min(buffer.Length, _rest.Length);
-            _rest.Span[..length].CopyTo(buffer);
-            _rest = _rest[length..];
+            int length = Math.Min(buffer.Length, _remaining.Length);
+            _remaining.Span[..length].CopyTo(buffer);
+            _remaining = _remaining[length..];
             return length;
         }
 

@@ -9,7 +9,7 @@ namespace RaftSim.Server;
 // 4. The state left by a failed call is persisted. Any such failure stops the apply stage and discards its queue.
 
 /// <summary>Schedules checkpoints of an on-disk state machine and tracks the latest durable one.</summary>
-internal sealed class Checkpoints(ThisServer self, Identities identities, Shutdown shutdown, Applier applier, IApplyStage apply)
+internal sealed class Checkpoints(ThisServer self, IdGenerator identities, Shutdown shutdown, Applier applier, IApplyStage apply)
 {
     // Bounds the size of the state machine's transaction and the replay after a restart.
     private const long BytesMax = 8 << 20;
@@ -20,18 +20,18 @@ internal sealed class Checkpoints(ThisServer self, Identities identities, Shutdo
     private static readonly Duration _period = Duration.Seconds(1);
 
     // Checkpoints that are not known to be durable, the oldest first.
-    private readonly Queue<Mark> _pending = new();
-    private readonly List<ulong> _underWay = [];
+    private readonly Queue<CheckpointInfo> _pending = new();
+    private readonly List<ulong> _inFlight = [];
     private (LogIndex Index, long Bytes) _latest;
     private MonoTime _dueAt = MonoTime.Never;
     private int _size;
     private bool _hasSavedForStop;
 
     /// <summary>The latest checkpoint that is known to be durable; <see langword="null"/> for none.</summary>
-    public Mark? Durable { get; private set; }
+    public CheckpointInfo? Durable { get; private set; }
 
     /// <summary>Whether the current state can be persisted. Always true for an in-memory state.</summary>
-    public bool IsPossible => !self.HasStateOnDisk || applier.Restores.Current is null;
+    public bool CanPersist => !self.HasStateOnDisk || applier.Restores.Current is null;
 
     public MonoTime NextDeadline { get; private set; } = MonoTime.Never;
 
@@ -39,10 +39,10 @@ internal sealed class Checkpoints(ThisServer self, Identities identities, Shutdo
     public void Recover(StateCheckpoint checkpoint) => (Durable, _latest) = (new(checkpoint, 0), (checkpoint.Last.Index, 0));
 
     /// <summary>Persists the state if a checkpoint is due, or polls whether earlier ones have become durable.</summary>
-    public void DoWhatIsDue(MonoTime now)
+    public void RunDueWork(MonoTime now)
     {
         NextDeadline = MonoTime.Never;
-        bool hasChanged = applier.Submitted > _latest.Index && IsPossible && !applier.Gate.IsHolding;
+        bool hasChanged = applier.Submitted > _latest.Index && CanPersist && !applier.Gate.IsBlocked;
         if (shutdown.IsStopping && !_hasSavedForStop)
         {
             if (hasChanged)
@@ -50,16 +50,16 @@ internal sealed class Checkpoints(ThisServer self, Identities identities, Shutdo
                 Persist();
             }
 
-            (_hasSavedForStop, shutdown.IsSaving) = (true, _underWay.Count > 0);
+            (_hasSavedForStop, shutdown.IsSaving) = (true, _inFlight.Count > 0);
         }
 
-        if (_underWay.Count > 0 || (!hasChanged && _pending.Count == 0))
+        if (_inFlight.Count > 0 || (!hasChanged && _pending.Count == 0))
         {
             return;
         }
 
         _dueAt = MonoTime.Min(_dueAt, now + (_period * (1 + (_size / SizeStep))));
-        if (hasChanged && (now >= _dueAt || IsMuch()))
+        if (hasChanged && (now >= _dueAt || IsOverThreshold()))
         {
             Persist();
         }
@@ -73,7 +73,7 @@ internal sealed class Checkpoints(ThisServer self, Identities identities, Shutdo
         }
     }
 
-    /// <summary>Persists the on-disk state after all submitted entries. <see cref="IsPossible"/> must hold.</summary>
+    /// <summary>Persists the on-disk state after all submitted entries. <see cref="CanPersist"/> must hold.</summary>
     public void Persist()
     {
         if (applier.DescribeCheckpoint() is { } checkpoint)
@@ -87,14 +87,14 @@ internal sealed class Checkpoints(ThisServer self, Identities identities, Shutdo
     /// <summary>Handles the completion of a step in the apply stage; false if it belongs to something else.</summary>
     public bool TryHandleStep(ulong number, SnapshotOpResult result)
     {
-        if (!_underWay.Remove(number))
+        if (!_inFlight.Remove(number))
         {
             return false;
         }
 
-        shutdown.IsSaving &= _underWay.Count > 0;
+        shutdown.IsSaving &= _inFlight.Count > 0;
         _size = result.Length > 0 ? result.Length : _size;
-        while (_pending.TryPeek(out Mark? oldest) && oldest.Checkpoint.ShownIndex <= result.Durable)
+        while (_pending.TryPeek(out CheckpointInfo? oldest) && oldest.Checkpoint.ShiftedIndex <= result.Durable)
         {
             Durable = _pending.Dequeue();
         }
@@ -103,7 +103,7 @@ internal sealed class Checkpoints(ThisServer self, Identities identities, Shutdo
     }
 
     // Requires at least a checkpoint's size in new log bytes, which caps the write amplification at 2.
-    private bool IsMuch()
+    private bool IsOverThreshold()
     {
         long bytes = applier.BytesCommitted - _latest.Bytes;
         return bytes >= _size
@@ -114,12 +114,12 @@ internal sealed class Checkpoints(ThisServer self, Identities identities, Shutdo
     private void Submit(StateCheckpoint? checkpoint)
     {
         _dueAt = MonoTime.Never;
-        _underWay.Add(identities.NextNumber());
-        apply.Submit(new SnapshotOp(_underWay[^1], SnapshotOpKind.Persist, applier.Submitted) { Checkpoint = checkpoint });
+        _inFlight.Add(identities.NextNumber());
+        apply.Submit(new SnapshotOp(_inFlight[^1], SnapshotOpKind.Persist, applier.Submitted) { Checkpoint = checkpoint });
     }
 
     /// <summary>A checkpoint, and <see cref="Applier.BytesCommitted"/> at its index.</summary>
-    internal sealed record Mark(StateCheckpoint Checkpoint, long Bytes)
+    internal sealed record CheckpointInfo(StateCheckpoint Checkpoint, long Bytes)
     {
         public LogIndex Index => Checkpoint.Last.Index;
     }

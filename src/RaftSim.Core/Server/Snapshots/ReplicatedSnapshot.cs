@@ -50,12 +50,12 @@ public sealed class ReplicatedRestore : ISnapshotSink
     public void Write(ReadOnlySpan<byte> bytes)
     {
         bytes = bytes[_prefix.Consume(bytes)..];
-        if (_prefix.Broken is { } problem)
+        if (_prefix.Error is { } problem)
         {
             throw new InvariantException(problem);
         }
 
-        if (Manifest is null && _prefix.IsWhole)
+        if (Manifest is null && _prefix.IsComplete)
         {
             Manifest = SnapshotMap.Decode(_prefix.Bytes);
         }
@@ -69,7 +69,7 @@ public sealed class ReplicatedRestore : ISnapshotSink
     /// <inheritdoc/>
     public void Commit()
     {
-        SnapshotManifest manifest = Manifest ?? throw new InvariantException(SnapshotPrefix.Short);
+        SnapshotManifest manifest = Manifest ?? throw new InvariantException(SnapshotPrefix.TruncatedError);
         _inner.Commit();
         _cluster.Restore(manifest);
     }

@@ -13,12 +13,13 @@ internal static class RestoreSpace
     /// Returns an error message if there is no space to store the state twice: in the log and as the new state. Returns
     /// <see langword="null"/> if there is, or if the free space is unknown.
     /// </summary>
-    public static string? Problem(string server, long stateBytes, long? freeBytes)
+    public static string? Check(string server, long stateBytes, long? freeBytes)
     {
         long needed = long.CreateSaturating((2 * (Int128)stateBytes) + ReserveFor(stateBytes));
         return freeBytes is { } free && free < needed
-            ? $"{server} has {ByteCount.Text(free)} of free disk space, but needs {ByteCount.Text(needed)} to restore a state of "
-                + ByteCount.Text(stateBytes)
+            ? $"{server} has {ByteCount.Format(free)} of free disk space, but needs {ByteCount.Format(needed)} to restore "
+                + "a state of "
+                + ByteCount.Format(stateBytes)
             : null;
     }
 }

@@ -15,17 +15,17 @@ internal sealed class SnapshotFetch(ServerId from, LogPosition last, Duration ti
 {
     // Requests queue behind earlier chunks, so retries make a slow link slower. The interval between chunks estimates the link's
     // speed. This caps that estimate, as a multiple of the timeout.
-    private const int PaceMax = 3;
+    private const int ChunkIntervalMax = 3;
 
     public const int WindowBytes = 1 << 20;
     public const int WindowChunks = 32;
 
     private readonly SortedDictionary<ulong, ReadOnlyMemory<byte>> _arrived = [];
-    private ulong _nextToAsk;
+    private ulong _nextToRequest;
     private ulong _nextToWrite;
     private ulong _end = ulong.MaxValue;
     private MonoTime _arrivedAt = now;
-    private Duration _pace;
+    private Duration _chunkInterval;
 
     public ServerId From { get; set; } = from;
 
@@ -38,56 +38,56 @@ internal sealed class SnapshotFetch(ServerId from, LogPosition last, Duration ti
     public MonoTime RetryAt { get; private set; }
 
     /// <summary>When to abort unless another chunk arrives.</summary>
-    public MonoTime GiveUpAt { get; private set; } = now + (timeout * 10);
+    public MonoTime AbortAt { get; private set; } = now + (timeout * 10);
 
     /// <summary>The number of chunks accepted so far.</summary>
-    public ulong Taken { get; private set; }
+    public ulong AcceptedChunks { get; private set; }
 
     /// <summary>Whether a chunk was passed to the store and is not written yet.</summary>
     public bool IsChunkBeingWritten { get; private set; }
 
     /// <summary>Returns the next chunk to request; false if enough chunks are in flight.</summary>
-    public bool TryNextToAsk(out ulong chunk)
+    public bool TryNextToRequest(out ulong chunk)
     {
         ulong window = Snapshot is { } known ? (ulong)Math.Clamp(WindowBytes / known.ChunkBytes, 1, WindowChunks) : 1;
-        while (_arrived.ContainsKey(_nextToAsk))
+        while (_arrived.ContainsKey(_nextToRequest))
         {
-            _nextToAsk++;
+            _nextToRequest++;
         }
 
-        chunk = _nextToAsk;
+        chunk = _nextToRequest;
         if (chunk >= _nextToWrite + window || chunk > _end)
         {
             return false;
         }
 
-        _nextToAsk++;
+        _nextToRequest++;
         return true;
     }
 
     /// <summary>Records that a new chunk has arrived, or that one was written.</summary>
-    public void GoesOn(MonoTime at, bool hasArrived)
+    public void RecordProgress(MonoTime at, bool hasArrived)
     {
         if (hasArrived)
         {
-            _pace = new(Math.Min((at - _arrivedAt).Nanos, (timeout * PaceMax).Nanos));
+            _chunkInterval = new(Math.Min((at - _arrivedAt).Nanos, (timeout * ChunkIntervalMax).Nanos));
             _arrivedAt = at;
         }
 
-        GiveUpAt = at + (timeout * 10) + (_pace * 8);
+        AbortAt = at + (timeout * 10) + (_chunkInterval * 8);
     }
 
     /// <summary>Records that all chunks of the window have been requested.</summary>
-    public void HasAsked(MonoTime at) => RetryAt = at + timeout + (_pace * 4);
+    public void MarkRequested(MonoTime at) => RetryAt = at + timeout + (_chunkInterval * 4);
 
     /// <summary>Rewinds the window, so that all missing chunks are requested again.</summary>
-    public void AskAgain() => _nextToAsk = _nextToWrite;
+    public void RewindRequests() => _nextToRequest = _nextToWrite;
 
     /// <summary>
     /// Accepts a chunk. Returns false if it belongs to another snapshot than the chunks before, or if the message contains no
     /// chunk. Corrupt, unrequested and duplicate chunks are dropped.
     /// </summary>
-    public bool TryTake(SnapshotChunk chunk)
+    public bool TryAccept(SnapshotChunk chunk)
     {
         if (Snapshot is { } known && known != chunk.Snapshot)
         {
@@ -101,12 +101,12 @@ internal sealed class SnapshotFetch(ServerId from, LogPosition last, Duration ti
             return false;
         }
 
-        string? broken = SnapshotFormat.CheckChunk(
+        string? error = SnapshotFormat.CheckChunk(
             chunk.Bytes.Span, snapshot, chunk.Number, out int length, out bool isLast);
-        if (broken is null && length == chunk.Bytes.Length && chunk.Number >= _nextToWrite && chunk.Number < _nextToAsk)
+        if (error is null && length == chunk.Bytes.Length && chunk.Number >= _nextToWrite && chunk.Number < _nextToRequest)
         {
             Snapshot = snapshot;
-            Taken += _arrived.TryAdd(chunk.Number, chunk.Bytes) ? 1UL : 0UL;
+            AcceptedChunks += _arrived.TryAdd(chunk.Number, chunk.Bytes) ? 1UL : 0UL;
             _end = isLast ? chunk.Number : chunk.Chunks - 1;
         }
 
@@ -124,10 +124,10 @@ internal sealed class SnapshotFetch(ServerId from, LogPosition last, Duration ti
 
         IsChunkBeingWritten = true;
         _nextToWrite++;
-        _nextToAsk = Math.Max(_nextToAsk, _nextToWrite);
+        _nextToRequest = Math.Max(_nextToRequest, _nextToWrite);
         return true;
     }
 
     /// <summary>Records that the store has written the chunk.</summary>
-    public void Written() => IsChunkBeingWritten = false;
+    public void MarkWritten() => IsChunkBeingWritten = false;
 }

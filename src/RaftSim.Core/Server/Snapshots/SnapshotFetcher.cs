@@ -17,7 +17,7 @@ internal sealed class SnapshotFetcher(ThisServer self, Reporter events, ServerOu
     public MonoTime NextDeadline => _fetch?.RetryAt ?? MonoTime.Never;
 
     /// <summary>Whether an offer is new, and this server is ready for it.</summary>
-    public bool Wants(in SnapshotOffer offer, MonoTime now) =>
+    public bool ShouldFetch(in SnapshotOffer offer, MonoTime now) =>
         now >= _notBefore && (_fetch is null || _fetch.From != offer.From || _fetch.Last != offer.Last);
 
     /// <summary>Begins to fetch an offered snapshot, or continues to fetch it from another server.</summary>
@@ -27,8 +27,8 @@ internal sealed class SnapshotFetcher(ThisServer self, Reporter events, ServerOu
         {
             // Another server may have the same snapshot. If it does not, its first response shows that.
             fetch.From = offer.From;
-            fetch.GoesOn(now, hasArrived: false);
-            fetch.AskAgain();
+            fetch.RecordProgress(now, hasArrived: false);
+            fetch.RewindRequests();
         }
         else
         {
@@ -36,7 +36,7 @@ internal sealed class SnapshotFetcher(ThisServer self, Reporter events, ServerOu
             _fetch = new SnapshotFetch(offer.From, offer.Last, self.Options.ElectionTimeout, now);
         }
 
-        AskForChunks(now);
+        RequestChunks(now);
     }
 
     /// <summary>Retries missing chunks, or aborts after the timeout.</summary>
@@ -47,14 +47,14 @@ internal sealed class SnapshotFetcher(ThisServer self, Reporter events, ServerOu
             return;
         }
 
-        if (now >= fetch.GiveUpAt || self.Raft.Commit >= fetch.Last.Index)
+        if (now >= fetch.AbortAt || self.Raft.Commit >= fetch.Last.Index)
         {
             Abandon();
             return;
         }
 
-        fetch.AskAgain();
-        AskForChunks(now);
+        fetch.RewindRequests();
+        RequestChunks(now);
     }
 
     /// <summary>Handles a chunk that has arrived.</summary>
@@ -65,8 +65,8 @@ internal sealed class SnapshotFetcher(ThisServer self, Reporter events, ServerOu
             return;
         }
 
-        ulong taken = fetch.Taken;
-        if (chunk.Snapshot.Cluster != self.Cluster || !fetch.TryTake(chunk))
+        ulong accepted = fetch.AcceptedChunks;
+        if (chunk.Snapshot.Cluster != self.Cluster || !fetch.TryAccept(chunk))
         {
             // The sender has another snapshot by now, and its next offer is for that one.
             Abandon();
@@ -79,11 +79,11 @@ internal sealed class SnapshotFetcher(ThisServer self, Reporter events, ServerOu
         }
 
         // Duplicate chunks do not extend the deadline.
-        if (fetch.Taken > taken)
+        if (fetch.AcceptedChunks > accepted)
         {
-            fetch.GoesOn(now, hasArrived: true);
+            fetch.RecordProgress(now, hasArrived: true);
             WriteArrived(fetch);
-            AskForChunks(now);
+            RequestChunks(now);
         }
     }
 
@@ -92,10 +92,10 @@ internal sealed class SnapshotFetcher(ThisServer self, Reporter events, ServerOu
     {
         if (_fetch is { } fetch)
         {
-            fetch.Written();
-            fetch.GoesOn(now, hasArrived: false);
+            fetch.MarkWritten();
+            fetch.RecordProgress(now, hasArrived: false);
             WriteArrived(fetch);
-            AskForChunks(now);
+            RequestChunks(now);
         }
     }
 
@@ -109,17 +109,17 @@ internal sealed class SnapshotFetcher(ThisServer self, Reporter events, ServerOu
         {
             // The backoff is shorter than for a local snapshot, because the server is useless to the cluster without this one.
             _fetch = null;
-            _notBefore = now + DurableLog.SpaceRetry;
+            _notBefore = now + DurableLog.DiskFullBackoff;
             events.Raise(ServerEventKind.Snapshot, new(EventAction.FetchSnapshot, EventPhase.Failed, ReasonCode.DiskFull),
                 $"no snapshot of index {fetch.Last.Index} was fetched: the disk is full");
         }
     }
 
-    private void AskForChunks(MonoTime now)
+    private void RequestChunks(MonoTime now)
     {
         SnapshotFetch fetch = _fetch!;
-        fetch.HasAsked(now);
-        while (fetch.TryNextToAsk(out ulong chunk))
+        fetch.MarkRequested(now);
+        while (fetch.TryNextToRequest(out ulong chunk))
         {
             SnapshotRequest request = new(fetch.Snapshot?.Id ?? default, fetch.Last, chunk);
             outbox.SendToLeader(fetch.From, Lane.Control, ServerMessage.Of(request));

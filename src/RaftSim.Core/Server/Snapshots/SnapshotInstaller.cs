@@ -8,20 +8,20 @@ namespace RaftSim.Server;
 /// (dissertation §5.2).
 /// </summary>
 internal sealed class SnapshotInstaller(
-    ThisServer self, Reporter events, Identities identities, Shutdown shutdown, Applier applier, IApplyStage apply,
+    ThisServer self, Reporter events, IdGenerator identities, Shutdown shutdown, Applier applier, IApplyStage apply,
     SnapshotStore store, Checkpoints checkpoints)
 {
     private const string Remedy = "put the state back, or empty the data folder so that this server joins as a new one";
 
     // The next chunks are read while the state machine loads one.
-    private const int StepsMax = 3;
+    private const int PendingStepsMax = 3;
 
     private SnapshotRestore? _restore;
 
     // The number of the step that opens the on-disk state, the start of the log, and the state's last index.
     private ulong _opening;
     private LogIndex _logStart;
-    private LogIndex _onDisk;
+    private LogIndex _onDiskIndex;
 
     // The number of the restore that the apply stage is about to commit; 0 for none.
     private ulong _committing;
@@ -61,28 +61,28 @@ internal sealed class SnapshotInstaller(
     }
 
     /// <summary>Whether the store has read a chunk for this restore, and not for another server.</summary>
-    public bool HasAskedFor(ulong tag) => _restore?.Tag == tag;
+    public bool OwnsRead(ulong tag) => _restore?.ReadTag == tag;
 
     /// <summary>Passes a chunk that the store has read to the state machine.</summary>
     public void HandleChunk(ReadOnlyMemory<byte> chunk, bool isLast, MonoTime now)
     {
         SnapshotRestore restore = _restore!;
-        (restore.Tag, restore.IsAtEnd) = (null, isLast);
-        ReadOnlyMemory<byte> content = restore.Take(chunk[SnapshotFormat.ChunkHeaderBytes..]);
+        (restore.ReadTag, restore.IsAtEnd) = (null, isLast);
+        ReadOnlyMemory<byte> content = restore.Consume(chunk[SnapshotFormat.ChunkHeaderBytes..]);
         if (restore.Manifest is { IsStub: true })
         {
-            FailForWantOfState(restore.Snapshot.Last.Index);
+            FailMissingState(restore.Snapshot.Last.Index);
         }
         else if (restore.Manifest?.UsedVersion > self.CodeVersion)
         {
-            applier.State.Use(restore.Manifest.UsedVersion);
-            shutdown.Fail(applier.Outdated!);
+            applier.State.RaiseUsedVersion(restore.Manifest.UsedVersion);
+            shutdown.Fail(applier.FatalError!);
         }
         else
         {
             if (!content.IsEmpty)
             {
-                restore.Steps++;
+                restore.PendingSteps++;
                 apply.Submit(new SnapshotOp(restore.Number, SnapshotOpKind.Restore, Buffer: MemoryMarshal.AsMemory(content)));
             }
 
@@ -113,7 +113,7 @@ internal sealed class SnapshotInstaller(
     private void HandleOpened(SnapshotOpResult result)
     {
         StateCheckpoint? checkpoint = result.Checkpoint;
-        _onDisk = checkpoint?.Last.Index ?? LogIndex.Zero;
+        _onDiskIndex = checkpoint?.Last.Index ?? LogIndex.Zero;
         if (result.Error.Length > 0)
         {
             shutdown.Fail($"the state on disk cannot be opened: {result.Error}");
@@ -123,17 +123,17 @@ internal sealed class SnapshotInstaller(
             shutdown.Fail($"the state on disk belongs to another data folder, disk {checkpoint.Disk}, but the log to disk "
                 + $"{self.Disk}: delete both, so that this server joins as a new one");
         }
-        else if (checkpoint is null || _onDisk < store.Current?.Last.Index || _onDisk < _logStart)
+        else if (checkpoint is null || _onDiskIndex < store.Current?.Last.Index || _onDiskIndex < _logStart)
         {
             RecoverFromStore();
         }
         else
         {
-            applier.Recover(checkpoint.Manifest, _onDisk);
-            applier.NoteWakeAt(_onDisk, result.WakeAt);
+            applier.Recover(checkpoint.Manifest, _onDiskIndex);
+            applier.RecordWakeAt(_onDiskIndex, result.WakeAt);
             checkpoints.Recover(checkpoint);
-            (IsRecovered, Recovered, RecoveredCluster) = (applier.Outdated is null, checkpoint.Handle, checkpoint.Cluster);
-            if (applier.Outdated is { } outdated)
+            (IsRecovered, Recovered, RecoveredCluster) = (applier.FatalError is null, checkpoint.Handle, checkpoint.Cluster);
+            if (applier.FatalError is { } outdated)
             {
                 shutdown.Fail(outdated);
             }
@@ -145,11 +145,11 @@ internal sealed class SnapshotInstaller(
         LogIndex last = store.Current?.Last.Index ?? LogIndex.Zero;
         if (_logStart > last && self.HasStateOnDisk)
         {
-            FailForWantOfState(_logStart);
+            FailMissingState(_logStart);
         }
         else if (_logStart > last)
         {
-            shutdown.Fail(RecoveredState.MissingBefore(_logStart, last));
+            shutdown.Fail(RecoveredState.LogGapMessage(_logStart, last));
         }
         else if (store.Current is null)
         {
@@ -161,9 +161,9 @@ internal sealed class SnapshotInstaller(
         }
     }
 
-    private void FailForWantOfState(LogIndex needed)
+    private void FailMissingState(LogIndex needed)
     {
-        string found = _onDisk == LogIndex.Zero ? "it is missing" : $"it ends at index {_onDisk}";
+        string found = _onDiskIndex == LogIndex.Zero ? "it is missing" : $"it ends at index {_onDiskIndex}";
         shutdown.Fail(self.HasStateOnDisk
             ? $"the state on disk must reach index {needed}, but {found}: {Remedy}"
             : $"the state up to index {needed} is on disk, but this server has no {nameof(IDiskStateMachine)}: start it with its "
@@ -179,26 +179,26 @@ internal sealed class SnapshotInstaller(
         }
         else if (result.Kind == SnapshotOpKind.CommitRestore)
         {
-            applier.NoteWakeAt(_committingThrough, result.WakeAt);
+            applier.RecordWakeAt(_committingThrough, result.WakeAt);
             FinishCommit(now);
         }
         else
         {
-            _restore!.Steps--;
+            _restore!.PendingSteps--;
             Continue(_restore, now);
         }
     }
 
     private void Continue(SnapshotRestore restore, MonoTime now)
     {
-        if (restore is { IsAtEnd: true, Steps: 0 })
+        if (restore is { IsAtEnd: true, PendingSteps: 0 })
         {
             End(restore, now);
         }
-        else if (restore is { IsAtEnd: false, Tag: null, Steps: < StepsMax })
+        else if (restore is { IsAtEnd: false, ReadTag: null, PendingSteps: < PendingStepsMax })
         {
-            restore.Tag = identities.NextNumber();
-            store.Read(restore.NextChunk++, restore.Tag.Value);
+            restore.ReadTag = identities.NextNumber();
+            store.Read(restore.NextChunk++, restore.ReadTag.Value);
         }
     }
 
@@ -206,7 +206,7 @@ internal sealed class SnapshotInstaller(
     {
         if (restore.Manifest is null)
         {
-            shutdown.Fail($"snapshot of index {restore.Snapshot.Last.Index}: {restore.Problem}");
+            shutdown.Fail($"snapshot of index {restore.Snapshot.Last.Index}: {restore.ManifestError}");
             return;
         }
 
@@ -216,7 +216,7 @@ internal sealed class SnapshotInstaller(
             // Log replication overtook the fetch. Once those entries are applied, the snapshot is equivalent to a local one.
             _restore = null;
             apply.Submit(new SnapshotOp(restore.Number, SnapshotOpKind.AbandonRestore));
-            applier.Adopt(restore.Handle, now);
+            applier.ReportSnapshot(restore.Handle, now);
             return;
         }
 

@@ -15,7 +15,7 @@ internal sealed class SnapshotRestore(ulong number, in StoredSnapshot snapshot)
     public StoredSnapshot Snapshot { get; } = snapshot;
 
     /// <summary>Why the manifest is missing.</summary>
-    public string Problem => _prefix.Broken ?? SnapshotPrefix.Short;
+    public string ManifestError => _prefix.Error ?? SnapshotPrefix.TruncatedError;
 
     /// <summary>The manifest at the beginning of the snapshot, once it has been read.</summary>
     public SnapshotManifest? Manifest { get; private set; }
@@ -24,10 +24,10 @@ internal sealed class SnapshotRestore(ulong number, in StoredSnapshot snapshot)
     public ulong NextChunk { get; set; }
 
     /// <summary>The tag of the pending chunk read; <see langword="null"/> while no chunk is being read.</summary>
-    public ulong? Tag { get; set; }
+    public ulong? ReadTag { get; set; }
 
     /// <summary>The steps that the apply stage has not finished. The first one begins the restore.</summary>
-    public int Steps { get; set; } = 1;
+    public int PendingSteps { get; set; } = 1;
 
     /// <summary>Whether the final chunk has been read.</summary>
     public bool IsAtEnd { get; set; }
@@ -39,11 +39,11 @@ internal sealed class SnapshotRestore(ulong number, in StoredSnapshot snapshot)
         new(Snapshot.Last, Manifest!.ConfigurationIndex, Manifest.Configuration, Length);
 
     /// <summary>Consumes the manifest's bytes from a chunk's content, and returns the rest for the state machine.</summary>
-    public ReadOnlyMemory<byte> Take(ReadOnlyMemory<byte> content)
+    public ReadOnlyMemory<byte> Consume(ReadOnlyMemory<byte> content)
     {
         Length += content.Length;
         content = content[_prefix.Consume(content.Span)..];
-        if (Manifest is null && _prefix.IsWhole)
+        if (Manifest is null && _prefix.IsComplete)
         {
             Manifest = SnapshotMap.Decode(_prefix.Bytes);
         }

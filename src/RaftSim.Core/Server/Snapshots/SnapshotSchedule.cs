@@ -10,7 +10,7 @@ namespace RaftSim.Server;
 internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
 {
     // The multiple of its usual size that the log may reach while retained for a peer, regardless of free space.
-    public const int PostponedTimesMax = 4;
+    public const int LogGrowthFactorMax = 4;
 
     // Other engines may not cope with a very long log. DotNext keeps a file open for every few entries.
     public const ulong OtherEngineEntriesMax = 250_000;
@@ -18,12 +18,12 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
     // The servers that have requested the stored snapshot, and are not known to have caught up since.
     private readonly List<ServerId> _fetchers = [];
     private MonoTime _servedUntil;
-    private MonoTime _reviewAt;
-    private LogIndex? _commitAtReview;
+    private MonoTime _checkAt;
+    private LogIndex? _commitAtCheck;
     private (long Bytes, MonoTime Until) _free;
 
     /// <summary>How long a peer may be unresponsive before the snapshot and log are no longer retained for it.</summary>
-    public Duration Patience => self.Options.ElectionTimeout * 10;
+    public Duration PeerTimeout => self.Options.ElectionTimeout * 10;
 
     // The last chunk may be almost empty, so it does not count.
     private long StoredBytes =>
@@ -33,20 +33,20 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
     public bool IsDue(ulong entries, long bytes, MonoTime now)
     {
         ServerOptions options = self.Options;
-        bool isWorthIt = bytes >= StoredBytes || (self.HasOtherEngine && entries >= OtherEngineEntriesMax);
-        bool isDue = (entries >= options.SnapshotEntries && (options.HasSnapshotEntries || isWorthIt))
+        bool isWorthwhile = bytes >= StoredBytes || (self.HasCustomEngine && entries >= OtherEngineEntriesMax);
+        bool isDue = (entries >= options.SnapshotEntries && (options.HasSnapshotEntries || isWorthwhile))
             || (bytes >= options.SnapshotBytes && (options.HasSnapshotBytes || bytes >= StoredBytes));
-        bool isLong = bytes / PostponedTimesMax >= Math.Max(options.SnapshotBytes, StoredBytes);
-        return isDue && !(isLong ? MayGrowFor(entries, bytes, now) : IsAnyCatchingUp(now));
+        bool isLong = bytes / LogGrowthFactorMax >= Math.Max(options.SnapshotBytes, StoredBytes);
+        return isDue && !(isLong ? MayRetainLog(entries, bytes, now) : IsAnyCatchingUp(now));
     }
 
     /// <summary>
     /// Whether to retain an already long log because a peer is catching up. Under heavy write load, that peer would otherwise
     /// keep restarting its fetch. The log may grow until it is as large as the remaining free space.
     /// </summary>
-    public bool MayGrowFor(ulong entries, long bytes, MonoTime now)
+    public bool MayRetainLog(ulong entries, long bytes, MonoTime now)
     {
-        if (!IsAnyCatchingUp(now) || (self.HasOtherEngine && entries >= OtherEngineEntriesMax))
+        if (!IsAnyCatchingUp(now) || (self.HasCustomEngine && entries >= OtherEngineEntriesMax))
         {
             return false;
         }
@@ -60,9 +60,9 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
     public bool IsServing(MonoTime now) => now < _servedUntil;
 
     /// <summary>Records that a server has requested a chunk of the stored snapshot.</summary>
-    public void NoteRequest(ServerId from, MonoTime now)
+    public void RecordRequest(ServerId from, MonoTime now)
     {
-        (_servedUntil, _commitAtReview) = (now + Patience, null);
+        (_servedUntil, _commitAtCheck) = (now + PeerTimeout, null);
         if (!_fetchers.Contains(from))
         {
             _fetchers.Add(from);
@@ -78,18 +78,18 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
             return true;
         }
 
-        if (_fetchers.Count > 0 && now >= _reviewAt)
+        if (_fetchers.Count > 0 && now >= _checkAt)
         {
-            DropCaughtUp(_commitAtReview ?? self.Raft.Commit, now);
-            (_reviewAt, _commitAtReview) = (now + self.Options.ElectionTimeout, self.Raft.Commit);
+            DropCaughtUp(_commitAtCheck ?? self.Raft.Commit, now);
+            (_checkAt, _commitAtCheck) = (now + self.Options.ElectionTimeout, self.Raft.Commit);
         }
 
         return _fetchers.Count > 0;
     }
 
-    private void DropCaughtUp(LogIndex goal, MonoTime now)
+    private void DropCaughtUp(LogIndex target, MonoTime now)
     {
         IReadOnlyList<ProgressStatus> all = self.Raft.GetProgress();
-        _fetchers.RemoveAll(id => !all.Any(p => p.Server == id && p.Match < goal && p.LastContact + Patience > now));
+        _fetchers.RemoveAll(id => !all.Any(p => p.Server == id && p.Match < target && p.LastContact + PeerTimeout > now));
     }
 }

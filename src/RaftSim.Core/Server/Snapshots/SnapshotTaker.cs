@@ -7,31 +7,31 @@ namespace RaftSim.Server;
 /// read and written chunk by chunk while the server continues its work.
 /// </summary>
 internal sealed class SnapshotTaker(
-    ThisServer self, Reporter events, Identities identities, Applier applier, IApplyStage apply, SnapshotStore store,
+    ThisServer self, Reporter events, IdGenerator identities, Applier applier, IApplyStage apply, SnapshotStore store,
     SnapshotSchedule schedule)
 {
     // The backoff after a failed attempt, so that a full disk is not retried on every command.
-    private static readonly Duration _retry = Duration.Seconds(10);
+    private static readonly Duration _backoff = Duration.Seconds(10);
 
-    private SnapshotTaking? _taking;
-    private bool _takesNone;
-    private bool _isDamaged;
+    private SnapshotInProgress? _current;
+    private bool _isUnsupported;
+    private bool _isCorrupt;
     private int _restoresSaved;
     private MonoTime _notBefore;
 
     // The log bytes that attempts since this snapshot were to cover. They still count if those attempts failed.
     private (LogIndex Snapshot, long Bytes) _attempted;
 
-    public bool IsTaking => _taking is not null;
+    public bool IsTaking => _current is not null;
 
     /// <summary>The latest stub that was begun.</summary>
     public SnapshotId Stub { get; private set; }
 
     /// <summary>Whether the log begins after the stored snapshot, because the on-disk state was ahead of both.</summary>
-    public bool IsStubOwed => self.HasStateOnDisk && self.Raft.LogStart.Index > (store.Current?.Last.Index ?? LogIndex.Zero);
+    public bool IsStubPending => self.HasStateOnDisk && self.Raft.LogStart.Index > (store.Current?.Last.Index ?? LogIndex.Zero);
 
     // After an operator's restore, the log contains the whole state once more.
-    private bool IsWanted => _isDamaged || applier.Restores.Completed != _restoresSaved;
+    private bool IsForced => _isCorrupt || applier.Restores.Completed != _restoresSaved;
 
     private long UnsavedBytes =>
         applier.BytesSinceSnapshot + (_attempted.Snapshot == self.Raft.SnapshotEnd.Index ? _attempted.Bytes : 0);
@@ -40,41 +40,42 @@ internal sealed class SnapshotTaker(
     public void BeginIfDue(MonoTime now)
     {
         LogIndex last = self.Raft.SnapshotEnd.Index;
-        if (!IsFree(now) || applier.Submitted <= last)
+        if (!CanBegin(now) || applier.Submitted <= last)
         {
             return;
         }
 
-        if (IsWanted || schedule.IsDue(applier.Submitted - last, UnsavedBytes, now))
+        if (IsForced || schedule.IsDue(applier.Submitted - last, UnsavedBytes, now))
         {
             Begin();
         }
     }
 
     /// <summary>Whether a snapshot can be begun.</summary>
-    public bool IsFree(MonoTime now) => IsIdle(now) && !_takesNone && !applier.Gate.IsHolding && applier.Restores.Current is null;
+    public bool CanBegin(MonoTime now) =>
+        IsIdle(now) && !_isUnsupported && !applier.Gate.IsBlocked && applier.Restores.Current is null;
 
     /// <summary>Whether a stub can be begun. It does not involve the state machine.</summary>
-    public bool IsIdle(MonoTime now) => _taking is null && !applier.IsAdopting && now >= _notBefore;
+    public bool IsIdle(MonoTime now) => _current is null && !applier.HasPendingSnapshot && now >= _notBefore;
 
     /// <summary>Begins a snapshot that has only the manifest of a durable checkpoint.</summary>
     public void BeginStub(StateCheckpoint checkpoint)
     {
         Stub = identities.NewSnapshotId();
         StoredSnapshot stored = new(Stub, self.Cluster, checkpoint.Last, self.Options.SnapshotChunkBytes);
-        _taking = new(identities.NextNumber(), checkpoint.Handle, stored, checkpoint.Manifest with { IsStub = true });
-        Write(_taking, checksum: null);
+        _current = new(identities.NextNumber(), checkpoint.Handle, stored, checkpoint.Manifest with { IsStub = true });
+        Write(_current, checksum: null);
     }
 
     /// <summary>Handles the completion of a step in the apply stage; false if it belongs to something else.</summary>
     public bool TryHandleStep(ulong number, SnapshotOpResult result, MonoTime now)
     {
-        if (_taking is null || number != _taking.Number)
+        if (_current is null || number != _current.Number)
         {
             return false;
         }
 
-        HandleStep(_taking, result, now);
+        HandleStep(_current, result, now);
         return true;
     }
 
@@ -82,56 +83,56 @@ internal sealed class SnapshotTaker(
     public void HandleWritten(MonoTime now)
     {
         // An on-disk state machine stops its server when the disk is full, so a snapshot must leave a reserve.
-        if (self.HasStateOnDisk && self.FreeBytes() < RestoreSpace.ReserveFor(_taking!.Length))
+        if (self.HasStateOnDisk && self.FreeBytes() < RestoreSpace.ReserveFor(_current!.Length))
         {
             HandleFullDisk(now);
         }
         else
         {
-            ReadOn(_taking!);
+            ReadNextChunk(_current!);
         }
     }
 
     /// <summary>Ends the snapshot, which is durable now.</summary>
     public void Finish(MonoTime now)
     {
-        SnapshotTaking taking = _taking!;
-        apply.Submit(new SnapshotOp(taking.Number, SnapshotOpKind.Release));
-        _taking = null;
-        (_isDamaged, _restoresSaved) = (false, applier.Restores.Completed);
+        SnapshotInProgress snapshot = _current!;
+        apply.Submit(new SnapshotOp(snapshot.Number, SnapshotOpKind.Release));
+        _current = null;
+        (_isCorrupt, _restoresSaved) = (false, applier.Restores.Completed);
 
         // The state is read concurrently with applying commands, so they may be reported as applied only later.
-        applier.Adopt(taking.Handle with { Length = taking.Length }, now);
-        if (taking.Stored.Id != Stub)
+        applier.ReportSnapshot(snapshot.Handle with { Length = snapshot.Length }, now);
+        if (snapshot.Stored.Id != Stub)
         {
             events.Raise(ServerEventKind.Snapshot, new(EventAction.TakeSnapshot, EventPhase.Done),
-                $"snapshot taken at index {taking.Through}: {taking.Length} bytes");
+                $"snapshot taken at index {snapshot.Through}: {snapshot.Length} bytes");
         }
     }
 
     /// <summary>Aborts the snapshot and backs off, because the disk is full.</summary>
     public void HandleFullDisk(MonoTime now)
     {
-        LogIndex through = _taking!.Through;
-        _notBefore = now + (IsStubOwed ? DurableLog.SpaceRetry : _retry);
+        LogIndex through = _current!.Through;
+        _notBefore = now + (IsStubPending ? DurableLog.DiskFullBackoff : _backoff);
         Abandon();
         events.Raise(ServerEventKind.Snapshot, new(EventAction.TakeSnapshot, EventPhase.Failed, ReasonCode.DiskFull),
             $"no snapshot of index {through} was taken: the disk is full");
     }
 
     /// <summary>Records that the stored snapshot is corrupt. A new one replaces it after the next entry.</summary>
-    public void NoteDamage() => _isDamaged = true;
+    public void MarkCorrupt() => _isCorrupt = true;
 
     /// <summary>Aborts the snapshot in progress.</summary>
     public void Abandon()
     {
-        apply.Submit(new SnapshotOp(_taking!.Number, SnapshotOpKind.Release));
-        if (_taking.IsCaptured)
+        apply.Submit(new SnapshotOp(_current!.Number, SnapshotOpKind.Release));
+        if (_current.IsCaptured)
         {
             store.Abandon();
         }
 
-        _taking = null;
+        _current = null;
     }
 
     /// <summary>Begins a snapshot of the current state.</summary>
@@ -140,55 +141,55 @@ internal sealed class SnapshotTaker(
         // The state machine is captured after all entries submitted so far. The built-in state already includes them.
         SnapshotHandle handle = self.Raft.DescribeSnapshot(applier.Submitted);
         SnapshotId id = identities.NewSnapshotId();
-        _taking = new SnapshotTaking(
+        _current = new SnapshotInProgress(
             identities.NextNumber(),
             handle,
             new StoredSnapshot(id, self.Cluster, handle.Last, self.Options.SnapshotChunkBytes),
             applier.CaptureManifest(handle));
         _attempted = (self.Raft.SnapshotEnd.Index, UnsavedBytes);
-        applier.NoteSnapshotBegun();
-        apply.Submit(new SnapshotOp(_taking.Number, SnapshotOpKind.Capture, applier.Submitted));
+        applier.RecordSnapshotStarted();
+        apply.Submit(new SnapshotOp(_current.Number, SnapshotOpKind.Capture, applier.Submitted));
     }
 
-    private void HandleStep(SnapshotTaking taking, SnapshotOpResult result, MonoTime now)
+    private void HandleStep(SnapshotInProgress snapshot, SnapshotOpResult result, MonoTime now)
     {
         if (result.Error.Length > 0)
         {
             // A state machine without support for snapshots reports that on capture. After any other failure, a later attempt may
             // succeed.
-            _takesNone = result.Kind == SnapshotOpKind.Capture && result.Length < 0;
-            _notBefore = now + _retry;
+            _isUnsupported = result.Kind == SnapshotOpKind.Capture && result.Length < 0;
+            _notBefore = now + _backoff;
             Abandon();
             events.Raise(ServerEventKind.Snapshot, new(EventAction.TakeSnapshot, EventPhase.Failed),
-                $"no snapshot of index {taking.Through} was taken: {result.Error}");
+                $"no snapshot of index {snapshot.Through} was taken: {result.Error}");
         }
         else if (result.Kind == SnapshotOpKind.Capture)
         {
-            Write(taking, result.Checksum);
+            Write(snapshot, result.Checksum);
         }
         else
         {
-            store.Write(taking.Seal(result.Length));
+            store.Write(snapshot.Seal(result.Length));
         }
     }
 
-    private void Write(SnapshotTaking taking, RunningChecksum? checksum)
+    private void Write(SnapshotInProgress snapshot, RunningChecksum? checksum)
     {
-        taking.NoteCaptured(checksum);
-        store.Create(taking.Stored);
-        ReadOn(taking);
+        snapshot.MarkCaptured(checksum);
+        store.Create(snapshot.Stored);
+        ReadNextChunk(snapshot);
     }
 
-    private void ReadOn(SnapshotTaking taking)
+    private void ReadNextChunk(SnapshotInProgress snapshot)
     {
-        Memory<byte> room = taking.NextChunk();
-        if (taking.Stored.Id == Stub)
+        Memory<byte> buffer = snapshot.NextChunk();
+        if (snapshot.Stored.Id == Stub)
         {
-            store.Write(taking.Seal(read: 0));
+            store.Write(snapshot.Seal(read: 0));
         }
         else
         {
-            apply.Submit(new SnapshotOp(taking.Number, SnapshotOpKind.Read, Buffer: room));
+            apply.Submit(new SnapshotOp(snapshot.Number, SnapshotOpKind.Read, Buffer: buffer));
         }
     }
 }

@@ -17,10 +17,10 @@ internal sealed class Snapshots
     private readonly SnapshotTaker _taker;
     private readonly SnapshotInstaller _installer;
     private readonly Checkpoints _checkpoints;
-    private readonly LogRelease _release;
+    private readonly LogCompactor _compactor;
 
     public Snapshots(
-        ThisServer self, Reporter events, Identities identities, ServerOutbox outbox, Callers callers, Shutdown shutdown,
+        ThisServer self, Reporter events, IdGenerator identities, ServerOutbox outbox, ClientRequests callers, Shutdown shutdown,
         DurableLog log, Applier applier, IApplyStage apply, IDisk disk)
     {
         _self = self;
@@ -35,7 +35,7 @@ internal sealed class Snapshots
         Fetcher = new SnapshotFetcher(self, events, outbox, _store);
         Sender = new SnapshotSender(self, identities, outbox, _store, schedule);
         Copies = new StateCopies(self, identities, callers, applier, apply, _checkpoints);
-        _release = new LogRelease(self, events, applier, _checkpoints, _taker, Sender, schedule, _store);
+        _compactor = new LogCompactor(self, events, applier, _checkpoints, _taker, Sender, schedule, _store);
     }
 
     public SnapshotFetcher Fetcher { get; }
@@ -47,8 +47,8 @@ internal sealed class Snapshots
     /// <summary>The cluster of the recovered state; none if there is no such state.</summary>
     public ClusterId StoredCluster => _installer.RecoveredCluster;
 
-    /// <inheritdoc cref="SnapshotTaker.IsStubOwed"/>
-    public bool IsStubOwed => _taker.IsStubOwed;
+    /// <inheritdoc cref="SnapshotTaker.IsStubPending"/>
+    public bool IsStubPending => _taker.IsStubPending;
 
     public MonoTime NextDeadline =>
         MonoTime.Min(Fetcher.NextDeadline, MonoTime.Min(Copies.NextDeadline, _checkpoints.NextDeadline));
@@ -64,18 +64,18 @@ internal sealed class Snapshots
     }
 
     /// <summary>Drops unused copies, and persists the state or takes a snapshot if that is due.</summary>
-    public void DoWhatIsDue(MonoTime now)
+    public void RunDueWork(MonoTime now)
     {
         Copies.Expire(now);
         bool isStoreFree = !_self.IsFailed && !Fetcher.IsFetching && !_installer.IsRestoring;
         if (_self.HasStateOnDisk && !_self.IsFailed)
         {
-            _checkpoints.DoWhatIsDue(now);
+            _checkpoints.RunDueWork(now);
         }
 
         if (isStoreFree && _self.HasStateOnDisk)
         {
-            _release.BeginIfDue(now);
+            _compactor.BeginIfDue(now);
         }
         else if (isStoreFree)
         {
@@ -86,7 +86,7 @@ internal sealed class Snapshots
     /// <summary>Handles the leader's offer of its snapshot.</summary>
     public void HandleOffer(in SnapshotOffer offer, MonoTime now)
     {
-        if (_installer.IsRestoring || !Fetcher.Wants(offer, now))
+        if (_installer.IsRestoring || !Fetcher.ShouldFetch(offer, now))
         {
             return;
         }
@@ -114,15 +114,15 @@ internal sealed class Snapshots
     public void Complete(in DiskCompletion completion, MonoTime now)
     {
         _store.Complete(completion);
-        while (!_self.IsFailed && _store.TryTakeEvent(out SnapshotStoreEvent happened))
+        while (!_self.IsFailed && _store.TryTakeEvent(out SnapshotStoreEvent storeEvent))
         {
-            Handle(happened, now);
+            Handle(storeEvent, now);
         }
     }
 
-    private void Handle(in SnapshotStoreEvent happened, MonoTime now)
+    private void Handle(in SnapshotStoreEvent storeEvent, MonoTime now)
     {
-        switch (happened.Kind)
+        switch (storeEvent.Kind)
         {
             case SnapshotStoreEventKind.Opened:
                 _installer.Recover(_log.Recovered.LogStart.Index);
@@ -135,11 +135,11 @@ internal sealed class Snapshots
                 break;
             case SnapshotStoreEventKind.Finished when _taker.IsTaking:
                 _taker.Finish(now);
-                _release.NoteStored(now);
+                _compactor.HandleStored(now);
                 break;
             case SnapshotStoreEventKind.Finished:
                 Fetcher.Finish();
-                _release.NoteStored(now);
+                _compactor.HandleStored(now);
                 _installer.Begin();
                 break;
             case SnapshotStoreEventKind.Full when _taker.IsTaking:
@@ -148,25 +148,25 @@ internal sealed class Snapshots
             case SnapshotStoreEventKind.Full:
                 Fetcher.HandleFullDisk(now);
                 break;
-            case SnapshotStoreEventKind.Read when _installer.HasAskedFor(happened.Tag):
-                _installer.HandleChunk(happened.Chunk, happened.IsLast, now);
+            case SnapshotStoreEventKind.Read when _installer.OwnsRead(storeEvent.Tag):
+                _installer.HandleChunk(storeEvent.Chunk, storeEvent.IsLast, now);
                 break;
             case SnapshotStoreEventKind.Read:
-                Sender.SendChunk(happened.Tag, happened.Chunk);
+                Sender.SendChunk(storeEvent.Tag, storeEvent.Chunk);
                 break;
-            case SnapshotStoreEventKind.Damaged when !_installer.HasAskedFor(happened.Tag):
+            case SnapshotStoreEventKind.Damaged when !_installer.OwnsRead(storeEvent.Tag):
                 // The state itself is intact.
-                Sender.SendChunk(happened.Tag, default);
+                Sender.SendChunk(storeEvent.Tag, default);
                 Sender.Withdraw();
-                _taker.NoteDamage();
+                _taker.MarkCorrupt();
                 _events.Raise(ServerEventKind.Snapshot, new(EventAction.ReadSnapshot, EventPhase.Failed),
-                    $"{happened.Text}; another snapshot will take its place");
+                    $"{storeEvent.Text}; another snapshot will take its place");
                 break;
             case SnapshotStoreEventKind.Damaged or SnapshotStoreEventKind.Failed:
-                _shutdown.Fail(happened.Text);
+                _shutdown.Fail(storeEvent.Text);
                 break;
             default:
-                throw new InvariantException($"unknown event {happened.Kind} of the snapshots");
+                throw new InvariantException($"unknown event {storeEvent.Kind} of the snapshots");
         }
     }
 }

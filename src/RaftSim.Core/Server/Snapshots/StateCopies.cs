@@ -5,7 +5,7 @@ namespace RaftSim.Server;
 /// read part by part on the server that serves the request. It does not affect the log.
 /// </summary>
 internal sealed class StateCopies(
-    ThisServer self, Identities identities, Callers callers, Applier applier, IApplyStage apply, Checkpoints checkpoints)
+    ThisServer self, IdGenerator identities, ClientRequests callers, Applier applier, IApplyStage apply, Checkpoints checkpoints)
 {
     // Beyond this, the least recently used copy is evicted.
     private const int CopiesMax = 4;
@@ -13,7 +13,7 @@ internal sealed class StateCopies(
     private readonly List<StateCopy> _copies = [];
 
     /// <summary>How long an operator's save or restore may be idle before it is aborted.</summary>
-    public static Duration OperatorPatience => Duration.Seconds(30);
+    public static Duration IdleTimeout => Duration.Seconds(30);
 
     /// <summary>When the next unused copy expires.</summary>
     public MonoTime NextDeadline { get; private set; } = MonoTime.Never;
@@ -27,13 +27,13 @@ internal sealed class StateCopies(
             return;
         }
 
-        StateCopy? copy = _copies.Find(candidate => candidate.Save == request.Save);
+        StateCopy? copy = _copies.Find(candidate => candidate.SaveId == request.Save);
         if (copy?.IsNext(request.Part) == true)
         {
-            Await(copy, pending);
+            AddReader(copy, pending);
             if (!copy.IsReading)
             {
-                ReadOn(copy);
+                ReadNextPart(copy);
             }
         }
         else if (copy?.Latest is { } latest && latest.Part == request.Part)
@@ -69,7 +69,7 @@ internal sealed class StateCopies(
         for (int i = _copies.Count - 1; i >= 0; i--)
         {
             StateCopy copy = _copies[i];
-            copy.ExpiresAt = copy.ExpiresAt == MonoTime.Never || copy.IsAwaited ? now + OperatorPatience : copy.ExpiresAt;
+            copy.ExpiresAt = copy.ExpiresAt == MonoTime.Never || copy.HasReaders ? now + IdleTimeout : copy.ExpiresAt;
             if (now >= copy.ExpiresAt)
             {
                 Drop(copy, "the copy of the state was not read for too long");
@@ -90,7 +90,7 @@ internal sealed class StateCopies(
             return;
         }
 
-        if (!checkpoints.IsPossible)
+        if (!checkpoints.CanPersist)
         {
             callers.Complete(pending, new ErrorReply(
                 ServerErrorKind.Refused, "a state on disk cannot be saved during a restore"));
@@ -104,16 +104,16 @@ internal sealed class StateCopies(
         }
 
         SnapshotHandle handle = self.Raft.DescribeSnapshot(applier.Submitted);
-        StateCopy copy = new(identities.NewCopyName(), identities.NextNumber(), handle.Last, applier.CapturePrefix(handle));
+        StateCopy copy = new(identities.NewCopyId(), identities.NextNumber(), handle.Last, applier.CapturePrefix(handle));
         _copies.Add(copy);
-        Await(copy, pending);
+        AddReader(copy, pending);
         apply.Submit(new SnapshotOp(copy.Number, SnapshotOpKind.CaptureCopy, applier.Submitted));
     }
 
-    private void Await(StateCopy copy, PendingRequest pending)
+    private void AddReader(StateCopy copy, PendingRequest pending)
     {
-        callers.Pending.MarkUnderWay(pending, PendingStage.Querying);
-        copy.Await(pending);
+        callers.Pending.MarkInProgress(pending, PendingStage.Querying);
+        copy.AddReader(pending);
 
         // Keeps the list in least-recently-used order.
         _copies.Remove(copy);
@@ -121,7 +121,7 @@ internal sealed class StateCopies(
         copy.ExpiresAt = MonoTime.Never;
     }
 
-    private void ReadOn(StateCopy copy) => apply.Submit(
+    private void ReadNextPart(StateCopy copy) => apply.Submit(
         new SnapshotOp(copy.Number, SnapshotOpKind.Read, Buffer: copy.BeginPart(self.Options.StateLimits.SavedPartBytes)));
 
     private void HandleStep(StateCopy copy, SnapshotOpResult result)
@@ -133,7 +133,7 @@ internal sealed class StateCopies(
         else if (result.Kind == SnapshotOpKind.CaptureCopy)
         {
             copy.StateMachine = result.Name;
-            ReadOn(copy);
+            ReadNextPart(copy);
         }
         else
         {
@@ -144,11 +144,11 @@ internal sealed class StateCopies(
                 apply.Submit(new SnapshotOp(copy.Number, SnapshotOpKind.Release));
             }
 
-            Answer(copy, part);
+            ReplyToReaders(copy, part);
         }
     }
 
-    private void Answer(StateCopy copy, ServerReply reply)
+    private void ReplyToReaders(StateCopy copy, ServerReply reply)
     {
         copy.ExpiresAt = MonoTime.Never;
         foreach (PendingRequest pending in copy.TakeReaders())
@@ -164,6 +164,6 @@ internal sealed class StateCopies(
     {
         _copies.Remove(copy);
         apply.Submit(new SnapshotOp(copy.Number, SnapshotOpKind.Release));
-        Answer(copy, new ErrorReply(ServerErrorKind.Refused, reason));
+        ReplyToReaders(copy, new ErrorReply(ServerErrorKind.Refused, reason));
     }
 }

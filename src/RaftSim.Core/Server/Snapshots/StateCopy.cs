@@ -1,11 +1,11 @@
 namespace RaftSim.Server;
 
 /// <summary>A copy of the replicated state that an operator saves. It is read once, part by part.</summary>
-/// <param name="save">The id that clients use. It is random, so that it does not collide with copies on other servers.</param>
+/// <param name="saveId">The id that clients use. It is random, so that it does not collide with copies on other servers.</param>
 /// <param name="number">Identifies its operations in the apply stage.</param>
 /// <param name="last">The last entry that it includes.</param>
 /// <param name="prefix">The first bytes of its content.</param>
-internal sealed class StateCopy(ulong save, ulong number, LogPosition last, ReadOnlyMemory<byte> prefix)
+internal sealed class StateCopy(ulong saveId, ulong number, LogPosition last, ReadOnlyMemory<byte> prefix)
 {
     private readonly List<PendingRequest> _readers = [];
     private ReadOnlyMemory<byte> _prefix = prefix;
@@ -13,7 +13,7 @@ internal sealed class StateCopy(ulong save, ulong number, LogPosition last, Read
     private int _filled;
     private ulong _nextPart;
 
-    public ulong Save { get; } = save;
+    public ulong SaveId { get; } = saveId;
 
     public ulong Number { get; } = number;
 
@@ -31,13 +31,13 @@ internal sealed class StateCopy(ulong save, ulong number, LogPosition last, Read
     public bool IsReading { get; private set; }
 
     /// <summary>Whether a client is waiting for the next part.</summary>
-    public bool IsAwaited => _readers.Exists(static reader => reader.Stage == PendingStage.Querying);
+    public bool HasReaders => _readers.Exists(static reader => reader.Stage == PendingStage.Querying);
 
     /// <summary>Whether the given part is the next one.</summary>
     public bool IsNext(ulong part) => part == _nextPart && Latest is not { IsLast: true };
 
     /// <summary>Adds a request that is waiting for the next part.</summary>
-    public void Await(PendingRequest reader) => _readers.Add(reader);
+    public void AddReader(PendingRequest reader) => _readers.Add(reader);
 
     /// <summary>Removes and returns the waiting requests.</summary>
     public PendingRequest[] TakeReaders()
@@ -64,7 +64,7 @@ internal sealed class StateCopy(ulong save, ulong number, LogPosition last, Read
         IsReading = false;
         int length = _filled + read;
         Latest = new SavedPartReply(
-            Save, _nextPart++, last, _part.AsMemory(0, length), IsLast: length < _part.Length, StateMachine);
+            SaveId, _nextPart++, last, _part.AsMemory(0, length), IsLast: length < _part.Length, StateMachine);
         return Latest;
     }
 }

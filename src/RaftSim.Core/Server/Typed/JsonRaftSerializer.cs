@@ -40,17 +40,17 @@ internal sealed class JsonRaftSerializer(JsonSerializerContext context) : RaftSe
     {
         JsonTypeInfo<T> info = (JsonTypeInfo<T>)Strict.GetTypeInfo(typeof(T));
         T request = JsonSerializer.Deserialize(bytes.Span, info)!;
-        RequireDeclared(request, info, typeof(T).Name);
+        Validate(request, info, typeof(T).Name);
         return request;
     }
 
     // A number such as 1e999 is read as infinity, which JSON cannot represent.
-    internal override void RequireWritable<T>(T command) => Write(command, new ArrayBufferWriter<byte>());
+    internal override void RequireSerializable<T>(T command) => Write(command, new ArrayBufferWriter<byte>());
 
-    internal override bool Knows(Type type) => context.GetTypeInfo(type) is not null;
+    internal override bool Supports(Type type) => context.GetTypeInfo(type) is not null;
 
     // Preserved references are numbered in the order in which they are written.
-    internal override ulong ShapeOf<T>() => context.Options.ReferenceHandler is null
+    internal override ulong SchemaHashOf<T>() => context.Options.ReferenceHandler is null
         ? Digest.Of(Encoding.UTF8.GetBytes(InfoOf<T>().GetJsonSchemaAsNode().ToJsonString()))
         : 0;
 
@@ -69,7 +69,7 @@ internal sealed class JsonRaftSerializer(JsonSerializerContext context) : RaftSe
     }
 
     // Rejects values that the deserializer accepts but the declared types exclude, such as nulls and undefined enum values.
-    private static void RequireDeclared(object? value, JsonTypeInfo info, string name)
+    private static void Validate(object? value, JsonTypeInfo info, string name)
     {
         if (value is null)
         {
@@ -80,7 +80,7 @@ internal sealed class JsonRaftSerializer(JsonSerializerContext context) : RaftSe
         }
         else if (Nullable.GetUnderlyingType(info.Type) is { } underlying)
         {
-            RequireDeclared(value, info.Options.GetTypeInfo(underlying), name);
+            Validate(value, info.Options.GetTypeInfo(underlying), name);
         }
         else if (value is Enum number)
         {
@@ -92,7 +92,7 @@ internal sealed class JsonRaftSerializer(JsonSerializerContext context) : RaftSe
         }
         else if (info.Kind == JsonTypeInfoKind.Object)
         {
-            RequireMembers(value, ActualInfo(value, info, name));
+            ValidateMembers(value, RuntimeTypeInfo(value, info, name));
         }
         else if (info.ElementType is { } element
             && (info.Kind == JsonTypeInfoKind.Dictionary ? (value as IDictionary)?.Values : value) is IEnumerable items)
@@ -101,12 +101,12 @@ internal sealed class JsonRaftSerializer(JsonSerializerContext context) : RaftSe
             string itemName = $"an item of {name}";
             foreach (object? item in items)
             {
-                RequireDeclared(item, itemInfo, itemName);
+                Validate(item, itemInfo, itemName);
             }
         }
     }
 
-    private static void RequireMembers(object value, JsonTypeInfo info)
+    private static void ValidateMembers(object value, JsonTypeInfo info)
     {
         foreach (JsonPropertyInfo property in info.Properties)
         {
@@ -123,12 +123,12 @@ internal sealed class JsonRaftSerializer(JsonSerializerContext context) : RaftSe
 
             if (member is not null && property.CustomConverter is null)
             {
-                RequireDeclared(member, info.Options.GetTypeInfo(property.PropertyType), property.Name);
+                Validate(member, info.Options.GetTypeInfo(property.PropertyType), property.Name);
             }
         }
     }
 
-    private static JsonTypeInfo ActualInfo(object value, JsonTypeInfo info, string name)
+    private static JsonTypeInfo RuntimeTypeInfo(object value, JsonTypeInfo info, string name)
     {
         if (info.PolymorphismOptions is not { } kinds)
         {

@@ -13,7 +13,7 @@ internal sealed class LimitedWriter(int bytesMax) : IBufferWriter<byte>
 
     public void Advance(int count)
     {
-        RequireRoom(count);
+        EnforceLimit(count);
         _bytes.Advance(count);
     }
 
@@ -21,7 +21,7 @@ internal sealed class LimitedWriter(int bytesMax) : IBufferWriter<byte>
 
     public Span<byte> GetSpan(int sizeHint = 0) => _bytes.GetSpan(sizeHint);
 
-    private void RequireRoom(int count)
+    private void EnforceLimit(int count)
     {
         IsExceeded |= count > bytesMax - _bytes.WrittenCount;
         if (IsExceeded)

@@ -45,14 +45,14 @@ public abstract class RaftSerializer
 
     /// <summary>Throws if a command has a value that deserializes, but could not be serialized in a result or a state.</summary>
     /// <typeparam name="T">The declared type of the command.</typeparam>
-    internal virtual void RequireWritable<T>(T command) { }
+    internal virtual void RequireSerializable<T>(T command) { }
 
     /// <summary>Whether values of a type can be serialized, as far as that is known in advance.</summary>
-    internal virtual bool Knows(Type type) => true;
+    internal virtual bool Supports(Type type) => true;
 
     /// <summary>
     /// Returns a hash of a type's JSON schema; 0 unless equal values are known to give the same members and items.
     /// </summary>
     /// <typeparam name="T">The declared type of the values.</typeparam>
-    internal virtual ulong ShapeOf<T>() => 0;
+    internal virtual ulong SchemaHashOf<T>() => 0;
 }

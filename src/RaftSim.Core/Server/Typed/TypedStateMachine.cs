@@ -16,7 +16,7 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     // Commands are blocked while the state is serialized for a checksum.
     private const int ChecksumBytesMax = 1 << 20;
 
-    private ulong? _shape;
+    private ulong? _schemaHash;
 
     /// <summary>Throws <see cref="ArgumentException"/> if a JSON context lacks one of the five types.</summary>
     /// <param name="serializer">A System.Text.Json source-generated context, or a custom serializer.</param>
@@ -27,7 +27,7 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
 
         // Fail fast: otherwise the first result or snapshot would throw and stop every server.
         Type[] types = [typeof(TState), typeof(TCommand), typeof(TAnswer), typeof(TQuery), typeof(TResult)];
-        if (Array.Find(types, type => !serializer.Knows(type)) is { } unknown)
+        if (Array.Find(types, type => !serializer.Supports(type)) is { } unknown)
         {
             throw new ArgumentException($"the JSON context needs a JsonSerializable attribute for {unknown}", nameof(serializer));
         }
@@ -46,7 +46,7 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     public sealed override void ValidateCommand(ReadOnlyMemory<byte> command)
     {
         TCommand typed = Read<TCommand>(command);
-        Serializer.RequireWritable(typed);
+        Serializer.RequireSerializable(typed);
         ValidateCommand(typed);
     }
 
@@ -67,7 +67,7 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     /// </summary>
     public override ulong? GetStateChecksum()
     {
-        if (StateShape == 0)
+        if (StateFormat == 0)
         {
             return null;
         }
@@ -84,11 +84,11 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
         }
     }
 
-    internal sealed override ulong StateShape => _shape ??= Serializer.ShapeOf<TState>();
+    internal sealed override ulong StateFormat => _schemaHash ??= Serializer.SchemaHashOf<TState>();
 
     /// <inheritdoc/>
     public override Action<IBufferWriter<byte>>? BeginQuery(ReadOnlyMemory<byte> query) =>
-        BeginQuery(Read<TQuery>(query)) is { } answer ? result => Serializer.Write(answer(), result) : null;
+        BeginQuery(Read<TQuery>(query)) is { } execute ? result => Serializer.Write(execute(), result) : null;
 
     /// <inheritdoc cref="IStateMachine.ValidateCommand"/>
     protected virtual void ValidateCommand(TCommand command) { }

@@ -13,8 +13,8 @@ internal sealed class EventBuffer
     public const int BytesMax = 16 << 20;
 
     // A reader keeps one page alive while processing it, even after the buffer has evicted it.
-    private const int PartEventsMax = 1_024;
-    private const int PartBytesMax = 1 << 20;
+    private const int PageEventsMax = 1_024;
+    private const int PageBytesMax = 1 << 20;
 
     // The slots before _first are empty.
     private readonly List<EventBatch> _batches = [];
@@ -55,10 +55,10 @@ internal sealed class EventBuffer
     /// </summary>
     /// <param name="index">The index in the log.</param>
     /// <param name="shift">The <see cref="ClusterState.IndexShift"/> from there on.</param>
-    public void NoteReplacement(LogIndex index, ulong shift) => _replacements.Enqueue((index, shift));
+    public void RecordReplacement(LogIndex index, ulong shift) => _replacements.Enqueue((index, shift));
 
     /// <summary>Records how far the state machine has applied the log. Must be called before the buffer is read.</summary>
-    public void Reach(LogIndex applied)
+    public void AdvanceTo(LogIndex applied)
     {
         while (_replacements.TryPeek(out (LogIndex Index, ulong Shift) next) && next.Index <= applied)
         {
@@ -77,21 +77,21 @@ internal sealed class EventBuffer
             return new WatchReply(Applied, []) { IsLost = true };
         }
 
-        List<EventBatch> part = [];
+        List<EventBatch> page = [];
         (long events, long bytes) = (0, 0);
         for (int at = FirstAfter(after); at < _batches.Count; at++)
         {
-            if (events >= PartEventsMax || bytes >= PartBytesMax)
+            if (events >= PageEventsMax || bytes >= PageBytesMax)
             {
-                return new WatchReply(part[^1].Index, part);
+                return new WatchReply(page[^1].Index, page);
             }
 
-            part.Add(_batches[at]);
+            page.Add(_batches[at]);
             events += _batches[at].Events.Count;
             bytes += _batches[at].CountBytes();
         }
 
-        return new WatchReply(Applied, part);
+        return new WatchReply(Applied, page);
     }
 
     private void Add(EventBatch batch)

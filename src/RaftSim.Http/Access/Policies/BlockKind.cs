@@ -5,13 +5,13 @@ namespace RaftSim.Http.Access.Policies;
 /// <param name="Capabilities">
 /// The valid capabilities. A block without any needs a <c>policy</c>, and its <c>capabilities</c> are ignored.
 /// </param>
-/// <param name="NameSigns">
+/// <param name="NameSymbols">
 /// The characters allowed in the block's name besides letters and digits; <see langword="null"/> if the block has no name, and
 /// so occurs at most once.
 /// </param>
-internal sealed record BlockKind(string Type, IReadOnlyList<string> Capabilities, string? NameSigns = null)
+internal sealed record BlockKind(string Type, IReadOnlyList<string> Capabilities, string? NameSymbols = null)
 {
-    private const string OfNamespaces = """
+    private const string NamespaceCapabilities = """
         deny list-jobs parse-job read-job submit-job dispatch-job read-logs read-fs alloc-exec alloc-node-exec alloc-lifecycle
         sentinel-override csi-register-plugin csi-write-volume csi-read-volume csi-list-volume csi-mount-volume
         host-volume-create host-volume-register host-volume-read host-volume-write host-volume-delete list-scaling-policies
@@ -27,9 +27,10 @@ internal sealed record BlockKind(string Type, IReadOnlyList<string> Capabilities
         new("operator", ["deny", "snapshot-save", "license-read", "keyring-read", "keyring-rotate", "keyring-delete"]),
         new("node", []),
         new("agent", []),
-        new("namespace", OfNamespaces.Split([' ', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries), NameSigns: "-*"),
-        new("node_pool", ["deny", "read", "write", "delete"], NameSigns: "-_*"),
-        new("host_volume", ["deny", "mount-readonly", "mount-readwrite"], NameSigns: "-*"),
+        new("namespace", NamespaceCapabilities.Split([' ', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries),
+            NameSymbols: "-*"),
+        new("node_pool", ["deny", "read", "write", "delete"], NameSymbols: "-_*"),
+        new("host_volume", ["deny", "mount-readonly", "mount-readwrite"], NameSymbols: "-*"),
         new("sentinel", ["deny", "sentinel-read", "sentinel-submit", "sentinel-delete"]),
         new("quota", []),
         new("plugin", []),

@@ -18,7 +18,7 @@ internal sealed record HclItem(ReadOnlyMemory<string> Keys, HclValue Value)
     /// The nested items, or <see langword="null"/> if the value is not a block. <c>a b { }</c> is equivalent to
     /// <c>a { b { } }</c>.
     /// </summary>
-    public IReadOnlyList<HclItem>? Inside => Keys.Length > 1 ? [new(Keys[1..], Value)] : Value.Items;
+    public IReadOnlyList<HclItem>? Children => Keys.Length > 1 ? [new(Keys[1..], Value)] : Value.Items;
 }
 
 /// <summary>A value in HCL. Exactly one member is set.</summary>

@@ -20,8 +20,8 @@ internal static class HclJson
         }
         catch (JsonException e)
         {
-            string place = $"line {e.LineNumber + 1}, column {e.BytePositionInLine + 1}";
-            throw new FormatException($"{place}: expected JSON without comments, of at most {HclItem.DepthMax} levels", e);
+            string position = $"line {e.LineNumber + 1}, column {e.BytePositionInLine + 1}";
+            throw new FormatException($"{position}: expected JSON without comments, of at most {HclItem.DepthMax} levels", e);
         }
     }
 

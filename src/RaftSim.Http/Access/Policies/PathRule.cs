@@ -12,34 +12,34 @@ internal sealed class PathRule
     private readonly PathCapabilities _allows;
 
     /// <summary>Creates a rule. In the namespace and the path, <c>*</c> matches any string.</summary>
-    public PathRule(string space, string path, IReadOnlyList<string> capabilities)
+    public PathRule(string ns, string path, IReadOnlyList<string> capabilities)
     {
         _path = path;
-        _pattern = space + Separator + path;
+        _pattern = ns + Separator + path;
         _parts = _pattern.Split('*');
         _allows = capabilities.Contains("deny", StringComparer.Ordinal)
             ? PathCapabilities.None
-            : capabilities.Aggregate(PathCapabilities.None, static (all, name) => all | Named(name));
+            : capabilities.Aggregate(PathCapabilities.None, static (all, name) => all | ParseCapability(name));
     }
 
     /// <summary>Whether the rule allows writes where no more specific rule applies.</summary>
     public bool AllowsWriting => _allows.HasFlag(PathCapabilities.Write);
 
     // A rule without a wildcard is the most specific. Among the others, more literal characters mean more specific.
-    private int Closeness => _parts.Length == 1 ? int.MaxValue : _pattern.Length - _parts.Length;
+    private int Specificity => _parts.Length == 1 ? int.MaxValue : _pattern.Length - _parts.Length;
 
     /// <summary>Returns the capabilities of the most specific matching rule. Rules with the same pattern are merged.</summary>
-    public static PathCapabilities CapabilitiesOf(IEnumerable<PathRule> rules, string space, string path)
+    public static PathCapabilities CapabilitiesOf(IEnumerable<PathRule> rules, string ns, string path)
     {
-        string name = space + Separator + path;
-        PathRule? closest = null;
+        string name = ns + Separator + path;
+        PathRule? best = null;
         PathCapabilities allowed = PathCapabilities.None;
         foreach (PathRule rule in rules)
         {
-            int order = closest is null ? 1 : rule.CompareTo(closest);
+            int order = best is null ? 1 : rule.CompareTo(best);
             if (order >= 0 && rule.Matches(name))
             {
-                (closest, allowed) = (rule, order > 0 ? rule._allows : allowed | rule._allows);
+                (best, allowed) = (rule, order > 0 ? rule._allows : allowed | rule._allows);
             }
         }
 
@@ -49,16 +49,16 @@ internal sealed class PathRule
     /// <summary>
     /// Returns the path patterns of a namespace, most specific first, and whether each grants the required capabilities.
     /// </summary>
-    public static IEnumerable<(string Pattern, bool IsAllowed)> InOrder(
-        IEnumerable<PathRule> rules, string space, PathCapabilities needed) => rules
-        .Where(rule => rule.Matches(space + Separator + rule._path))
+    public static IEnumerable<(string Pattern, bool IsAllowed)> BySpecificity(
+        IEnumerable<PathRule> rules, string ns, PathCapabilities required) => rules
+        .Where(rule => rule.Matches(ns + Separator + rule._path))
         .OrderDescending(Comparer<PathRule>.Create(static (one, other) => one.CompareTo(other)))
         .GroupBy(static rule => rule._pattern, StringComparer.Ordinal)
-        .Select(same => (same.First()._path, same.Aggregate(PathCapabilities.None, Add).HasFlag(needed)));
+        .Select(same => (same.First()._path, same.Aggregate(PathCapabilities.None, Add).HasFlag(required)));
 
     private static PathCapabilities Add(PathCapabilities all, PathRule rule) => all | rule._allows;
 
-    private static PathCapabilities Named(string capability) => capability switch
+    private static PathCapabilities ParseCapability(string capability) => capability switch
     {
         "list" => PathCapabilities.List,
         "read" => PathCapabilities.Read | PathCapabilities.List,
@@ -69,7 +69,8 @@ internal sealed class PathRule
 
     // Of two equally specific patterns, Nomad picks the one that sorts last.
     private int CompareTo(PathRule other) =>
-        Closeness != other.Closeness ? Closeness.CompareTo(other.Closeness) : string.CompareOrdinal(_pattern, other._pattern);
+        Specificity != other.Specificity ? Specificity.CompareTo(other.Specificity) : string.CompareOrdinal(
+            _pattern, other._pattern);
 
     private bool Matches(ReadOnlySpan<char> name)
     {

@@ -15,7 +15,7 @@ internal static class AgentBody
     private const string Datacenter = "dc1";
 
     /// <summary>Returns the body of <c>GET /v1/agent/members</c>.</summary>
-    public static byte[] Members(AgentReply reply, ApiRequest request) => NomadJson.Reply(request.IsPretty, json =>
+    public static byte[] Members(AgentReply reply, ApiRequest request) => NomadJson.Encode(request.IsPretty, json =>
     {
         json.BeginObject();
         json.Name("Members");
@@ -27,7 +27,7 @@ internal static class AgentBody
     });
 
     /// <summary>Returns the body of <c>GET /v1/agent/self</c>. All statistics are strings.</summary>
-    public static byte[] Self(AgentReply reply, ApiRequest request) => NomadJson.Reply(request.IsPretty, json =>
+    public static byte[] Self(AgentReply reply, ApiRequest request) => NomadJson.Encode(request.IsPretty, json =>
     {
         AgentMember self = reply.Members.First(member => member.Id == reply.Status.Self);
         json.BeginObject();
@@ -38,7 +38,7 @@ internal static class AgentBody
         json.Name("stats");
         json.BeginObject();
         json.Name("nomad");
-        WriteTexts(json, new(StringComparer.Ordinal)
+        WriteStrings(json, new(StringComparer.Ordinal)
         {
             ["bootstrap"] = "false",
             ["known_regions"] = "1",
@@ -47,26 +47,26 @@ internal static class AgentBody
             ["server"] = "true",
         });
         json.Name("raft");
-        WriteTexts(json, RaftStats(reply, self));
+        WriteStrings(json, RaftStats(reply, self));
         json.EndObject();
         json.EndObject();
     });
 
     /// <summary>Returns the response of <c>GET /v1/agent/health</c>, including its status.</summary>
-    /// <param name="asksClient">Whether the health of a Nomad client agent is requested, which does not exist here.</param>
+    /// <param name="checksClient">Whether the health of a Nomad client agent is requested, which does not exist here.</param>
     /// <param name="problem">
     /// The server's error, or an empty string if it is healthy; <see langword="null"/> if the server's health was not
     /// requested.
     /// </param>
     /// <param name="pretty">Whether the body is indented.</param>
-    public static Answer Health(bool asksClient, string? problem, bool pretty)
+    public static ApiResult Health(bool checksClient, string? problem, bool pretty)
     {
         // Nomad writes failures with another encoder, which does not indent them and orders the keys differently.
-        bool isOk = !asksClient && problem is null or "";
-        byte[] body = NomadJson.Reply(pretty && isOk, json =>
+        bool isOk = !checksClient && problem is null or "";
+        byte[] body = NomadJson.Encode(pretty && isOk, json =>
         {
             json.BeginObject();
-            if (asksClient)
+            if (checksClient)
             {
                 WritePart(json, "client", "client not enabled", isOk);
             }
@@ -78,7 +78,7 @@ internal static class AgentBody
 
             json.EndObject();
         });
-        return isOk ? Answer.Json(body) : new Answer(
+        return isOk ? ApiResult.Json(body) : new ApiResult(
             StatusCodes.Status500InternalServerError, "text/plain; charset=utf-8", body);
     }
 
@@ -156,7 +156,7 @@ internal static class AgentBody
         json.Number("ProtocolMin", 1);
         json.Text("Status", member.Status.ToString().ToLowerInvariant());
         json.Name("Tags");
-        WriteTexts(json, TagsOf(member, host, port));
+        WriteStrings(json, TagsOf(member, host, port));
         json.EndObject();
     }
 
@@ -215,10 +215,10 @@ internal static class AgentBody
     private static string GoStructOf(ConfiguredServer server) =>
         $"{{Suffrage:{(server.Suffrage == Suffrage.Voter ? "Voter" : "Nonvoter")} ID:{server.Id} Address:{server.Address}}}";
 
-    private static void WriteTexts(NomadJson json, SortedDictionary<string, string> texts)
+    private static void WriteStrings(NomadJson json, SortedDictionary<string, string> values)
     {
         json.BeginObject();
-        foreach ((string name, string value) in texts)
+        foreach ((string name, string value) in values)
         {
             json.Text(name, value);
         }

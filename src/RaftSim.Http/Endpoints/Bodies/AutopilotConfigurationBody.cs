@@ -12,8 +12,8 @@ internal static class AutopilotConfigurationBody
     /// Returns the body. The durations come first, as strings, followed by the other members in declaration order. The object
     /// is always on one line, even if the response is indented.
     /// </summary>
-    public static byte[] Encode(AutopilotConfigReply reply, bool pretty) => NomadJson.Reply(pretty, outer =>
-        outer.Pasted(NomadJson.Compact(json =>
+    public static byte[] Encode(AutopilotConfigReply reply, bool pretty) => NomadJson.Encode(pretty, outer =>
+        outer.RawValue(NomadJson.Compact(json =>
         {
             AutopilotConfig config = reply.Config;
             json.BeginObject();

@@ -13,7 +13,7 @@ internal static class AutopilotExplanationBody
     /// Returns the body. Keys are in alphabetical order, servers are ordered by id, events end with the newest, and
     /// lists are never <c>null</c>.
     /// </summary>
-    public static byte[] Encode(AutopilotExplanation explanation, bool pretty) => NomadJson.Reply(pretty, json =>
+    public static byte[] Encode(AutopilotExplanation explanation, bool pretty) => NomadJson.Encode(pretty, json =>
     {
         json.BeginObject();
         List(json, "Events", explanation.Events, Encode);
@@ -38,13 +38,13 @@ internal static class AutopilotExplanationBody
         json.Text("State", StateText(server.State));
     }
 
-    private static void Encode(NomadJson json, PastAutopilotEvent told)
+    private static void Encode(NomadJson json, PastAutopilotEvent pastEvent)
     {
-        json.Text("ID", told.Server.ToString());
-        json.Text("Kind", KindText(told.Kind));
-        json.Text("Name", told.Name);
-        json.Text("Text", told.Text);
-        Time(json, "Time", told.Time);
+        json.Text("ID", pastEvent.Server.ToString());
+        json.Text("Kind", KindText(pastEvent.Kind));
+        json.Text("Name", pastEvent.Name);
+        json.Text("Text", pastEvent.Text);
+        Time(json, "Time", pastEvent.Time);
     }
 
     private static void List<T>(NomadJson json, string name, IReadOnlyList<T> items, Action<NomadJson, T> encode)

@@ -16,7 +16,7 @@ internal static class AutopilotHealthBody
     public static byte[] Encode(AutopilotState? known, bool pretty)
     {
         AutopilotState state = known ?? Unknown;
-        return NomadJson.Reply(pretty, json =>
+        return NomadJson.Encode(pretty, json =>
         {
             json.BeginObject();
             json.Number("FailureTolerance", state.FailureTolerance);
@@ -64,7 +64,7 @@ internal static class AutopilotHealthBody
 
         json.Array(
             servers.OrderBy(server => server.Server.Id),
-            server => json.Pasted(NomadJson.Compact(inner => EncodeServer(inner, server))));
+            server => json.RawValue(NomadJson.Compact(inner => EncodeServer(inner, server))));
     }
 
     private static void EncodeServer(NomadJson json, AutopilotServerState state)

@@ -14,7 +14,7 @@ internal static class AutopilotStateBody
     public static byte[] Encode(AutopilotState? known, bool pretty)
     {
         AutopilotState state = known ?? AutopilotHealthBody.Unknown;
-        return NomadJson.Reply(pretty, json =>
+        return NomadJson.Encode(pretty, json =>
         {
             json.BeginObject();
             json.Number("FailureTolerance", state.FailureTolerance);

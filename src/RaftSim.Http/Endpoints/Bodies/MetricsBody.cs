@@ -7,20 +7,20 @@ namespace RaftSim.Http.Bodies;
 internal static class MetricsBody
 {
     /// <summary>Returns the body with the current metrics.</summary>
-    public static byte[] Encode(Figures figures, bool pretty) => NomadJson.Reply(pretty, json =>
+    public static byte[] Encode(MetricsSnapshot metrics, bool pretty) => NomadJson.Encode(pretty, json =>
     {
         json.BeginObject();
         json.Name("Counters");
         json.BeginArray();
-        if (figures.Leader is { RecentEntries: > 0 and long entries })
+        if (metrics.Leader is { RecentEntries: > 0 and long entries })
         {
             // Each entry increments the counter by one.
-            WriteSample(json, Figures.AppliedName, new(entries, entries, Min: 1, Max: 1, Deviation: 0));
+            WriteSample(json, MetricsSnapshot.AppliedName, new(entries, entries, Min: 1, Max: 1, Deviation: 0));
         }
 
         json.EndArray();
         json.Name("Gauges");
-        json.Array(figures.Gauges, gauge =>
+        json.Array(metrics.Gauges, gauge =>
         {
             json.BeginObject();
             WriteLabels(json);
@@ -36,9 +36,9 @@ internal static class MetricsBody
         json.EndArray();
         json.Name("Samples");
         json.BeginArray();
-        if (figures.Leader is { RecentContacts: [_, ..] contacts })
+        if (metrics.Leader is { RecentContacts: [_, ..] contacts })
         {
-            WriteSample(json, Figures.ContactsName, Aggregate.Of(contacts));
+            WriteSample(json, MetricsSnapshot.ContactsName, Aggregate.Of(contacts));
         }
 
         json.EndArray();
@@ -57,7 +57,7 @@ internal static class MetricsBody
         json.Real("Mean", values.Sum / values.Count);
         json.Real("Min", values.Min);
         json.Text("Name", name);
-        json.Real("Rate", values.Sum / LeaderFigures.IntervalSeconds);
+        json.Real("Rate", values.Sum / LeaderStats.IntervalSeconds);
         json.Real("Stddev", values.Deviation);
         json.Real("Sum", values.Sum);
         json.EndObject();

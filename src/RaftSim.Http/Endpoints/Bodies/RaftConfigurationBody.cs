@@ -12,7 +12,7 @@ internal static class RaftConfigurationBody
     /// Returns the body. Keys are in alphabetical order, and servers are in the order of the configuration. An empty
     /// list is <c>null</c>.
     /// </summary>
-    public static byte[] Encode(RaftConfigurationReply reply, bool pretty) => NomadJson.Reply(pretty, json =>
+    public static byte[] Encode(RaftConfigurationReply reply, bool pretty) => NomadJson.Encode(pretty, json =>
     {
         json.BeginObject();
         json.Number("Index", reply.Index.Value);

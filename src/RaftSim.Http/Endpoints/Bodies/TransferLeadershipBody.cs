@@ -6,7 +6,7 @@ namespace RaftSim.Http.Bodies;
 internal static class TransferLeadershipBody
 {
     /// <summary>Returns the body of the response.</summary>
-    public static byte[] Encode(TransferLeadershipReply reply, bool isPretty) => NomadJson.Reply(isPretty, json =>
+    public static byte[] Encode(TransferLeadershipReply reply, bool isPretty) => NomadJson.Encode(isPretty, json =>
     {
         json.BeginObject();
         json.Name("Err");

@@ -8,14 +8,14 @@ namespace RaftSim.Http.Lab;
 /// Thread-safe.
 /// </summary>
 /// <param name="cluster">The cluster.</param>
-/// <param name="httpOf">The HTTP address of a server, such as 127.0.0.1:4646; empty if it has none yet.</param>
+/// <param name="httpAddressOf">The HTTP address of a server, such as 127.0.0.1:4646; empty if it has none yet.</param>
 /// <param name="addAsync">Adds a server together with its supporting services.</param>
-/// <param name="acted">Called when an action is executed on a server.</param>
+/// <param name="onAction">Called when an action is executed on a server.</param>
 internal sealed class ClusterLab(
     LocalCluster cluster,
-    Func<LocalServer, string> httpOf,
+    Func<LocalServer, string> httpAddressOf,
     Func<CancellationToken, Task> addAsync,
-    Action<LocalServer, LabAction> acted)
+    Action<LocalServer, LabAction> onAction)
 {
     private int _isAdding;
 
@@ -26,7 +26,7 @@ internal sealed class ClusterLab(
     public bool CanAdd => Volatile.Read(ref _isAdding) == 0 && Servers.Count < LocalCluster.ServersMax;
 
     /// <summary>Returns the address of a server's HTTP API; empty if it has none yet.</summary>
-    public string HttpOf(LocalServer server) => httpOf(server);
+    public string HttpAddressOf(LocalServer server) => httpAddressOf(server);
 
     /// <summary>
     /// Executes an action. Returns <see langword="null"/> on success, or a one-line error message, in which case nothing has
@@ -35,7 +35,7 @@ internal sealed class ClusterLab(
     /// <param name="action">The action.</param>
     /// <param name="server">The target; <see langword="null"/> for <see cref="LabAction.Add"/>.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    public async Task<string?> ActAsync(LabAction action, LocalServer? server, CancellationToken cancellationToken)
+    public async Task<string?> ExecuteAsync(LabAction action, LocalServer? server, CancellationToken cancellationToken)
     {
         try
         {
@@ -47,17 +47,17 @@ internal sealed class ClusterLab(
             ArgumentNullException.ThrowIfNull(server);
             if (action == LabAction.Lead)
             {
-                return await LeadAsync(server, cancellationToken).ConfigureAwait(false);
+                return await TransferLeadershipAsync(server, cancellationToken).ConfigureAwait(false);
             }
 
             // Report the action before its effects are reported, unless it fails immediately.
-            Task acting = BeginAsync(action, server);
-            if (!acting.IsFaulted)
+            Task execution = BeginAsync(action, server);
+            if (!execution.IsFaulted)
             {
-                acted(server, action);
+                onAction(server, action);
             }
 
-            await acting.WaitAsync(cancellationToken).ConfigureAwait(false);
+            await execution.WaitAsync(cancellationToken).ConfigureAwait(false);
             return null;
         }
         catch (Exception e) when (e is InvalidOperationException or ServerFailedException)
@@ -110,14 +110,14 @@ internal sealed class ClusterLab(
         }
     }
 
-    private async Task<string?> LeadAsync(LocalServer server, CancellationToken cancellationToken)
+    private async Task<string?> TransferLeadershipAsync(LocalServer server, CancellationToken cancellationToken)
     {
         if (server.State != LocalServerState.Running)
         {
             return $"{server.Name} cannot become the leader: it must be running and connected";
         }
 
-        acted(server, LabAction.Lead);
+        onAction(server, LabAction.Lead);
         ServerReply reply = await server
             .RequestAsync(new TransferLeadershipRequest(server.Status.Id.Value, null), cancellationToken).ConfigureAwait(false);
         return reply is ErrorReply error ? $"{server.Name} did not become the leader: {error.Text}" : null;

@@ -8,14 +8,14 @@ using RaftSim.Http.Access;
 using RaftSim.Http.Ui;
 using RaftSim.Runtime;
 using RaftSim.Server;
-using static RaftSim.Http.ApiCalls;
+using static RaftSim.Http.ApiPipeline;
 
 namespace RaftSim.Http.Lab;
 
 /// <summary><c>/ui/lab</c>: lists the servers of a lab and executes actions on them.</summary>
-internal sealed class LabApi(ApiCalls calls, BodyReader bodies, ClusterLab lab)
+internal sealed class LabApi(ApiPipeline calls, BodyReader bodies, ClusterLab lab)
 {
-    private const string Example = """must be an object such as {"Action":"kill","Server":"s2"}""";
+    private const string ExpectedBody = """must be an object such as {"Action":"kill","Server":"s2"}""";
 
     private static readonly SortedDictionary<string, LabAction> _actions = new(StringComparer.Ordinal)
     {
@@ -32,74 +32,75 @@ internal sealed class LabApi(ApiCalls calls, BodyReader bodies, ClusterLab lab)
     /// <summary><c>GET</c> returns the servers' states. <c>POST</c> executes an action and returns the same response.</summary>
     public Task LabAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
     {
-        "GET" => Task.FromResult(Refusal(request) ?? Servers(request)),
-        "POST" => ActAsync(request),
+        "GET" => Task.FromResult(Rejection(request) ?? Servers(request)),
+        "POST" => ExecuteAsync(request),
         _ => Task.FromResult(WrongMethod),
     });
 
-    private async Task<Answer> ActAsync(ApiRequest request)
+    private async Task<ApiResult> ExecuteAsync(ApiRequest request)
     {
-        if (Refusal(request) is { } refusal)
+        if (Rejection(request) is { } rejection)
         {
-            return refusal;
+            return rejection;
         }
 
-        (Answer? error, LabAction action, LocalServer? server) =
+        (ApiResult? error, LabAction action, LocalServer? server) =
             await bodies.ReadAsync(request.Context, Read).ConfigureAwait(false);
         if (error is not null)
         {
             return error.Value;
         }
 
-        string? reason = await lab.ActAsync(action, server, request.Context.RequestAborted).ConfigureAwait(false);
-        return reason is null ? Servers(request) : Answer.Error(StatusCodes.Status409Conflict, reason);
+        string? reason = await lab.ExecuteAsync(action, server, request.Context.RequestAborted).ConfigureAwait(false);
+        return reason is null ? Servers(request) : ApiResult.Error(StatusCodes.Status409Conflict, reason);
     }
 
-    private (Answer? Error, LabAction Action, LocalServer? Server) Read(Body body)
+    private (ApiResult? Error, LabAction Action, LocalServer? Server) Read(Body body)
     {
         if (body.Fault is { } fault)
         {
             return fault.Status == StatusCodes.Status400BadRequest
-                ? Wrong($"Request body: {Example}")
-                : Wrong(fault.Reason, fault.Status);
+                ? Invalid($"Request body: {ExpectedBody}")
+                : Invalid(fault.Reason, fault.Status);
         }
 
-        LabBody? asked;
+        LabBody? parsed;
         try
         {
-            asked = JsonSerializer.Deserialize(body.Bytes.Span, PageJson.Default.LabBody);
+            parsed = JsonSerializer.Deserialize(body.Bytes.Span, UiJsonContext.Default.LabBody);
         }
         catch (JsonException)
         {
-            return Wrong($"Request body: {Example}");
+            return Invalid($"Request body: {ExpectedBody}");
         }
 
-        if (asked?.Action is null)
+        if (parsed?.Action is null)
         {
-            return Wrong($"Request body: {Example}");
+            return Invalid($"Request body: {ExpectedBody}");
         }
 
-        if (!_actions.TryGetValue(asked.Action, out LabAction action))
+        if (!_actions.TryGetValue(parsed.Action, out LabAction action))
         {
-            return Wrong($"Action {GoText.Quote(asked.Action)}: must be {string.Join(", ", _actions.Keys)}");
+            return Invalid($"Action {GoText.Quote(parsed.Action)}: must be {string.Join(", ", _actions.Keys)}");
         }
 
         IReadOnlyList<LocalServer> servers = lab.Servers;
-        ServerLabel[] labels = [.. servers.Select(static known =>
-            new ServerLabel($"{known.Status.Id.Value}", $"{known.Name}.{known.Region}", known.Address.ToString(), known.Region))];
-        LocalServer? server = new ServerChoice(asked.Server ?? "", labels).Server is { } meant
-            ? servers[Array.IndexOf(labels, meant)]
+        ServerLabel[] labels = [.. servers.Select(static candidate =>
+            new ServerLabel($"{candidate.Status.Id.Value}", $"{candidate.Name}.{candidate.Region}", candidate.Address.ToString(),
+                candidate.Region))];
+        LocalServer? server = new ServerSelector(parsed.Server ?? "", labels).Server is { } match
+            ? servers[Array.IndexOf(labels, match)]
             : null;
         return server is null && action != LabAction.Add
-            ? Wrong($"Server {GoText.Quote(asked.Server ?? "")}: must be "
-                + string.Join(", ", servers.Select(static known => known.Name)))
+            ? Invalid($"Server {GoText.Quote(parsed.Server ?? "")}: must be "
+                + string.Join(", ", servers.Select(static candidate => candidate.Name)))
             : (null, action, server);
 
-        static (Answer? Error, LabAction Action, LocalServer? Server) Wrong(
-            string reason, int status = StatusCodes.Status400BadRequest) => (Answer.Error(status, reason), default, null);
+        static (ApiResult? Error, LabAction Action, LocalServer? Server) Invalid(
+            string reason, int status = StatusCodes.Status400BadRequest) => (ApiResult.Error(status, reason), default, null);
     }
 
-    private Answer Servers(ApiRequest request) => Json(request, json =>
+    private ApiResult Servers(ApiRequest request) => Json(request, json =>
     {
         json.BeginObject();
         json.Name("Servers");
@@ -107,7 +108,7 @@ internal sealed class LabApi(ApiCalls calls, BodyReader bodies, ClusterLab lab)
         {
             json.BeginObject();
             json.Text("Name", server.Name);
-            json.Text("Http", lab.HttpOf(server));
+            json.Text("Http", lab.HttpAddressOf(server));
             json.Text("State", server.State switch
             {
                 LocalServerState.Running => "running",
@@ -139,11 +140,11 @@ internal static class LabEndpoints
             return server;
         }
 
-        AnyServer any = new(server, lab);
-        ApiCalls calls = OperatorEndpoints.CallsOf(endpoints, any, nameof(MapClusterLab));
+        FailoverOperator failover = new(server, lab);
+        ApiPipeline calls = OperatorEndpoints.CreatePipeline(endpoints, failover, nameof(MapClusterLab));
         HttpLimits limits = endpoints.ServiceProvider.GetService<IOptions<OperatorApiOptions>>()?.Value.Limits ?? new();
         LabApi api = new(calls, new BodyReader(limits), lab);
-        endpoints.MapGroup("").Serve("/ui/lab", api.LabAsync, AccessRights.OperatorRead, AccessRights.OperatorWrite);
-        return any;
+        endpoints.MapGroup("").Serve("/ui/lab", api.LabAsync, AclPermissions.OperatorRead, AclPermissions.OperatorWrite);
+        return failover;
     }
 }

@@ -14,13 +14,13 @@ namespace RaftSim.Simulation.Checkers;
 /// <param name="registry">The actual properties of the servers.</param>
 internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts, ServerRegistry registry) : IChecker
 {
-    private readonly PerServer<Leading> _leaders = new(_ => new Leading());
+    private readonly PerServer<LeaderState> _leaders = new(_ => new LeaderState());
 
     /// <inheritdoc/>
     public string Name => "autopilot";
 
     /// <summary>The count of voters.</summary>
-    public VoterCensus Census { get; } = new(registry);
+    public VoterTargetTracker Census { get; } = new(registry);
 
     /// <summary>What autopilot did in the step that is being observed; <see langword="null"/> for nothing.</summary>
     public AutopilotStep? Step { get; private set; }
@@ -34,20 +34,20 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
     /// Returns whether an autopilot has run for no longer than the stabilization time, and so does not require servers to be
     /// stable.
     /// </summary>
-    public static bool IsYoung(AutopilotState state, AutopilotConfig config, WallTime now) =>
+    public static bool IsWarmingUp(AutopilotState state, AutopilotConfig config, WallTime now) =>
         now - state.FirstStateTime <= config.ServerStabilizationTime;
 
     /// <summary>Returns the members in a state, in the order of voters.</summary>
-    public static IEnumerable<Elector> MembersOf(AutopilotState state, AutopilotConfig config, WallTime now)
+    public static IEnumerable<ModelMember> MembersOf(AutopilotState state, AutopilotConfig config, WallTime now)
     {
-        bool isYoung = IsYoung(state, config, now);
-        return HealthArithmetic.InOrder(state.Servers).Select(one =>
-            Elector.Of(one.Server.Id, TrueServer.Of(one.Server), config) with
+        bool isWarmingUp = IsWarmingUp(state, config, now);
+        return HealthRules.SortVoters(state.Servers).Select(one =>
+            ModelMember.Of(one.Server.Id, ServerMetadata.Of(one.Server), config) with
             {
-                Votes = Rulebook.Votes(one),
+                IsVoter = ReferenceRules.Votes(one),
                 IsAlive = one.Server.NodeStatus == NodeStatus.Alive,
                 IsHealthy = one.Health.Healthy,
-                IsStable = isYoung || now - one.Health.StableSince >= config.ServerStabilizationTime,
+                IsStable = isWarmingUp || now - one.Health.StableSince >= config.ServerStabilizationTime,
             });
     }
 
@@ -60,8 +60,8 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
         }
 
         // An action is announced before it is executed, so this is the state that it was decided on.
-        Leading leader = _leaders[server];
-        MonoTime now = contacts.Look(server).Now;
+        LeaderState leader = _leaders[server];
+        MonoTime now = contacts.ViewOf(server).Now;
         if (raised.Code.Phase == EventPhase.Issued)
         {
             leader.Announced = new(raised.Subject, now, StateOf(server), leader.EndedAt != now);
@@ -73,7 +73,7 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
     }
 
     /// <inheritdoc/>
-    public void Stopped(int server) => _leaders[server] = new Leading();
+    public void Stopped(int server) => _leaders[server] = new LeaderState();
 
     /// <inheritdoc/>
     public void Observe(in ServerObservation observation)
@@ -86,40 +86,41 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
             return;
         }
 
-        Announcement? told = _leaders[observation.Server].Announced;
+        Announcement? issued = _leaders[observation.Server].Announced;
         ConfiguredServer subject = default;
-        AutopilotAct act = told?.At == contacts.Look(observation.Server).Now
-            && observation.Before.Configuration.TryFind(told.Subject, out subject)
+        AutopilotAct act = issued?.At == contacts.ViewOf(observation.Server).Now
+            && observation.Before.Configuration.TryFind(issued.Subject, out subject)
             ? ActOn(subject, observation.Now, isChange)
             : AutopilotAct.None;
         if (act != AutopilotAct.None)
         {
-            Step = new(observation.Server, observation.Now.Term, act, subject, ViewsOf(observation, told!.State), told.IsFirst);
+            Step = new(
+                observation.Server, observation.Now.Term, act, subject, ViewsOf(observation, issued!.State), issued.IsFirst);
             _leaders[observation.Server].Announced = null;
         }
 
         if (isChange && observation.Before.Configuration.VoterCount > 0)
         {
-            Electorate[] views = Step?.Views ?? ViewsOf(observation, StateOf(observation.Server));
-            Census.Count(observation, act, subject.Id, views is [var only] ? only : null);
+            ModelCluster[] views = Step?.Views ?? ViewsOf(observation, StateOf(observation.Server));
+            Census.RecordChange(observation, act, subject.Id, views is [var only] ? only : null);
         }
     }
 
     /// <summary>Describes the members in a leader's new state. Returns the same instance as long as nothing changes.</summary>
-    public Electorate Describe(in ShownState shown)
+    public ModelCluster Describe(in ComputedState current)
     {
-        Leading leader = _leaders[shown.Server];
-        WallTime wall = contacts.Look(shown.Server).Wall;
-        Elector[] members = [.. MembersOf(shown.State, shown.Config, wall)];
+        LeaderState leader = _leaders[current.Server];
+        WallTime wall = contacts.ViewOf(current.Server).Wall;
+        ModelMember[] members = [.. MembersOf(current.State, current.Config, wall)];
 
         // An uncommitted configuration change may be newer than the state.
-        bool isPending = shown.Status.ConfigurationIndex > shown.Status.Commit;
-        Headcount count = isPending ? Headcount.Unknown : Census.Of(shown.Status, shown.Log);
-        if (leader.Shown is not { } last || !ReferenceEquals(last.View.Config, shown.Config) || last.Count != count
+        bool isPending = current.Status.ConfigurationIndex > current.Status.Commit;
+        VoterBounds count = isPending ? VoterBounds.Unknown : Census.Of(current.Status, current.Log);
+        if (leader.LastView is not { } last || !ReferenceEquals(last.View.Config, current.Config) || last.Count != count
             || !last.Members.SequenceEqual(members))
         {
-            last = (members, count, new Electorate(members, shown.Status.Self, shown.Config, count));
-            leader.Shown = last;
+            last = (members, count, new ModelCluster(members, current.Status.Self, current.Config, count));
+            leader.LastView = last;
         }
 
         return last.View;
@@ -134,9 +135,9 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
             _ => !isChange && now.TransferTarget == subject.Id ? AutopilotAct.Transfer : AutopilotAct.None,
         };
 
-    private AutopilotState? StateOf(int leader) => contacts.StateOf(leader) ?? contacts.Look(leader).State;
+    private AutopilotState? StateOf(int leader) => contacts.StateOf(leader) ?? contacts.ViewOf(leader).State;
 
-    private Electorate[] ViewsOf(in ServerObservation observation, AutopilotState? state)
+    private ModelCluster[] ViewsOf(in ServerObservation observation, AutopilotState? state)
     {
         if (state is null)
         {
@@ -145,36 +146,36 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
 
         (int leader, ServerId self, Configuration before) =
             (observation.Server, observation.Now.Self, observation.Before.Configuration);
-        Headcount count = Census.Of(observation.Before, observation.Log);
+        VoterBounds count = Census.Of(observation.Before, observation.Log);
         return
         [
-            .. settings.Between(observation.Before.Commit, observation.Now.Commit).Select(config => new Electorate(
-                [.. MembersOf(state, config, contacts.Look(leader).Wall).Select(Corrected).OfType<Elector>()],
+            .. settings.Between(observation.Before.Commit, observation.Now.Commit).Select(config => new ModelCluster(
+                [.. MembersOf(state, config, contacts.ViewOf(leader).Wall).Select(Corrected).OfType<ModelMember>()],
                 self, config, count)),
         ];
 
         // No checker has seen this state, so suffrage comes from the configuration, and liveness from the network.
-        Elector? Corrected(Elector one)
+        ModelMember? Corrected(ModelMember one)
         {
-            if (!before.TryFind(one.Id, out ConfiguredServer listed))
+            if (!before.TryFind(one.Id, out ConfiguredServer member))
             {
                 return null;
             }
 
-            bool isAlive = one.IsAlive && (contacts.IsAlive(leader, self, listed) || contacts.HasAnswered(leader, listed));
-            return one with { Votes = before.IsVoter(one.Id), IsAlive = isAlive, IsHealthy = one.IsHealthy && isAlive };
+            bool isAlive = one.IsAlive && (contacts.IsAlive(leader, self, member) || contacts.HasResponded(leader, member));
+            return one with { IsVoter = before.IsVoter(one.Id), IsAlive = isAlive, IsHealthy = one.IsHealthy && isAlive };
         }
     }
 
     // An action that autopilot has announced. It is the first of its round unless another one ended at the same moment.
     private sealed record Announcement(ServerId Subject, MonoTime At, AutopilotState? State, bool IsFirst);
 
-    private sealed class Leading
+    private sealed class LeaderState
     {
         public Announcement? Announced { get; set; }
 
         public MonoTime? EndedAt { get; set; }
 
-        public (Elector[] Members, Headcount Count, Electorate View)? Shown { get; set; }
+        public (ModelMember[] Members, VoterBounds Count, ModelCluster View)? LastView { get; set; }
     }
 }

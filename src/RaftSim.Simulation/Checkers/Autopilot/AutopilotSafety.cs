@@ -16,7 +16,7 @@ namespace RaftSim.Simulation.Checkers;
 /// <param name="health">The health of the servers, and how long they have had it.</param>
 /// <param name="registry">The actual properties of the servers.</param>
 internal sealed class AutopilotSafety(
-    AutopilotModel model, SettingsHistory settings, Contacts contacts, HealthTruth health, ServerRegistry registry) : IChecker
+    AutopilotModel model, SettingsHistory settings, Contacts contacts, HealthAccuracy health, ServerRegistry registry) : IChecker
 {
     /// <inheritdoc/>
     public string Name => "autopilot-safety";
@@ -33,31 +33,32 @@ internal sealed class AutopilotSafety(
         }
 
         HasJudged = true;
-        string? why = step.Act switch
+        string? reason = step.Act switch
         {
-            AutopilotAct.Removal => WhyNotRemoved(observation, step.Subject),
-            AutopilotAct.Promotion => WhyNotPromoted(observation, step.Subject.Id),
-            AutopilotAct.Demotion => step.Subject.Id == observation.Now.Self ? "which is the leader" : WhyNoMajority(observation),
+            AutopilotAct.Removal => RemovalViolation(observation, step.Subject),
+            AutopilotAct.Promotion => PromotionViolation(observation, step.Subject.Id),
+            AutopilotAct.Demotion =>
+                step.Subject.Id == observation.Now.Self ? "which is the leader" : QuorumViolation(observation),
             _ => null,
         };
-        if (why is not null)
+        if (reason is not null)
         {
-            throw step.Wrong(Name, why);
+            throw step.Violation(Name, reason);
         }
 
         if (step.Act == AutopilotAct.Removal)
         {
-            step.Require(Name, WhyZoneIsGivenUp);
+            step.Require(Name, LastInZoneViolation);
         }
     }
 
     // A server that the leader has not heard from may be in any zone.
-    private static string? WhyZoneIsGivenUp(Electorate view, Elector removed) =>
+    private static string? LastInZoneViolation(ModelCluster view, ModelMember removed) =>
         !removed.IsReplica && view.ZoneOf(removed).Length == 1 && Array.TrueForAll(view.Members, static one => one.IsKnown)
             ? $"the last server of zone {removed.Zone}"
             : null;
 
-    private string? WhyNotRemoved(in ServerObservation observation, in ConfiguredServer removed)
+    private string? RemovalViolation(in ServerObservation observation, in ConfiguredServer removed)
     {
         ServerId self = observation.Now.Self;
         if (contacts.IsAlive(observation.Server, self, removed))
@@ -73,10 +74,10 @@ internal sealed class AutopilotSafety(
         }
 
         // Autopilot removes fewer than half of the voters in a round, so it removes neither of two.
-        return !isVoter ? null : WhyNoMajority(observation) ?? (left < 2 ? "one of only two voters" : null);
+        return !isVoter ? null : QuorumViolation(observation) ?? (left < 2 ? "one of only two voters" : null);
     }
 
-    private string? WhyNoMajority(in ServerObservation observation)
+    private string? QuorumViolation(in ServerObservation observation)
     {
         int alive = 0;
         foreach (ConfiguredServer server in observation.Now.Configuration.Servers)
@@ -85,28 +86,28 @@ internal sealed class AutopilotSafety(
             alive += isVoter && contacts.IsAlive(observation.Server, observation.Now.Self, server) ? 1 : 0;
         }
 
-        return alive < Rulebook.Majority(observation.Now.Configuration)
+        return alive < ReferenceRules.Majority(observation.Now.Configuration)
             ? $"and of the {observation.Now.Configuration.VoterCount} voters left only {alive} were alive"
             : null;
     }
 
-    private string? WhyNotPromoted(in ServerObservation observation, ServerId promoted)
+    private string? PromotionViolation(in ServerObservation observation, ServerId promoted)
     {
         if (registry.Find(promoted) is { IsReplica: true })
         {
             return "which is a read replica";
         }
 
-        MonoTime now = contacts.Look(observation.Server).Now;
-        AutopilotState? state = contacts.Look(observation.Server).State;
+        MonoTime now = contacts.ViewOf(observation.Server).Now;
+        AutopilotState? state = contacts.ViewOf(observation.Server).State;
         MonoTime? since = health.HealthySince(observation.Server, promoted);
 
         // An autopilot that has run for less than the stabilization time promotes servers without waiting. It may then promote
         // a server in the very step in which the server responds again, before any state has shown it as healthy.
         int leader = observation.Server;
         bool isAllowed = SettingsAt(observation).Any(config => since is { } healthy
-            ? IsYoung(leader, now, config) || now - healthy >= config.ServerStabilizationTime
-            : state?.Find(promoted) is { Stats: var stats } && IsYoung(leader, now, config)
+            ? IsWarmingUp(leader, now, config) || now - healthy >= config.ServerStabilizationTime
+            : state?.Find(promoted) is { Stats: var stats } && IsWarmingUp(leader, now, config)
                 && stats.LastContact >= Duration.Zero && stats.LastContact <= config.LastContactThreshold);
         if (isAllowed)
         {
@@ -116,7 +117,7 @@ internal sealed class AutopilotSafety(
         return since is { } time ? $"which was healthy for only {(now - time).Rounded()}" : "which was not healthy";
     }
 
-    private bool IsYoung(int leader, MonoTime now, AutopilotConfig config) =>
+    private bool IsWarmingUp(int leader, MonoTime now, AutopilotConfig config) =>
         health.FirstState(leader) is { } first && now - first <= config.ServerStabilizationTime;
 
     private IEnumerable<AutopilotConfig> SettingsAt(in ServerObservation observation) =>

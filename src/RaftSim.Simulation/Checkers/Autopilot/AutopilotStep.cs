@@ -31,24 +31,24 @@ internal enum AutopilotAct : byte
 /// </param>
 /// <param name="BeginsRound">Whether this is certainly the first action of its round.</param>
 internal sealed record AutopilotStep(
-    int Leader, Term Term, AutopilotAct Act, ConfiguredServer Subject, Electorate[] Views, bool BeginsRound)
+    int Leader, Term Term, AutopilotAct Act, ConfiguredServer Subject, ModelCluster[] Views, bool BeginsRound)
 {
     /// <summary>Throws if this step violates a rule under every version of the settings that the leader may have used.</summary>
     /// <param name="checker">The name of the checker.</param>
-    /// <param name="objection">
+    /// <param name="check">
     /// Returns the violation message, given the members and the subject; null if there is none.
     /// </param>
-    public void Require(string checker, Func<Electorate, Elector, string?> objection)
+    public void Require(string checker, Func<ModelCluster, ModelMember, string?> check)
     {
-        string?[] found = Array.ConvertAll(Views, view => view.Find(Subject.Id) is { } subject ? objection(view, subject) : null);
-        if (found.Length > 0 && Array.TrueForAll(found, static why => why is not null))
+        string?[] found = Array.ConvertAll(Views, view => view.Find(Subject.Id) is { } subject ? check(view, subject) : null);
+        if (found.Length > 0 && Array.TrueForAll(found, static reason => reason is not null))
         {
-            throw Wrong(checker, found[0]!);
+            throw Violation(checker, found[0]!);
         }
     }
 
     /// <summary>Returns a violation. The reason continues a sentence that ends with the subject.</summary>
-    public ViolationException Wrong(string checker, string why)
+    public ViolationException Violation(string checker, string reason)
     {
         string verb = Act switch
         {
@@ -57,6 +57,6 @@ internal sealed record AutopilotStep(
             AutopilotAct.Demotion => "demoted",
             _ => "transferred leadership to",
         };
-        return new(checker, $"the autopilot of server {Leader}, leader of term {Term}, {verb} {Subject.Id}, {why}");
+        return new(checker, $"the autopilot of server {Leader}, leader of term {Term}, {verb} {Subject.Id}, {reason}");
     }
 }

@@ -10,7 +10,7 @@ namespace RaftSim.Simulation.Checkers;
 /// <param name="Incarnation">The server's incarnation.</param>
 /// <param name="FailureTimeout">How long another server may be silent before this one treats it as failed.</param>
 /// <param name="State">The latest state of the server's autopilot.</param>
-internal readonly record struct ServerSight(
+internal readonly record struct LiveServerState(
     MonoTime Now, WallTime Wall, int Incarnation, Duration FailureTimeout, AutopilotState? State)
 {
     /// <summary>How long a request may wait on this server.</summary>
@@ -23,23 +23,23 @@ internal readonly record struct ServerSight(
 /// <summary>
 /// Tracks the last response between each pair of servers, based on delivered messages, and when each leader was elected.
 /// </summary>
-/// <param name="look">Returns the current state of a running server, by its number.</param>
+/// <param name="viewOf">Returns the current state of a running server, by its number.</param>
 /// <param name="stateOf">
 /// Returns the state that a leader's autopilot would use at this moment. <see langword="null"/>: its latest state.
 /// </param>
-internal sealed class Contacts(Func<int, ServerSight> look, Func<int, AutopilotState?>? stateOf = null)
+internal sealed class Contacts(Func<int, LiveServerState> viewOf, Func<int, AutopilotState?>? stateOf = null)
 {
-    private readonly PerServer<Ear> _ears = new(_ => new Ear());
+    private readonly PerServer<ResponseLog> _responses = new(_ => new ResponseLog());
     private readonly PerServer<(int Incarnation, Term Term, MonoTime Since)?> _leading = new(_ => null);
 
     /// <summary>Returns whether a server has left its configured address. By default, no server has.</summary>
     public Func<ConfiguredServer, bool> HasMoved { get; init; } = static _ => false;
 
     /// <summary>Returns the current state of a running server.</summary>
-    public ServerSight Look(int server) => look(server);
+    public LiveServerState ViewOf(int server) => viewOf(server);
 
     /// <summary>Returns the latest state of a leader's autopilot, updated with the responses received since.</summary>
-    public AutopilotState? StateOf(int leader) => stateOf is null ? look(leader).State : stateOf(leader);
+    public AutopilotState? StateOf(int leader) => stateOf is null ? viewOf(leader).State : stateOf(leader);
 
     /// <summary>
     /// Records a message delivered to a server. Only a response proves two-way connectivity. Messages from other clusters, or
@@ -48,57 +48,58 @@ internal sealed class Contacts(Func<int, ServerSight> look, Func<int, AutopilotS
     /// <param name="server">The number of the receiver.</param>
     /// <param name="node">The receiver itself.</param>
     /// <param name="envelope">The message.</param>
-    /// <param name="isOfCopy">Whether the sender runs on a clone of a server's disk.</param>
-    public void Deliver(int server, ServerNode node, in Envelope envelope, bool isOfCopy = false)
+    /// <param name="isFromClone">Whether the sender runs on a clone of a server's disk.</param>
+    public void Deliver(int server, ServerNode node, in Envelope envelope, bool isFromClone = false)
     {
-        bool isForIt = (envelope.To.IsNone || envelope.To == node.Id) && (envelope.ToDisk.IsNone || envelope.ToDisk == node.Disk);
-        bool isOfCluster = envelope.Cluster == node.Cluster && !node.Cluster.IsNone;
-        bool isAnswer = envelope.Message is { Kind: ServerMessageKind.StatsReply }
+        bool isForNode =
+            (envelope.To.IsNone || envelope.To == node.Id) && (envelope.ToDisk.IsNone || envelope.ToDisk == node.Disk);
+        bool isSameCluster = envelope.Cluster == node.Cluster && !node.Cluster.IsNone;
+        bool isResponse = envelope.Message is { Kind: ServerMessageKind.StatsReply }
             or
             {
                 Kind: ServerMessageKind.Raft,
                 Raft.Kind: RaftMessageKind.AppendReply or RaftMessageKind.HeartbeatReply or RaftMessageKind.VoteReply
                     or RaftMessageKind.PreVoteReply,
             };
-        if (isForIt && isOfCluster && isAnswer)
+        if (isForNode && isSameCluster && isResponse)
         {
-            Heard(server, envelope.From, envelope.FromDisk, envelope.FromAddress);
-            if (!isOfCopy)
+            RecordResponse(server, envelope.From, envelope.FromDisk, envelope.FromAddress);
+            if (!isFromClone)
             {
-                _ears[server].HearOriginal(envelope.FromDisk, look(server).Now);
+                _responses[server].RecordOriginal(envelope.FromDisk, viewOf(server).Now);
             }
         }
     }
 
     /// <summary>Records that a server received a response from another server.</summary>
-    public void Heard(int server, ServerId from, DiskId disk, ServerAddress address)
+    public void RecordResponse(int server, ServerId from, DiskId disk, ServerAddress address)
     {
-        ServerSight sight = look(server);
-        _ears[server].Hear(sight.Incarnation, (disk, address), from, sight.Now);
+        LiveServerState view = viewOf(server);
+        _responses[server].Record(view.Incarnation, (disk, address), from, view.Now);
     }
 
     /// <summary>
     /// Records the servers that a leader has added. Each is treated as if it had just responded, so it gets a full failure
     /// timeout.
     /// </summary>
-    public void NoteAdmissions(int leader, Configuration before, Configuration now)
+    public void RecordAdmissions(int leader, Configuration before, Configuration now)
     {
         foreach (ConfiguredServer server in ReferenceEquals(before, now) ? [] : now.Servers)
         {
             if (!before.Contains(server.Id))
             {
-                Heard(leader, server.Id, server.Disk, server.Address);
+                RecordResponse(leader, server.Id, server.Disk, server.Address);
             }
         }
     }
 
     /// <summary>Records that a server is the leader of a term.</summary>
-    public void Leads(int server, Term term)
+    public void RecordLeadership(int server, Term term)
     {
-        ServerSight sight = look(server);
-        if (_leading[server] is not { } known || (known.Incarnation, known.Term) != (sight.Incarnation, term))
+        LiveServerState view = viewOf(server);
+        if (_leading[server] is not { } known || (known.Incarnation, known.Term) != (view.Incarnation, term))
         {
-            _leading[server] = (sight.Incarnation, term, sight.Now);
+            _leading[server] = (view.Incarnation, term, view.Now);
         }
     }
 
@@ -109,92 +110,92 @@ internal sealed class Contacts(Func<int, ServerSight> look, Func<int, AutopilotS
     /// </summary>
     public bool IsAlive(int leader, ServerId self, in ConfiguredServer server)
     {
-        ServerSight sight = look(leader);
-        return IsAliveUnheard(leader, self, server)
-            || (_ears[leader].Find(sight.Incarnation, (server.Disk, server.Address)) is { } heard
-                && heard.From == server.Id && sight.Now - heard.At <= sight.FailureTimeout);
+        LiveServerState view = viewOf(leader);
+        return IsPresumedAlive(leader, self, server)
+            || (_responses[leader].Find(view.Incarnation, (server.Disk, server.Address)) is { } last
+                && last.From == server.Id && view.Now - last.At <= view.FailureTimeout);
     }
 
     /// <summary>
     /// Returns whether a server counts as alive without a response: the leader itself, and any server for one failure timeout
     /// after the election.
     /// </summary>
-    public bool IsAliveUnheard(int leader, ServerId self, in ConfiguredServer server)
+    public bool IsPresumedAlive(int leader, ServerId self, in ConfiguredServer server)
     {
-        ServerSight sight = look(leader);
-        return server.Id == self || (_leading[leader] is { } leading && sight.Now - leading.Since <= sight.FailureTimeout);
+        LiveServerState view = viewOf(leader);
+        return server.Id == self || (_leading[leader] is { } leading && view.Now - leading.Since <= view.FailureTimeout);
     }
 
     /// <summary>
     /// Returns whether a server itself, and not a clone of it, responded to a leader recently, from any address. A server
     /// that has moved may count at its new address before the configuration names it.
     /// </summary>
-    public bool HasAnswered(int leader, in ConfiguredServer server)
+    public bool HasResponded(int leader, in ConfiguredServer server)
     {
-        ServerSight sight = look(leader);
-        return _ears[leader].FindOriginal(sight.Incarnation, server.Disk) is { } heard
-            && sight.Now - heard <= sight.FailureTimeout;
+        LiveServerState view = viewOf(leader);
+        return _responses[leader].FindOriginal(view.Incarnation, server.Disk) is { } last
+            && view.Now - last <= view.FailureTimeout;
     }
 
     // The responses that a server has received in its current incarnation, by the sender's disk and address. A disk
     // identifies a server, whatever its id is.
-    private sealed class Ear
+    private sealed class ResponseLog
     {
-        private readonly Lookup<(DiskId Disk, ServerAddress Address), Voice> _voices = new(new ByDisk());
+        private readonly Lookup<(DiskId Disk, ServerAddress Address), Sender> _senders = new(new DiskComparer());
         private readonly Lookup<DiskId, MonoTime> _originals = new();
         private int _incarnation;
 
         // Caches the last sender, because followers rarely hear from any server except their leader.
-        private Voice? _last;
+        private Sender? _last;
 
-        public void Hear(int incarnation, (DiskId Disk, ServerAddress Address) place, ServerId from, MonoTime at)
+        public void Record(int incarnation, (DiskId Disk, ServerAddress Address) key, ServerId from, MonoTime at)
         {
-            Begin(incarnation);
-            if (_last is null || _last.Place != place)
+            ResetIfRestarted(incarnation);
+            if (_last is null || _last.Key != key)
             {
-                _last = _voices.TryFind(place, out Voice voice) ? voice : _voices[place] = new Voice(place);
+                _last = _senders.TryFind(key, out Sender sender) ? sender : _senders[key] = new Sender(key);
             }
 
             _last.From = from;
             _last.At = at;
         }
 
-        public Voice? Find(int incarnation, (DiskId Disk, ServerAddress Address) place)
+        public Sender? Find(int incarnation, (DiskId Disk, ServerAddress Address) key)
         {
-            Begin(incarnation);
-            return _voices.TryFind(place, out Voice voice) ? voice : null;
+            ResetIfRestarted(incarnation);
+            return _senders.TryFind(key, out Sender sender) ? sender : null;
         }
 
-        public void HearOriginal(DiskId disk, MonoTime at) => _originals[disk] = at;
+        public void RecordOriginal(DiskId disk, MonoTime at) => _originals[disk] = at;
 
         public MonoTime? FindOriginal(int incarnation, DiskId disk)
         {
-            Begin(incarnation);
+            ResetIfRestarted(incarnation);
             return _originals.TryFind(disk, out MonoTime at) ? at : null;
         }
 
-        private void Begin(int incarnation)
+        private void ResetIfRestarted(int incarnation)
         {
             if (_incarnation != incarnation)
             {
                 (_incarnation, _last) = (incarnation, null);
-                _voices.Clear();
+                _senders.Clear();
                 _originals.Clear();
             }
         }
     }
 
     // Disk ids are random, so they serve as hash codes, and the address need not be hashed.
-    private sealed class ByDisk : IEqualityComparer<(DiskId Disk, ServerAddress Address)>
+    private sealed class DiskComparer : IEqualityComparer<(DiskId Disk, ServerAddress Address)>
     {
         public bool Equals((DiskId Disk, ServerAddress Address) x, (DiskId Disk, ServerAddress Address) y) => x == y;
 
         public int GetHashCode((DiskId Disk, ServerAddress Address) obj) => unchecked((int)obj.Disk.Low);
     }
 
-    private sealed class Voice((DiskId Disk, ServerAddress Address) place)
+    private sealed class Sender((DiskId Disk, ServerAddress Address) key)
     {
-        public (DiskId Disk, ServerAddress Address) Place { get; } = place;
+        public (DiskId Disk, ServerAddress Address) Key { get; } = key;
 
         public ServerId From { get; set; }
 

@@ -7,29 +7,29 @@ namespace RaftSim.Simulation.Checkers;
 /// <param name="Number">The server's number in the world.</param>
 /// <param name="Version">The server's build version.</param>
 /// <param name="Meta">The server's tags.</param>
-internal sealed record TrueServer(int Number, string Version, IReadOnlyDictionary<string, string> Meta)
+internal sealed record ServerMetadata(int Number, string Version, IReadOnlyDictionary<string, string> Meta)
 {
     /// <summary>Returns the properties that a server has announced. They do not include its number.</summary>
-    public static TrueServer Of(AutopilotServer told) => new(0, told.Version, told.Meta);
+    public static ServerMetadata Of(AutopilotServer announced) => new(0, announced.Version, announced.Meta);
 
     /// <summary>Whether the server must never vote.</summary>
-    public bool IsReplica => Rulebook.IsReplica(Meta);
+    public bool IsReplica => ReferenceRules.IsReplica(Meta);
 
     /// <summary>Whether the server has a redundancy zone, even if zones are off.</summary>
-    public bool HasZone => Rulebook.HasZone(Meta);
+    public bool HasZone => ReferenceRules.HasZone(Meta);
 
     /// <summary>Returns the server's zone; empty if it has none, or if zones are off.</summary>
-    public string ZoneBy(AutopilotConfig config) => Rulebook.ZoneOf(Meta, config);
+    public string GetZone(AutopilotConfig config) => ReferenceRules.ZoneOf(Meta, config);
 
     /// <summary>Returns the version used for upgrade migration.</summary>
-    public string VersionBy(AutopilotConfig config) => Rulebook.VersionOf(Version, Meta, config);
+    public string GetVersion(AutopilotConfig config) => ReferenceRules.VersionOf(Version, Meta, config);
 }
 
 /// <summary>
 /// Finds servers by any id that they ever had, and knows which of them are up. It never reports a violation.
 /// </summary>
-/// <param name="whatIs">Returns the properties of a server, by its number.</param>
-internal sealed class ServerRegistry(Func<int, TrueServer> whatIs) : IChecker
+/// <param name="metadataOf">Returns the properties of a server, by its number.</param>
+internal sealed class ServerRegistry(Func<int, ServerMetadata> metadataOf) : IChecker
 {
     private readonly Lookup<ServerId, int> _numbers = new();
 
@@ -54,7 +54,7 @@ internal sealed class ServerRegistry(Func<int, TrueServer> whatIs) : IChecker
     public void Stopped(int server) => _up[server] = null;
 
     /// <summary>Returns the server that has, or once had, an id; <see langword="null"/> if no server ever had it.</summary>
-    public TrueServer? Find(ServerId id) => _numbers.TryFind(id, out int number) ? whatIs(number) : null;
+    public ServerMetadata? Find(ServerId id) => _numbers.TryFind(id, out int number) ? metadataOf(number) : null;
 
     /// <summary>Returns whether a server is up and uses the configured disk.</summary>
     public bool IsUp(in ConfiguredServer server) =>

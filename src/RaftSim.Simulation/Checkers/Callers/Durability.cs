@@ -47,9 +47,9 @@ public sealed class Durability(CommitHistory history) : IChecker
         }
 
         HasJudged = true;
-        if (!Has(observation.Log, index))
+        if (!ContainsCommitted(observation.Log, index))
         {
-            throw Lost(observation.Server, observation.Log);
+            throw LostWrite(observation.Server, observation.Log);
         }
     }
 
@@ -58,15 +58,15 @@ public sealed class Durability(CommitHistory history) : IChecker
     {
         // A leader that was paused may not know yet that a later one has committed more.
         bool isLater = status.Role == RaftRole.Leader && history.CommittedIn(LastAcknowledged) <= status.Term;
-        if (isLater && !Has(log, LastAcknowledged))
+        if (isLater && !ContainsCommitted(log, LastAcknowledged))
         {
-            throw Lost(server, log);
+            throw LostWrite(server, log);
         }
     }
 
-    private bool Has(ReplicaLog log, LogIndex index) =>
+    private bool ContainsCommitted(ReplicaLog log, LogIndex index) =>
         log.LastIndex >= index && log.HashAt(index) == history.HashAt(index);
 
-    private ViolationException Lost(int server, ReplicaLog log) => new(Name, $"server {server} leads, but an acknowledged "
+    private ViolationException LostWrite(int server, ReplicaLog log) => new(Name, $"server {server} leads, but an acknowledged "
         + $"write is lost: {history.FirstDifference(log, LastAcknowledged)}");
 }

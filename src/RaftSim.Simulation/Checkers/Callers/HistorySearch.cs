@@ -40,9 +40,9 @@ public static class HistorySearch
                 throw new ArgumentException($"operation {i} returned before it was called", nameof(history));
             }
 
-            string about = model.ObjectOf(history[i].Operation);
-            objects.TryAdd(about, []);
-            objects[about].Add(i);
+            string objectKey = model.ObjectOf(history[i].Operation);
+            objects.TryAdd(objectKey, []);
+            objects[objectKey].Add(i);
         }
 
         foreach (List<int> positions in objects.Values)
@@ -75,15 +75,15 @@ public static class HistorySearch
         private readonly int[] _next;
         private readonly int[] _previous;
         private readonly int _head;
-        private readonly ulong[] _placed;
+        private readonly ulong[] _linearized;
 
         // For each operation with an unknown outcome, the previous one that is otherwise equal. Equal operations are
         // linearized in the order of their calls.
-        private readonly int?[] _twins;
-        private readonly Lookup<(TState State, int From, string Placed), bool> _reached = new();
+        private readonly int?[] _previousEqual;
+        private readonly Lookup<(TState State, int From, string Placed), bool> _visited = new();
         private readonly Stack<(int Operation, TState Before)> _order = new();
         private TState _state;
-        private int _left;
+        private int _remaining;
 
         public Search(
             ISequentialModel<TState, TOperation> model, RecordedOperation<TOperation>[] operations, long triesMax)
@@ -95,15 +95,15 @@ public static class HistorySearch
             _head = 2 * operations.Length;
             _next = new int[_head + 1];
             _previous = new int[_head + 1];
-            _placed = new ulong[(operations.Length / 64) + 1];
-            _twins = new int?[operations.Length];
-            FindTwins();
+            _linearized = new ulong[(operations.Length / 64) + 1];
+            _previousEqual = new int?[operations.Length];
+            LinkEqualOperations();
             int last = _head;
-            foreach (int happened in Happened())
+            foreach (int eventId in SortedEvents())
             {
-                (_next[last], _previous[happened]) = (happened, last);
-                last = happened;
-                _left += happened < operations.Length ? 0 : 1;
+                (_next[last], _previous[eventId]) = (eventId, last);
+                last = eventId;
+                _remaining += eventId < operations.Length ? 0 : 1;
             }
 
             (_next[last], _previous[_head]) = (_head, last);
@@ -116,8 +116,8 @@ public static class HistorySearch
             int stuck = 0;
             int furthest = -1;
             int at = _next[_head];
-            bool isLast = false;
-            while (_left > 0)
+            bool isUnknownPass = false;
+            while (_remaining > 0)
             {
                 if (TriesLeft == 0)
                 {
@@ -126,17 +126,17 @@ public static class HistorySearch
 
                 if (at < _operations.Length)
                 {
-                    bool isPlaced = IsUnknown(at) == isLast && TryPlace(at);
-                    at = isPlaced ? _next[_head] : _next[at];
-                    isLast &= !isPlaced;
+                    bool isLinearized = IsUnknown(at) == isUnknownPass && TryLinearize(at);
+                    at = isLinearized ? _next[_head] : _next[at];
+                    isUnknownPass &= !isLinearized;
                     continue;
                 }
 
-                if (!isLast)
+                if (!isUnknownPass)
                 {
                     // Operations with an unknown outcome are tried only when no other operation fits: mostly they are
                     // not needed.
-                    isLast = true;
+                    isUnknownPass = true;
                     at = _next[_head];
                     continue;
                 }
@@ -161,14 +161,14 @@ public static class HistorySearch
                 }
                 while (!isChange);
 
-                isLast = IsUnknown(last);
+                isUnknownPass = IsUnknown(last);
                 at = _next[last];
             }
 
             return new HistoryVerdict(IsDecided: true, null);
         }
 
-        private void FindTwins()
+        private void LinkEqualOperations()
         {
             Lookup<RecordedOperation<TOperation>, int> latest = new();
             for (int i = 0; i < _operations.Length; i++)
@@ -176,35 +176,35 @@ public static class HistorySearch
                 RecordedOperation<TOperation> same = _operations[i] with { CalledAt = 0 };
                 if (IsUnknown(i))
                 {
-                    _twins[i] = latest.TryFind(same, out int twin) ? twin : null;
+                    _previousEqual[i] = latest.TryFind(same, out int previous) ? previous : null;
                     latest[same] = i;
                 }
             }
         }
 
-        private IEnumerable<int> Happened()
+        private IEnumerable<int> SortedEvents()
         {
             int count = _operations.Length;
             IEnumerable<int> returns = Enumerable.Range(0, count).Where(i => _operations[i].ReturnedAt is not null);
             return Enumerable.Range(0, count).Concat(returns.Select(i => count + i))
-                .OrderBy(happened => happened < count
-                    ? _operations[happened].CalledAt
-                    : _operations[happened - count].ReturnedAt)
-                .ThenBy(happened => happened);
+                .OrderBy(eventId => eventId < count
+                    ? _operations[eventId].CalledAt
+                    : _operations[eventId - count].ReturnedAt)
+                .ThenBy(eventId => eventId);
         }
 
         // Linearizes an operation next if the model allows it and it leads to an unvisited state. Returns whether it did.
-        private bool TryPlace(int operation)
+        private bool TryLinearize(int operation)
         {
             TriesLeft--;
-            bool isInTurn = _twins[operation] is not int twin || IsPlaced(twin);
-            if (!isInTurn || !_model.TryApply(_state, _operations[operation].Operation, out TState next))
+            bool isInOrder = _previousEqual[operation] is not int previous || IsLinearized(previous);
+            if (!isInOrder || !_model.TryApply(_state, _operations[operation].Operation, out TState next))
             {
                 return false;
             }
 
             Flip(operation);
-            if (!_reached.Add(Reached(next), true))
+            if (!_visited.Add(VisitedKey(next), true))
             {
                 Flip(operation);
                 return false;
@@ -216,7 +216,7 @@ public static class HistorySearch
             if (!IsUnknown(operation))
             {
                 Unlink(_operations.Length + operation);
-                _left--;
+                _remaining--;
             }
 
             return true;
@@ -231,7 +231,7 @@ public static class HistorySearch
             if (!IsUnknown(operation))
             {
                 Link(_operations.Length + operation);
-                _left++;
+                _remaining++;
             }
 
             Link(operation);
@@ -240,39 +240,39 @@ public static class HistorySearch
 
         // Builds the memoization key. Trims the all-ones prefix and the all-zeros suffix of the bit set, so that the key
         // stays short for long histories.
-        private (TState State, int From, string Placed) Reached(TState state)
+        private (TState State, int From, string Placed) VisitedKey(TState state)
         {
             int from = 0;
-            int to = _placed.Length;
-            while (from < to && _placed[from] == ulong.MaxValue)
+            int to = _linearized.Length;
+            while (from < to && _linearized[from] == ulong.MaxValue)
             {
                 from++;
             }
 
-            while (to > from && _placed[to - 1] == 0)
+            while (to > from && _linearized[to - 1] == 0)
             {
                 to--;
             }
 
-            return (state, from, new string(MemoryMarshal.Cast<ulong, char>(_placed.AsSpan(from, to - from))));
+            return (state, from, new string(MemoryMarshal.Cast<ulong, char>(_linearized.AsSpan(from, to - from))));
         }
 
         private bool IsUnknown(int operation) => _operations[operation].ReturnedAt is null;
 
-        private bool IsPlaced(int operation) => (_placed[operation / 64] >> (operation % 64) & 1) != 0;
+        private bool IsLinearized(int operation) => (_linearized[operation / 64] >> (operation % 64) & 1) != 0;
 
-        private void Flip(int operation) => _placed[operation / 64] ^= 1UL << (operation % 64);
+        private void Flip(int operation) => _linearized[operation / 64] ^= 1UL << (operation % 64);
 
-        private void Unlink(int happened)
+        private void Unlink(int eventId)
         {
-            _next[_previous[happened]] = _next[happened];
-            _previous[_next[happened]] = _previous[happened];
+            _next[_previous[eventId]] = _next[eventId];
+            _previous[_next[eventId]] = _previous[eventId];
         }
 
-        private void Link(int happened)
+        private void Link(int eventId)
         {
-            _next[_previous[happened]] = happened;
-            _previous[_next[happened]] = happened;
+            _next[_previous[eventId]] = eventId;
+            _previous[_next[eventId]] = eventId;
         }
     }
 }

@@ -10,5 +10,5 @@ internal sealed class LastObservedIndex
     public LogIndex Last { get; private set; }
 
     /// <summary>Records that a client received a reply as of this index.</summary>
-    public void Note(LogIndex place) => Last = LogIndex.Max(Last, place);
+    public void Record(LogIndex index) => Last = LogIndex.Max(Last, index);
 }

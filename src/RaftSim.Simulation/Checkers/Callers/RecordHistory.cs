@@ -11,15 +11,15 @@ namespace RaftSim.Simulation.Checkers;
 /// </summary>
 internal sealed class RecordHistory(SimWorld world, CommitHistory history) : IChecker
 {
-    private readonly Lookup<ServerRequest, LogIndex> _floors = new(ReferenceEqualityComparer.Instance);
+    private readonly Lookup<ServerRequest, LogIndex> _lowerBounds = new(ReferenceEqualityComparer.Instance);
     private readonly Lookup<LogIndex, (string Write, bool IsDone)> _unreported = new();
     private readonly WriteCounts _counts = new(Name);
     private readonly PerServer<(int Incarnation, LogIndex Index, LogIndex Snapshot)> _compared = new(_ => default);
     private readonly WireDecoder _decoder = new();
 
     // A server replies in the step in which it commits, and the commit is observed after that step.
-    private readonly List<(LogIndex Index, ReplyObservation Answer)> _early = [];
-    private LogIndex _followed;
+    private readonly List<(LogIndex Index, ReplyObservation Observation)> _deferred = [];
+    private LogIndex _replayed;
 
     public const string Name = "record-history";
 
@@ -39,7 +39,7 @@ internal sealed class RecordHistory(SimWorld world, CommitHistory history) : ICh
         if (request is GetRecordsRequest or WriteRecordsRequest)
         {
             bool isStale = request is GetRecordsRequest { Stale: true };
-            _floors.Add(request, isStale ? world.At(server).Current.HandedOut : history.Last);
+            _lowerBounds.Add(request, isStale ? world.At(server).Current.HandedOut : history.Last);
         }
 
         if (request is WriteRecordsRequest write)
@@ -54,15 +54,15 @@ internal sealed class RecordHistory(SimWorld world, CommitHistory history) : ICh
         switch (observation.Request, observation.Reply)
         {
             case (GetRecordsRequest, RecordsReply reply):
-                _early.Add((reply.Index, observation));
-                JudgeCommitted();
+                _deferred.Add((reply.Index, observation));
+                CheckCommitted();
                 break;
             case (WriteRecordsRequest, WriteRecordsReply reply):
-                _early.Add((reply.Index, observation));
-                JudgeCommitted();
+                _deferred.Add((reply.Index, observation));
+                CheckCommitted();
                 break;
             case (WriteRecordsRequest write, ErrorReply { Kind: not ServerErrorKind.OutcomeUnknown }):
-                _counts.Settled(Describe(write.Writes));
+                _counts.Resolved(Describe(write.Writes));
                 break;
         }
     }
@@ -70,15 +70,15 @@ internal sealed class RecordHistory(SimWorld world, CommitHistory history) : ICh
     /// <inheritdoc/>
     public void Observe(in ServerObservation observation)
     {
-        while (_followed < history.Last)
+        while (_replayed < history.Last)
         {
-            _followed = _followed.Next;
-            Follow(history.EntryAt(_followed));
+            _replayed = _replayed.Next;
+            Replay(history.EntryAt(_replayed));
         }
 
-        if (Model.LastChange > LogIndex.Zero || _early.Count > 0)
+        if (Model.LastChange > LogIndex.Zero || _deferred.Count > 0)
         {
-            JudgeCommitted();
+            CheckCommitted();
             Compare(observation.Server, observation.Now, isForced: false);
         }
     }
@@ -88,9 +88,9 @@ internal sealed class RecordHistory(SimWorld world, CommitHistory history) : ICh
 
     /// <summary>
     /// Returns the version at a claimed index. Requires that it exists, and that no later version was current at
-    /// <paramref name="floor"/>.
+    /// <paramref name="lowerBound"/>.
     /// </summary>
-    public RecordModel.Version RequireVersion(LogIndex index, LogIndex floor, string claim, string checker = Name)
+    public RecordModel.Version RequireVersion(LogIndex index, LogIndex lowerBound, string claim, string checker = Name)
     {
         RecordModel.Version version = Model.AsOf(index);
         if (version.Index != index)
@@ -98,8 +98,8 @@ internal sealed class RecordHistory(SimWorld world, CommitHistory history) : ICh
             throw new ViolationException(checker, $"{claim} the records of index {index}, where none were changed");
         }
 
-        return Model.AsOf(floor).Index is var owed && owed > index
-            ? throw new ViolationException(checker, $"{claim} the records of index {index}, but misses the change at {owed}")
+        return Model.AsOf(lowerBound).Index is var required && required > index
+            ? throw new ViolationException(checker, $"{claim} the records of index {index}, but misses the change at {required}")
             : version;
     }
 
@@ -107,15 +107,15 @@ internal sealed class RecordHistory(SimWorld world, CommitHistory history) : ICh
         static write => $"{write.Name} = {(write.Value is { } value ? $"#{TraceHash.Of(value.Span, 0):x}" : "nothing")}"
             + (write.Cas is { } cas ? $" if at {cas}" : "")));
 
-    private void Follow(in LogEntry entry)
+    private void Replay(in LogEntry entry)
     {
         switch (entry.Kind == EntryKind.Command ? _decoder.DecodeCommand(entry.Payload) : null)
         {
             case WriteRecordsCommand command:
                 string write = Describe(command.Writes);
-                _counts.Settled(write);
-                bool isDone = Model.TryWrite(command.Writes, entry.Index, world.Servers[0].Options.StateLimits.RecordBytes);
-                _unreported.Add(entry.Index, (write, isDone));
+                _counts.Resolved(write);
+                bool isApplied = Model.TryWrite(command.Writes, entry.Index, world.Servers[0].Options.StateLimits.RecordBytes);
+                _unreported.Add(entry.Index, (write, isApplied));
                 break;
             case RestoreCommand when history.Restores.CompletedAt(entry.Index) is { } restored:
                 Model.Restore(restored.Manifest.Records, entry.Index);
@@ -142,30 +142,30 @@ internal sealed class RecordHistory(SimWorld world, CommitHistory history) : ICh
         }
     }
 
-    private void JudgeCommitted()
+    private void CheckCommitted()
     {
-        for (int i = _early.Count - 1; i >= 0; i--)
+        for (int i = _deferred.Count - 1; i >= 0; i--)
         {
-            if (_early[i] is var (index, answer) && index <= _followed)
+            if (_deferred[i] is var (index, deferred) && index <= _replayed)
             {
-                _early.RemoveAt(i);
+                _deferred.RemoveAt(i);
                 HasJudged = true;
-                if (answer.Request is WriteRecordsRequest write)
+                if (deferred.Request is WriteRecordsRequest write)
                 {
-                    JudgeWrite(answer.Server, write, (WriteRecordsReply)answer.Reply);
+                    CheckWrite(deferred.Server, write, (WriteRecordsReply)deferred.Reply);
                 }
                 else
                 {
-                    JudgeRead(answer.Server, (GetRecordsRequest)answer.Request, (RecordsReply)answer.Reply);
+                    CheckRead(deferred.Server, (GetRecordsRequest)deferred.Request, (RecordsReply)deferred.Reply);
                 }
             }
         }
     }
 
-    private void JudgeWrite(int server, WriteRecordsRequest request, WriteRecordsReply reply)
+    private void CheckWrite(int server, WriteRecordsRequest request, WriteRecordsReply reply)
     {
         string write = Describe(request.Writes);
-        if (reply.Index <= _floors[request] || !_unreported.TryTake(reply.Index, out (string, bool) logged)
+        if (reply.Index <= _lowerBounds[request] || !_unreported.TryTake(reply.Index, out (string, bool) logged)
             || logged != (write, reply.Applied))
         {
             throw new ViolationException(Name, $"server {server} replied that {write} was {(reply.Applied ? "" : "not ")}"
@@ -173,29 +173,29 @@ internal sealed class RecordHistory(SimWorld world, CommitHistory history) : ICh
         }
     }
 
-    private void JudgeRead(int server, GetRecordsRequest request, RecordsReply reply)
+    private void CheckRead(int server, GetRecordsRequest request, RecordsReply reply)
     {
         string claim = $"server {server} showed";
-        RecordModel.Version version = RequireVersion(reply.Index, _floors[request], claim);
-        bool hasCopy = request.Known > LogIndex.Zero;
-        bool hasNews = !hasCopy || reply.Index > request.Known || (reply.Index < request.Known && !request.OnlyChanges);
-        if (reply.Records is null || !hasNews)
+        RecordModel.Version version = RequireVersion(reply.Index, _lowerBounds[request], claim);
+        bool hasCache = request.Known > LogIndex.Zero;
+        bool hasChanges = !hasCache || reply.Index > request.Known || (reply.Index < request.Known && !request.OnlyChanges);
+        if (reply.Records is null || !hasChanges)
         {
-            Require(claim, hasNews == reply.Records is not null
+            Require(claim, hasChanges == reply.Records is not null
                 ? null
-                : $"{(hasNews ? "no " : "")}records of index {reply.Index} to a client that has those of {request.Known}");
+                : $"{(hasChanges ? "no " : "")}records of index {reply.Index} to a client that has those of {request.Known}");
             return;
         }
 
-        IEnumerable<ClusterRecord> expected = version.Below(request.Prefix);
+        IEnumerable<ClusterRecord> expected = version.WithPrefix(request.Prefix);
         if (reply.Deleted is { } deleted)
         {
             // A record that was created and deleted in between may be listed, too.
             string? wrong = deleted.FirstOrDefault(name =>
                 version.Records.ContainsKey(name) || !name.StartsWith(request.Prefix, StringComparison.Ordinal));
-            string? missing = Model.AsOf(request.Known).Below(request.Prefix).Select(static record => record.Name)
+            string? missing = Model.AsOf(request.Known).WithPrefix(request.Prefix).Select(static record => record.Name)
                 .FirstOrDefault(name => !version.Records.ContainsKey(name) && !deleted.Contains(name, StringComparer.Ordinal));
-            Require(claim, hasCopy && request.OnlyChanges ? null : "changes to a client that requested all records");
+            Require(claim, hasCache && request.OnlyChanges ? null : "changes to a client that requested all records");
             Require(claim, wrong is null ? null : $"{wrong} as deleted at index {reply.Index}");
             Require(claim, missing is null ? null : $"the changes since index {request.Known} without the deletion of {missing}");
             expected = expected.Where(record => record.ModifyIndex > request.Known);
@@ -204,11 +204,11 @@ internal sealed class RecordHistory(SimWorld world, CommitHistory history) : ICh
         Require(claim, RecordModel.Difference(reply.Records, expected));
     }
 
-    private static void Require(string claim, string? mistake)
+    private static void Require(string claim, string? error)
     {
-        if (mistake is not null)
+        if (error is not null)
         {
-            throw new ViolationException(Name, $"{claim} {mistake}");
+            throw new ViolationException(Name, $"{claim} {error}");
         }
     }
 }

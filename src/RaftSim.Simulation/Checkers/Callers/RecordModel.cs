@@ -97,7 +97,7 @@ internal sealed class RecordModel
     internal sealed record Version(LogIndex Index, ImmutableSortedDictionary<string, ClusterRecord> Records)
     {
         /// <summary>Returns the records whose names begin with a prefix, in order.</summary>
-        public IEnumerable<ClusterRecord> Below(string prefix) =>
+        public IEnumerable<ClusterRecord> WithPrefix(string prefix) =>
             Records.Values.Where(record => record.Name.StartsWith(prefix, StringComparison.Ordinal));
     }
 }

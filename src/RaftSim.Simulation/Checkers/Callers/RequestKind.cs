@@ -7,16 +7,16 @@ namespace RaftSim.Simulation.Checkers;
 /// <param name="Name">The human-readable name.</param>
 /// <param name="Request">The type of the requests.</param>
 /// <param name="Result">The type of a reply that is not an error.</param>
-/// <param name="Judges">The names of the checkers.</param>
-internal sealed record RequestKind(string Name, Type Request, Type Result, ImmutableArray<string> Judges)
+/// <param name="CheckerNames">The names of the checkers.</param>
+internal sealed record RequestKind(string Name, Type Request, Type Result, ImmutableArray<string> CheckerNames)
 {
     /// <summary>Which requests of the type belong to this row. Default: all that no earlier row matches.</summary>
     public Func<ServerRequest, bool> When { get; init; } = static _ => true;
 
     /// <summary>
-    /// The rejections that this row's checkers validate. <see cref="TrueAnswers"/> validates all other errors.
+    /// The rejections that this row's checkers validate. <see cref="ReplyValidity"/> validates all other errors.
     /// </summary>
-    public ImmutableArray<ServerErrorKind> Refusals { get; init; } = [];
+    public ImmutableArray<ServerErrorKind> Rejections { get; init; } = [];
 
     /// <summary>Whether the receiving server replies without a leader.</summary>
     public bool IsLocal { get; init; }

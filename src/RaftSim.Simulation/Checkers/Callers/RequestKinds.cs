@@ -78,14 +78,14 @@ internal static class RequestKinds
         return null;
     }
 
-    private static RequestKind Read<TRequest, TResult>(string name, params string[] judges) =>
-        new(name, typeof(TRequest), typeof(TResult), [.. judges]);
+    private static RequestKind Read<TRequest, TResult>(string name, params string[] checkers) =>
+        new(name, typeof(TRequest), typeof(TResult), [.. checkers]);
 
-    private static RequestKind Local<TRequest, TResult>(string name, params string[] judges) =>
-        Read<TRequest, TResult>(name, judges) with { IsLocal = true };
+    private static RequestKind Local<TRequest, TResult>(string name, params string[] checkers) =>
+        Read<TRequest, TResult>(name, checkers) with { IsLocal = true };
 
-    private static RequestKind Write<TRequest, TResult>(string name, params string[] judges) =>
-        Read<TRequest, TResult>(name, judges) with { IsWrite = true };
+    private static RequestKind Write<TRequest, TResult>(string name, params string[] checkers) =>
+        Read<TRequest, TResult>(name, checkers) with { IsWrite = true };
 
     private static RequestKind Removal(string name) =>
         Write<RemoveServerRequest, DoneReply>(name, Operators, Removals).Or(Refused, NotFound);
@@ -93,8 +93,8 @@ internal static class RequestKinds
     private static RequestKind Transfer(string name) =>
         Write<TransferLeadershipRequest, TransferLeadershipReply>(name, Operators, Transfers).Or(Refused, NotFound);
 
-    private static RequestKind Or(this RequestKind kind, params ServerErrorKind[] refusals) =>
-        kind with { Refusals = [.. refusals] };
+    private static RequestKind Or(this RequestKind kind, params ServerErrorKind[] rejections) =>
+        kind with { Rejections = [.. rejections] };
 
     private static RequestKind Only<TRequest>(this RequestKind kind, Func<TRequest, bool> when)
         where TRequest : ServerRequest => kind with { When = request => when((TRequest)request) };

@@ -15,7 +15,7 @@ internal sealed class RestoreHistory
     private readonly List<Restored> _committed = [];
     private readonly List<Step> _steps = [];
     private ArrayBufferWriter<byte> _written = new();
-    private LogIndex _name;
+    private LogIndex _restoreId;
     private Term _term;
     private ulong _parts;
 
@@ -29,17 +29,17 @@ internal sealed class RestoreHistory
     public Restored? CompletedAt(LogIndex index) => _committed.Find(restored => restored.Index == index);
 
     /// <summary>Returns whether a restore may have been under way after an index.</summary>
-    public bool WasOpenAfter(LogIndex index) => _name != LogIndex.Zero || (_steps.Count > 0 && _steps[^1].Index > index);
+    public bool WasOpenAfter(LogIndex index) => _restoreId != LogIndex.Zero || (_steps.Count > 0 && _steps[^1].Index > index);
 
     /// <summary>Handles the next step in the committed log. Returns the restore that the step completes, if any.</summary>
-    public Restored? Follow(in LogEntry entry, RestoreCommand command)
+    public Restored? Replay(in LogEntry entry, RestoreCommand command)
     {
         RestoreStep step = command.Step;
         if (step.Verb == RestoreVerb.Begin)
         {
-            (_name, _term, _parts, _written) = (entry.Index, entry.Term, 0, new());
+            (_restoreId, _term, _parts, _written) = (entry.Index, entry.Term, 0, new());
         }
-        else if (_name == LogIndex.Zero || step.Restore != _name || entry.Term != _term
+        else if (_restoreId == LogIndex.Zero || step.Restore != _restoreId || entry.Term != _term
             || (step.Verb != RestoreVerb.Abandon && step.Number != _parts))
         {
             return null;
@@ -52,11 +52,11 @@ internal sealed class RestoreHistory
                 _parts++;
                 break;
             case RestoreVerb.Commit:
-                _committed.Add(new Restored(_name, entry.Index, _written.WrittenSpan.ToArray()));
-                _name = LogIndex.Zero;
+                _committed.Add(new Restored(_restoreId, entry.Index, _written.WrittenSpan.ToArray()));
+                _restoreId = LogIndex.Zero;
                 break;
             case RestoreVerb.Abandon:
-                _name = LogIndex.Zero;
+                _restoreId = LogIndex.Zero;
                 break;
         }
 
@@ -72,10 +72,10 @@ internal sealed class RestoreHistory
     internal sealed record Step(LogIndex Index, Term Term, RestoreCommand Command, ReadOnlyMemory<byte> Written);
 
     /// <summary>A completed restore.</summary>
-    /// <param name="Name">The index of its first step.</param>
+    /// <param name="Id">The index of its first step.</param>
     /// <param name="Index">The index of its last step.</param>
     /// <param name="State">The saved state.</param>
-    internal sealed record Restored(LogIndex Name, LogIndex Index, byte[] State)
+    internal sealed record Restored(LogIndex Id, LogIndex Index, byte[] State)
     {
         /// <summary>The autopilot settings in the saved state.</summary>
         public AutopilotConfig? Settings => Manifest.Autopilot;

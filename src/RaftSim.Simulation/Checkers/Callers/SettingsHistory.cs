@@ -13,23 +13,23 @@ namespace RaftSim.Simulation.Checkers;
 /// request and reply. Reads of the Raft configuration return one that was in a log, and none that is older than what clients
 /// had already seen.
 /// </summary>
-internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex shown) : IChecker
+internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex observed) : IChecker
 {
     // More entries than a leader appends in one step.
-    private const ulong UnseenMax = 1_000;
+    private const ulong UnobservedMax = 1_000;
 
     private readonly Lookup<ServerRequest, LogIndex> _calls = new(ReferenceEqualityComparer.Instance);
     private readonly Lookup<(AutopilotConfig Config, ulong? Cas), Writes> _writes = new();
     private readonly List<(LogIndex Index, AutopilotConfig Config)> _versions = [];
     private readonly List<LogIndex> _configurations = [];
     private readonly Lookup<(LogIndex Index, ulong Servers), bool> _known = new();
-    private readonly HeldAnswers _answers = new();
+    private readonly ReplyBuffer _replies = new();
     private readonly WireDecoder _decoder = new();
 
     // Where the logs of deposed leaders ended. What such a leader appended in the same step is truncated before it can be
     // observed.
     private readonly List<LogIndex> _deposed = [];
-    private LogIndex _followed;
+    private LogIndex _replayed;
 
     /// <summary>Decodes the configurations in logs.</summary>
     public ConfigurationCodec Codec { get; init; } = WireCodec.Configurations;
@@ -79,7 +79,7 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex s
             return;
         }
 
-        _calls.Add(request, shown.Last);
+        _calls.Add(request, observed.Last);
         if (request is SetAutopilotConfigRequest set)
         {
             WritesOf(set.Config, set.Cas).Calls++;
@@ -95,7 +95,7 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex s
     {
         if (observation.Request is SetAutopilotConfigRequest or GetAutopilotConfigRequest or GetRaftConfigurationRequest)
         {
-            _answers.Add(observation);
+            _replies.Add(observation);
         }
     }
 
@@ -112,23 +112,23 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex s
         {
             if (log.EntryAt(index) is { Kind: EntryKind.Configuration } entry)
             {
-                _known.Add((index, Gist(Codec.Decode(entry.Payload))), true);
+                _known.Add((index, Fingerprint(Codec.Decode(entry.Payload))), true);
             }
         }
 
-        while (_followed < history.Last)
+        while (_replayed < history.Last)
         {
-            _followed = _followed.Next;
-            Follow(history.EntryAt(_followed));
+            _replayed = _replayed.Next;
+            Replay(history.EntryAt(_replayed));
         }
 
-        Judge(observation.Server);
+        CheckReply(observation.Server);
     }
 
     /// <inheritdoc/>
-    public void Stopped(int server) => Judge(server);
+    public void Stopped(int server) => CheckReply(server);
 
-    private void Follow(in LogEntry entry)
+    private void Replay(in LogEntry entry)
     {
         if (entry.Kind == EntryKind.Configuration)
         {
@@ -140,78 +140,79 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex s
             case InitializeAutopilotCommand first when _versions.Count == 0:
                 _versions.Add((entry.Index, first.Config));
                 break;
-            case RestoreCommand restore when history.Restores.Follow(entry, restore)?.Settings is { } settings:
+            case RestoreCommand restore when history.Restores.Replay(entry, restore)?.Settings is { } settings:
                 _versions.Add((entry.Index, settings));
                 break;
             case SetAutopilotCommand set:
-                bool isDone = set.Cas is null || (_versions.Count > 0 && _versions[^1].Index.Value == set.Cas);
-                if (isDone)
+                bool isApplied = set.Cas is null || (_versions.Count > 0 && _versions[^1].Index.Value == set.Cas);
+                if (isApplied)
                 {
                     _versions.Add((entry.Index, set.Config));
                 }
 
                 Writes writes = WritesOf(set.Config, set.Cas);
-                writes.Done.Add((entry.Index, isDone));
+                writes.Done.Add((entry.Index, isApplied));
                 Require(writes, $"when index {entry.Index} was committed");
                 break;
         }
     }
 
-    private void Judge(int server)
+    private void CheckReply(int server)
     {
-        while (_answers.TryTake(server, out ReplyObservation answer))
+        while (_replies.TryTake(server, out ReplyObservation response))
         {
-            Judge(answer);
+            CheckReply(response);
         }
     }
 
-    private void Judge(in ReplyObservation answer)
+    private void CheckReply(in ReplyObservation response)
     {
         HasJudged = true;
-        LogIndex floor = _calls[answer.Request];
-        switch (answer.Request, answer.Reply)
+        LogIndex lowerBound = _calls[response.Request];
+        switch (response.Request, response.Reply)
         {
             case (SetAutopilotConfigRequest set, SetAutopilotConfigReply reply):
-                JudgeWrite(answer.Server, WritesOf(set.Config, set.Cas), reply.Applied, floor);
+                CheckWrite(response.Server, WritesOf(set.Config, set.Cas), reply.Applied, lowerBound);
                 break;
             case (SetAutopilotConfigRequest set, ErrorReply { Kind: not ServerErrorKind.OutcomeUnknown }):
                 WritesOf(set.Config, set.Cas).Refused++;
-                Require(WritesOf(set.Config, set.Cas), $"when server {answer.Server} refused it");
+                Require(WritesOf(set.Config, set.Cas), $"when server {response.Server} refused it");
                 break;
             case (GetAutopilotConfigRequest get, AutopilotConfigReply reply):
-                JudgeRead(answer.Server, reply, get.Stale, floor);
+                CheckRead(response.Server, reply, get.Stale, lowerBound);
                 break;
             case (GetAutopilotConfigRequest { Stale: false }, ErrorReply { Kind: ServerErrorKind.NotFound }):
-                if (_versions.Count > 0 && _versions[0].Index <= floor)
+                if (_versions.Count > 0 && _versions[0].Index <= lowerBound)
                 {
-                    throw new ViolationException(Name, $"server {answer.Server} replied that there are no settings, but {floor} "
+                    throw new ViolationException(
+                        Name, $"server {response.Server} replied that there are no settings, but {lowerBound} "
                         + "was already visible before the request");
                 }
 
                 break;
             case (GetRaftConfigurationRequest get, RaftConfigurationReply reply):
-                JudgeRead(answer.Server, reply, get.Stale, floor);
+                CheckRead(response.Server, reply, get.Stale, lowerBound);
                 break;
         }
     }
 
     // If several writes are equal, it is unknown which reply belongs to which. Taking the earliest match leaves the most
     // candidates for later replies.
-    private void JudgeWrite(int server, Writes writes, bool isDone, LogIndex floor)
+    private void CheckWrite(int server, Writes writes, bool isApplied, LogIndex lowerBound)
     {
-        int at = writes.Done.FindIndex(done => done.Index > floor && done.IsDone == isDone);
+        int at = writes.Done.FindIndex(done => done.Index > lowerBound && done.IsDone == isApplied);
         if (at < 0)
         {
-            throw new ViolationException(Name, $"server {server} replied that settings were {(isDone ? "" : "not ")}written, "
-                + $"but no write after index {floor} had that result");
+            throw new ViolationException(Name, $"server {server} replied that settings were {(isApplied ? "" : "not ")}written, "
+                + $"but no write after index {lowerBound} had that result");
         }
 
-        shown.Note(writes.Done[at].Index);
+        observed.Record(writes.Done[at].Index);
         writes.Done.RemoveAt(at);
-        writes.Told++;
+        writes.Reported++;
     }
 
-    private void JudgeRead(int server, AutopilotConfigReply reply, bool isStale, LogIndex floor)
+    private void CheckRead(int server, AutopilotConfigReply reply, bool isStale, LogIndex lowerBound)
     {
         int at = _versions.FindLastIndex(version => version.Index == reply.ModifyIndex);
         if (at < 0 || _versions[at].Config != reply.Config || _versions[0].Index != reply.CreateIndex)
@@ -225,30 +226,32 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex s
             return;
         }
 
-        if (at + 1 < _versions.Count && _versions[at + 1].Index <= floor)
+        if (at + 1 < _versions.Count && _versions[at + 1].Index <= lowerBound)
         {
-            throw new ViolationException(Name, $"server {server} showed the settings of index {reply.ModifyIndex}, but {floor} "
+            throw new ViolationException(
+                Name, $"server {server} showed the settings of index {reply.ModifyIndex}, but {lowerBound} "
                 + $"was already visible before the request, and index {_versions[at + 1].Index} replaced them");
         }
 
-        shown.Note(reply.ModifyIndex);
+        observed.Record(reply.ModifyIndex);
     }
 
-    private void JudgeRead(int server, RaftConfigurationReply reply, bool isStale, LogIndex floor)
+    private void CheckRead(int server, RaftConfigurationReply reply, bool isStale, LogIndex lowerBound)
     {
-        bool wasThere = reply.Index == LogIndex.Zero || _known.Contains((reply.Index, Gist(reply)))
-            || _deposed.Exists(last => reply.Index > last && reply.Index <= last + UnseenMax);
-        if (!wasThere)
+        bool wasInLog = reply.Index == LogIndex.Zero || _known.Contains((reply.Index, Fingerprint(reply)))
+            || _deposed.Exists(last => reply.Index > last && reply.Index <= last + UnobservedMax);
+        if (!wasInLog)
         {
             throw new ViolationException(Name,
                 $"server {server} showed a configuration of index {reply.Index} that no log had at that index");
         }
 
-        LogIndex owed = _configurations.FindLast(index => index <= floor);
-        if (!isStale && reply.Index < owed)
+        LogIndex required = _configurations.FindLast(index => index <= lowerBound);
+        if (!isStale && reply.Index < required)
         {
-            throw new ViolationException(Name, $"server {server} showed the configuration of index {reply.Index}, but {floor} "
-                + $"was already visible before the request, and index {owed} replaced it");
+            throw new ViolationException(
+                Name, $"server {server} showed the configuration of index {reply.Index}, but {lowerBound} "
+                + $"was already visible before the request, and index {required} replaced it");
         }
     }
 
@@ -265,36 +268,36 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex s
 
     private void Require(Writes writes, string when)
     {
-        if (writes.Done.Count + writes.Told > writes.Calls - writes.Refused)
+        if (writes.Done.Count + writes.Reported > writes.Calls - writes.Refused)
         {
             throw new ViolationException(Name, $"settings were sent {writes.Calls} times and refused {writes.Refused} times, but "
-                + $"reached the log {writes.Done.Count + writes.Told} times {when}");
+                + $"reached the log {writes.Done.Count + writes.Reported} times {when}");
         }
     }
 
-    private static ulong Gist(Configuration configuration)
+    private static ulong Fingerprint(Configuration configuration)
     {
-        ulong gist = 0;
+        ulong hash = 0;
         foreach (ConfiguredServer server in configuration.Servers)
         {
-            gist = Gist(gist, server.Id, server.Address, server.Suffrage);
+            hash = Fingerprint(hash, server.Id, server.Address, server.Suffrage);
         }
 
-        return gist;
+        return hash;
     }
 
-    private static ulong Gist(RaftConfigurationReply reply)
+    private static ulong Fingerprint(RaftConfigurationReply reply)
     {
-        ulong gist = 0;
+        ulong hash = 0;
         foreach (RaftConfigurationServer server in reply.Servers)
         {
-            gist = Gist(gist, server.Id, server.Address, server.Suffrage);
+            hash = Fingerprint(hash, server.Id, server.Address, server.Suffrage);
         }
 
-        return gist;
+        return hash;
     }
 
-    private static ulong Gist(ulong before, ServerId id, ServerAddress address, Suffrage suffrage) =>
+    private static ulong Fingerprint(ulong before, ServerId id, ServerAddress address, Suffrage suffrage) =>
         TraceHash.Of(Encoding.UTF8.GetBytes($"{id} {address} {suffrage}"), before);
 
     private sealed class Writes
@@ -303,7 +306,7 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex s
 
         public int Refused { get; set; }
 
-        public int Told { get; set; }
+        public int Reported { get; set; }
 
         /// <summary>
         /// The indexes of these writes in the log and whether they took effect, except those already reported to a client.

@@ -8,19 +8,19 @@ namespace RaftSim.Simulation.Checkers;
 internal sealed class WriteCounts(string checker)
 {
     // For each write: how often it may still take effect.
-    private readonly Lookup<string, int> _left = new();
+    private readonly Lookup<string, int> _remaining = new();
 
     /// <summary>Counts a request.</summary>
-    public void Sent(string write) => _left[write] = _left.TryFind(write, out int left) ? left + 1 : 1;
+    public void Sent(string write) => _remaining[write] = _remaining.TryFind(write, out int remaining) ? remaining + 1 : 1;
 
     /// <summary>Counts a log entry for the write, or a reply that rejected it.</summary>
-    public void Settled(string write)
+    public void Resolved(string write)
     {
-        if (!_left.TryFind(write, out int left) || left == 0)
+        if (!_remaining.TryFind(write, out int remaining) || remaining == 0)
         {
             throw new ViolationException(checker, $"{write} is in the log more often than it was sent and not refused");
         }
 
-        _left[write] = left - 1;
+        _remaining[write] = remaining - 1;
     }
 }

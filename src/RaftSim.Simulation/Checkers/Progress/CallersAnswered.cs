@@ -17,7 +17,7 @@ namespace RaftSim.Simulation.Checkers;
 public sealed class CallersAnswered(
     Func<int, MonoTime> clock, Func<int, Duration> timeoutOf, Func<int, bool> isApplying) : IChecker
 {
-    private readonly PerServer<Asked> _asked = new(_ => new Asked());
+    private readonly PerServer<ServerState> _servers = new(_ => new ServerState());
 
     /// <inheritdoc/>
     public string Name => "callers-answered";
@@ -26,35 +26,35 @@ public sealed class CallersAnswered(
     public bool? HasJudged { get; private set; } = false;
 
     /// <inheritdoc/>
-    public void Stopped(int server) => _asked[server] = new Asked();
+    public void Stopped(int server) => _servers[server] = new ServerState();
 
     /// <inheritdoc/>
     public void Sent(int server, in Envelope envelope)
     {
-        if (envelope.Message.Body is ForwardedRequest forwarded && Rulebook.IsForOnce(forwarded.Request))
+        if (envelope.Message.Body is ForwardedRequest forwarded && ReferenceRules.IsNonIdempotent(forwarded.Request))
         {
-            _asked[server].SentIn[forwarded.Command] = (forwarded.Request, forwarded.Term);
+            _servers[server].Forwarded[forwarded.Command] = (forwarded.Request, forwarded.Term);
         }
     }
 
     /// <inheritdoc/>
-    public void Received(int server, in Envelope envelope) => _asked[server].SteppedAt = clock(server);
+    public void Received(int server, in Envelope envelope) => _servers[server].SteppedAt = clock(server);
 
     /// <inheritdoc/>
     public void Observe(in ServerObservation observation)
     {
-        Asked asked = _asked[observation.Server];
-        asked.SteppedAt = clock(observation.Server);
+        ServerState state = _servers[observation.Server];
+        state.SteppedAt = clock(observation.Server);
         ref readonly RaftStatus now = ref observation.Now;
-        if (now.Term != asked.Term || now.Leader != asked.Leader)
+        if (now.Term != state.Term || now.Leader != state.Leader)
         {
-            (asked.Term, asked.Leader, asked.Since) = (now.Term, now.Leader, asked.SteppedAt);
+            (state.Term, state.Leader, state.Since) = (now.Term, now.Leader, state.SteppedAt);
         }
 
         if (now.Role == RaftRole.Leader)
         {
             // The log of the new leader itself decides the outcome from now on.
-            asked.SentIn.Clear();
+            state.Forwarded.Clear();
         }
     }
 
@@ -62,18 +62,18 @@ public sealed class CallersAnswered(
     public void Replied(in ReplyObservation observation)
     {
         ServerRequest request = observation.Request;
-        if (!Rulebook.IsForOnce(request))
+        if (!ReferenceRules.IsNonIdempotent(request))
         {
             return;
         }
 
-        Asked asked = _asked[observation.Server];
-        foreach ((CommandId command, (ServerRequest sent, Term term)) in asked.SentIn)
+        ServerState state = _servers[observation.Server];
+        foreach ((CommandId command, (ServerRequest sent, Term term)) in state.Forwarded)
         {
             if (ReferenceEquals(sent, request))
             {
-                asked.SentIn.Remove(command);
-                RequireSoon(observation, asked, term);
+                state.Forwarded.Remove(command);
+                RequireTimely(observation, state, term);
                 return;
             }
         }
@@ -81,9 +81,9 @@ public sealed class CallersAnswered(
 
     // A reply is late only if the server has made a step after the timeout. A paused or busy server had no chance to
     // reply earlier.
-    private void RequireSoon(in ReplyObservation observation, Asked asked, Term term)
+    private void RequireTimely(in ReplyObservation observation, ServerState state, Term term)
     {
-        if (asked.Leader.IsNone || asked.Term <= term)
+        if (state.Leader.IsNone || state.Term <= term)
         {
             return;
         }
@@ -95,20 +95,20 @@ public sealed class CallersAnswered(
             return;
         }
 
-        bool isLate = asked.SteppedAt >= asked.Since + timeoutOf(observation.Server)
-            && clock(observation.Server) > asked.SteppedAt;
+        bool isLate = state.SteppedAt >= state.Since + timeoutOf(observation.Server)
+            && clock(observation.Server) > state.SteppedAt;
         if (isLate && !isApplying(observation.Server))
         {
-            Duration followed = clock(observation.Server) - asked.Since;
+            Duration followed = clock(observation.Server) - state.Since;
             throw new ViolationException(Name, $"server {observation.Server} sent a write to the leader of term {term} and has "
-                + $"followed the leader of term {asked.Term} for {followed.Rounded()}, but reports an unknown outcome only now");
+                + $"followed the leader of term {state.Term} for {followed.Rounded()}, but reports an unknown outcome only now");
         }
     }
 
-    private sealed class Asked
+    private sealed class ServerState
     {
         /// <summary>The writes that were sent to a leader, each with the term in which it was sent.</summary>
-        public SortedDictionary<CommandId, (ServerRequest Request, Term Term)> SentIn { get; } =
+        public SortedDictionary<CommandId, (ServerRequest Request, Term Term)> Forwarded { get; } =
             new(Comparer<CommandId>.Create(static (x, y) => x.Sequence.CompareTo(y.Sequence)));
 
         public Term Term { get; set; }

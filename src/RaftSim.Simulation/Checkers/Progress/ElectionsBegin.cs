@@ -36,9 +36,9 @@ public sealed class ElectionsBegin(Func<int, MonoTime> clock, Func<int, Duration
     public void Received(int server, in Envelope envelope)
     {
         // Each of these messages resets the election timer, even if the server does not accept the leader or grant its vote.
-        bool isCall = envelope.Message.Kind == ServerMessageKind.Raft && envelope.Message.Raft.Kind is RaftMessageKind.Append
+        bool resetsTimer = envelope.Message.Kind == ServerMessageKind.Raft && envelope.Message.Raft.Kind is RaftMessageKind.Append
             or RaftMessageKind.Heartbeat or RaftMessageKind.Snapshot or RaftMessageKind.Vote or RaftMessageKind.TimeoutNow;
-        NoteStep(server, isCall);
+        RecordStep(server, resetsTimer);
     }
 
     // The steps of a partitioned server are visible only through its announcements.
@@ -46,7 +46,7 @@ public sealed class ElectionsBegin(Func<int, MonoTime> clock, Func<int, Duration
     {
         if (envelope.Message.Kind == ServerMessageKind.Announcement)
         {
-            NoteStep(server, isCall: false);
+            RecordStep(server, resetsTimer: false);
         }
     }
 
@@ -59,11 +59,11 @@ public sealed class ElectionsBegin(Func<int, MonoTime> clock, Func<int, Duration
         ref readonly RaftStatus before = ref follower.Status;
         if (follower.Incarnation == observation.Incarnation)
         {
-            RequireBegun(observation.Server, follower, at);
+            RequireElection(observation.Server, follower, at);
             HasJudged |= before.Role == RaftRole.Follower && now.Role is RaftRole.PreCandidate or RaftRole.Candidate;
             bool isSame = (now.Role, now.Term, now.Vote, now.Leader, now.ConfigurationIndex)
                 == (before.Role, before.Term, before.Vote, before.Leader, before.ConfigurationIndex);
-            follower.QuietSince = isSame ? follower.QuietSince : at;
+            follower.TimerResetAt = isSame ? follower.TimerResetAt : at;
             if (now.ConfigurationIndex != before.ConfigurationIndex)
             {
                 // A new leader may have removed the configuration that was observed before.
@@ -73,22 +73,22 @@ public sealed class ElectionsBegin(Func<int, MonoTime> clock, Func<int, Duration
         }
         else
         {
-            (follower.Incarnation, follower.QuietSince, follower.Previous) = (observation.Incarnation, at, null);
+            (follower.Incarnation, follower.TimerResetAt, follower.Previous) = (observation.Incarnation, at, null);
         }
 
-        follower.Kept = observation.Kept;
+        follower.Kept = observation.SharedNow;
         follower.Disk = observation.Disk;
         follower.SteppedAt = at;
     }
 
-    private void NoteStep(int server, bool isCall)
+    private void RecordStep(int server, bool resetsTimer)
     {
         Follower follower = _followers[server];
         if (follower.Incarnation != 0)
         {
             MonoTime at = clock(server);
-            RequireBegun(server, follower, at);
-            (follower.SteppedAt, follower.QuietSince) = (at, isCall ? at : follower.QuietSince);
+            RequireElection(server, follower, at);
+            (follower.SteppedAt, follower.TimerResetAt) = (at, resetsTimer ? at : follower.TimerResetAt);
         }
     }
 
@@ -106,26 +106,27 @@ public sealed class ElectionsBegin(Func<int, MonoTime> clock, Func<int, Duration
     }
 
     // Once time has passed, the last step is over, and the last observed status is the result of that step.
-    private void RequireBegun(int server, Follower follower, MonoTime at)
+    private void RequireElection(int server, Follower follower, MonoTime at)
     {
-        Duration most = timeoutOf(server) * 2;
-        bool isLate = at > follower.SteppedAt && follower.SteppedAt >= follower.QuietSince + most;
-        if (isLate && follower.Status.Role == RaftRole.Follower && follower.MayCampaign && IsInPlace(server, follower.Status))
+        Duration timeoutMax = timeoutOf(server) * 2;
+        bool isLate = at > follower.SteppedAt && follower.SteppedAt >= follower.TimerResetAt + timeoutMax;
+        if (isLate && follower.Status.Role == RaftRole.Follower && follower.MayCampaign
+            && HasSameAddress(server, follower.Status))
         {
             throw new ViolationException(Name, $"server {server} has not heard from a leader for "
-                + $"{(follower.SteppedAt - follower.QuietSince).Rounded()} by its clock, and is a voter in term "
+                + $"{(follower.SteppedAt - follower.TimerResetAt).Rounded()} by its clock, and is a voter in term "
                 + $"{follower.Status.Term}, but does not start an election");
         }
     }
 
-    private bool IsInPlace(int server, in RaftStatus status) => AddressOf is null
-        || !status.Configuration.TryFind(status.Self, out ConfiguredServer own)
-        || own.Address == AddressOf(server);
+    private bool HasSameAddress(int server, in RaftStatus status) => AddressOf is null
+        || !status.Configuration.TryFind(status.Self, out ConfiguredServer self)
+        || self.Address == AddressOf(server);
 
     private sealed class Follower
     {
         /// <summary>The status after the last step.</summary>
-        public KeptStatus Kept { get; set; } = KeptStatus.Default;
+        public SharedStatus Kept { get; set; } = SharedStatus.Default;
 
         public ref readonly RaftStatus Status => ref Kept.Value;
 
@@ -136,7 +137,7 @@ public sealed class ElectionsBegin(Func<int, MonoTime> clock, Func<int, Duration
         public Configuration? Previous { get; set; }
 
         /// <summary>When the server last heard from a leader, received a vote request, or changed its status.</summary>
-        public MonoTime QuietSince { get; set; }
+        public MonoTime TimerResetAt { get; set; }
 
         public MonoTime SteppedAt { get; set; }
 
@@ -147,6 +148,6 @@ public sealed class ElectionsBegin(Func<int, MonoTime> clock, Func<int, Duration
 
         // A voter with the same id but a previous data directory does not count.
         private bool VotesIn(Configuration configuration) =>
-            configuration.TryFind(Status.Self, out ConfiguredServer own) && own.Suffrage == Suffrage.Voter && own.Disk == Disk;
+            configuration.TryFind(Status.Self, out ConfiguredServer self) && self.Suffrage == Suffrage.Voter && self.Disk == Disk;
     }
 }

@@ -25,23 +25,23 @@ internal sealed class LivenessUnderFaults(SimWorld world)
     public const int ElectionTimeouts = 20;
 
     // One or two in-flight writes may be lost when the leader changes.
-    private const int WritesWanted = 3;
+    private const int WritesRequired = 3;
 
-    private static readonly Duration _lookEvery = Duration.Milliseconds(100);
+    private static readonly Duration _pollInterval = Duration.Milliseconds(100);
 
     private readonly long[] _since = new long[world.ServerCount * world.ServerCount];
     private readonly ulong[] _durable = new ulong[world.ServerCount];
-    private readonly long[] _quiet = new long[world.ServerCount];
-    private readonly long[] _ledSince = new long[world.ServerCount];
+    private readonly long[] _stableSince = new long[world.ServerCount];
+    private readonly long[] _leaderSince = new long[world.ServerCount];
     private readonly int[] _writes = new int[world.ServerCount];
-    private readonly long[] _wantedAt = new long[world.ServerCount];
+    private readonly long[] _demandAt = new long[world.ServerCount];
     private readonly ulong[] _slowest = new ulong[world.ServerCount];
     private readonly long[] _caughtUpAt = new long[world.ServerCount];
     private readonly long[] _followedAt = new long[world.ServerCount];
     private readonly Quorum[] _quorums = new Quorum[world.ServerCount];
 
     // The last term in which each server started a leadership transfer.
-    private readonly Term[] _calledIn = new Term[world.ServerCount];
+    private readonly Term[] _transferTerm = new Term[world.ServerCount];
     private readonly Duration _bound = world.Servers[0].Options.ElectionTimeout * ElectionTimeouts;
     private Term _newestTerm;
     private long _newestTermAt;
@@ -52,56 +52,56 @@ internal sealed class LivenessUnderFaults(SimWorld world)
 
     // When a leader last had nothing to do. While there is no leader, the time counts from then.
     private long _idleAt;
-    private long _lookAt;
-    private long _lookedAt;
+    private long _nextPollAt;
+    private long _lastPollAt;
 
     // When the network last lost or delayed too many messages for an election to be certain.
-    private long _badAt;
+    private long _unreliableAt;
     private int _requests = world.Requests.Count;
 
     /// <summary>Whether a majority was fault-free for a whole bound in which it had something to commit.</summary>
-    public bool HasJudged { get; private set; }
+    public bool HasChecked { get; private set; }
 
     /// <summary>Whether a server could exchange messages with a leader for a whole bound.</summary>
-    public bool HasJudgedFollowers { get; private set; }
+    public bool HasCheckedFollowers { get; private set; }
 
     /// <summary>Whether a leader was protected from being deposed.</summary>
-    public bool HasJudgedLeaders { get; private set; }
+    public bool HasCheckedLeaders { get; private set; }
 
     /// <summary>Whether all three conditions above were exercised.</summary>
-    public bool HasJudgedAll => HasJudged && HasJudgedFollowers && HasJudgedLeaders;
+    public bool HasCheckedAll => HasChecked && HasCheckedFollowers && HasCheckedLeaders;
 
     /// <summary>
     /// Checks the world, if the poll interval has elapsed. Must be called before anything happens at <paramref name="now"/>.
     /// </summary>
-    public void Look(long now)
+    public void Poll(long now)
     {
-        if (now < _lookAt || !IsFit)
+        if (now < _nextPollAt || !IsApplicable)
         {
-            _badAt = IsFit ? _badAt : now;
+            _unreliableAt = IsApplicable ? _unreliableAt : now;
             return;
         }
 
-        _lookAt = now + _lookEvery.Nanos;
+        _nextPollAt = now + _pollInterval.Nanos;
         CountWrites(now);
-        _lookedAt = now;
-        NoteProgress(now);
-        bool isLed = world.Leader is not null;
-        _idleAt = isLed && IsDone(world.Status(world.Leader!.Value)) ? now : _idleAt;
+        _lastPollAt = now;
+        RecordProgress(now);
+        bool hasLeader = world.Leader is not null;
+        _idleAt = hasLeader && IsIdle(world.Status(world.Leader!.Value)) ? now : _idleAt;
         foreach (SimServer server in world.Servers)
         {
-            long reached = QuietSince(server, now);
+            long reached = StableSince(server, now);
             if (server.Number == world.Leader)
             {
-                long led = Math.Max(reached, _ledSince[server.Number]);
-                HasJudgedLeaders |= _calledIn[server.Number] != server.Status.Term
+                long led = Math.Max(reached, _leaderSince[server.Number]);
+                HasCheckedLeaders |= _transferTerm[server.Number] != server.Status.Term
                     && now - led > (server.Options.ElectionTimeout * 2).Nanos;
                 RequireFollowers(server, led, now);
             }
 
-            long quiet = Math.Max(reached, _caughtUpAt[server.Number]);
-            HasJudged |= now - reached >= _bound.Nanos && _progressAt > reached;
-            long since = Math.Max(quiet, isLed ? WantedSince(server, now) : Math.Max(_progressAt, _idleAt));
+            long stable = Math.Max(reached, _caughtUpAt[server.Number]);
+            HasChecked |= now - reached >= _bound.Nanos && _progressAt > reached;
+            long since = Math.Max(stable, hasLeader ? DemandSince(server, now) : Math.Max(_progressAt, _idleAt));
             if (now - since >= _bound.Nanos)
             {
                 throw new ViolationException(Name, $"for {_bound.Rounded()} nothing was committed, although all that time server "
@@ -115,35 +115,37 @@ internal sealed class LivenessUnderFaults(SimWorld world)
     /// in a newer term (§4.2.3, §9.6), unless the leader itself has started a leadership transfer. The new leader must first
     /// be known, because a server that has just learned that it could win an election goes on to hold it.
     /// </summary>
-    public void Observe(in ServerObservation seen)
+    public void Observe(in ServerObservation observed)
     {
         long now = world.Now.Nanos;
-        if (seen.Now.Term > _newestTerm)
+        if (observed.Now.Term > _newestTerm)
         {
-            (_newestTerm, _newestTermAt) = (seen.Now.Term, now);
+            (_newestTerm, _newestTermAt) = (observed.Now.Term, now);
         }
 
-        if (seen.BecameLeader)
+        if (observed.BecameLeader)
         {
-            _ledSince[seen.Server] = now;
+            _leaderSince[observed.Server] = now;
         }
 
-        if (!seen.Now.TransferTarget.IsNone)
+        if (!observed.Now.TransferTarget.IsNone)
         {
-            _calledIn[seen.Server] = seen.Now.Term;
+            _transferTerm[observed.Server] = observed.Now.Term;
         }
 
-        if (!IsFit || seen.Before.Role != RaftRole.Leader || seen.Now.Term == seen.Before.Term
-            || _calledIn[seen.Server] == seen.Before.Term)
+        if (!IsApplicable || observed.Before.Role != RaftRole.Leader || observed.Now.Term == observed.Before.Term
+            || _transferTerm[observed.Server] == observed.Before.Term)
         {
             return;
         }
 
-        SimServer server = world.Servers[seen.Server];
-        long quiet = Math.Max(QuietSince(server, now), _ledSince[seen.Server]) + (server.Options.ElectionTimeout * 2).Nanos;
-        if (_newestTermAt >= quiet)
+        SimServer server = world.Servers[observed.Server];
+        long stable =
+            Math.Max(StableSince(server, now), _leaderSince[observed.Server]) + (server.Options.ElectionTimeout * 2).Nanos;
+        if (_newestTermAt >= stable)
         {
-            throw new ViolationException("leaders-stay", $"server {seen.Server} led term {seen.Before.Term} and reached a "
+            throw new ViolationException(
+                "leaders-stay", $"server {observed.Server} led term {observed.Before.Term} and reached a "
                 + $"majority, but was deposed by term {_newestTerm}, which another server started in the meantime: "
                 + $"{Liveness.Describe(world)}");
         }
@@ -151,15 +153,15 @@ internal sealed class LivenessUnderFaults(SimWorld world)
 
     // Requires that no server is left out: a fault-free voter that exchanges messages with a leader must follow it, too,
     // within the bound, if a majority follows that leader.
-    private void RequireFollowers(SimServer leader, long quiet, long now)
+    private void RequireFollowers(SimServer leader, long stable, long now)
     {
         foreach (SimServer other in world.Servers)
         {
             ref long followed = ref _followedAt[other.Number];
             followed = other.Status.Leader == leader.Status.Self && other.Status.Term == leader.Status.Term ? now : followed;
             long reached = _since[(leader.Number * world.ServerCount) + other.Number];
-            HasJudgedFollowers |= other != leader && now - Math.Max(reached, quiet) >= _bound.Nanos;
-            if (other != leader && now - Math.Max(followed, Math.Max(reached, quiet)) >= _bound.Nanos)
+            HasCheckedFollowers |= other != leader && now - Math.Max(reached, stable) >= _bound.Nanos;
+            if (other != leader && now - Math.Max(followed, Math.Max(reached, stable)) >= _bound.Nanos)
             {
                 throw new ViolationException("all-follow", $"for {_bound.Rounded()} server {leader.Number} led and reached "
                     + $"server {other.Number}, which does not follow it: {Liveness.Describe(world)}");
@@ -167,20 +169,20 @@ internal sealed class LivenessUnderFaults(SimWorld world)
         }
     }
 
-    private bool IsFit => world.ServerCount <= ServersMax && IsBearable(world.Network.Options);
+    private bool IsApplicable => world.ServerCount <= ServersMax && IsReliableEnough(world.Network.Options);
 
-    private static bool IsDone(in RaftStatus leader) => leader.Commit == leader.LastIndex && leader.LastTerm == leader.Term;
+    private static bool IsIdle(in RaftStatus leader) => leader.Commit == leader.LastIndex && leader.LastTerm == leader.Term;
 
     // Progress is a commit, or a longer log on the disks of a majority of the leader's voters. The latter counts because a
     // new leader must replicate a backlog before it can commit anything of its own term.
-    private void NoteProgress(long now)
+    private void RecordProgress(long now)
     {
         SimServer? leader = world.Leader is int number ? world.At(number) : null;
         Configuration? configuration = leader?.Status.Configuration;
         int count = 0;
         foreach (SimServer server in world.Servers)
         {
-            if (configuration is null ? world.IsHere(server.Number) : IsVoter(configuration, server))
+            if (configuration is null ? world.IsPresent(server.Number) : IsVoter(configuration, server))
             {
                 _durable[count++] = server.Status.DurableIndex.Value;
             }
@@ -219,21 +221,21 @@ internal sealed class LivenessUnderFaults(SimWorld world)
 
             foreach (SimServer server in world.Servers)
             {
-                if (_since[(server.Number * world.ServerCount) + request.Server] < _lookedAt
-                    && ++_writes[server.Number] == WritesWanted)
+                if (_since[(server.Number * world.ServerCount) + request.Server] < _lastPollAt
+                    && ++_writes[server.Number] == WritesRequired)
                 {
-                    _wantedAt[server.Number] = now;
+                    _demandAt[server.Number] = now;
                 }
             }
         }
     }
 
-    private long WantedSince(SimServer server, long now) =>
-        _writes[server.Number] >= WritesWanted ? _wantedAt[server.Number] : now;
+    private long DemandSince(SimServer server, long now) =>
+        _writes[server.Number] >= WritesRequired ? _demandAt[server.Number] : now;
 
     // Returns since when a majority of voters, including the server itself, has been fault-free and in contact with the
     // server; the current time if there is no such majority.
-    private long QuietSince(SimServer server, long now)
+    private long StableSince(SimServer server, long now)
     {
         Configuration configuration = server.Status.Configuration;
         int count = 0;
@@ -241,34 +243,34 @@ internal sealed class LivenessUnderFaults(SimWorld world)
         foreach (SimServer other in world.Servers)
         {
             ref long since = ref _since[(server.Number * world.ServerCount) + other.Number];
-            bool isFit = IsVoter(configuration, other) && IsSound(other, now)
-                && (other == server || (Reaches(server, other) && Reaches(other, server) && IsAsNew(server, other)));
-            since = isFit ? Math.Max(since, other.DisturbedAt) : now;
-            if (isFit || other == server)
+            bool isEligible = IsVoter(configuration, other) && IsFaultFree(other, now)
+                && (other == server || (Reaches(server, other) && Reaches(other, server) && IsUpToDate(server, other)));
+            since = isEligible ? Math.Max(since, other.DisturbedAt) : now;
+            if (isEligible || other == server)
             {
-                _quiet[count++] = since;
+                _stableSince[count++] = since;
                 slowest = Math.Min(slowest, other.Status.DurableIndex.Value);
             }
         }
 
-        int majority = Rulebook.Majority(configuration);
+        int majority = ReferenceRules.Majority(configuration);
         ref Quorum quorum = ref _quorums[server.Number];
-        quorum = quorum.Becomes(majority, now);
-        NoteCatchUp(server, slowest, now);
+        quorum = quorum.Resize(majority, now);
+        RecordCatchUp(server, slowest, now);
         if (count < majority || configuration.VoterCount == 0)
         {
             return now;
         }
 
-        Span<long> quiet = _quiet.AsSpan(0, count);
-        quiet.Sort();
+        Span<long> stable = _stableSince.AsSpan(0, count);
+        stable.Sort();
         long own = _since[(server.Number * world.ServerCount) + server.Number];
-        return Math.Max(Math.Max(own, _badAt), quorum.SinceWhen(quiet));
+        return Math.Max(Math.Max(own, _unreliableAt), quorum.MajoritySince(stable));
     }
 
     // Records the progress of the slowest server of the majority. It may have a lot to catch up on, in small steps, before
     // more entries are on a majority of disks.
-    private void NoteCatchUp(SimServer server, ulong slowest, long now)
+    private void RecordCatchUp(SimServer server, ulong slowest, long now)
     {
         if (slowest > _slowest[server.Number])
         {
@@ -284,9 +286,9 @@ internal sealed class LivenessUnderFaults(SimWorld world)
         && member.Disk == server.DiskId
         && member.Address == server.Options.Address;
 
-    private static bool IsSound(SimServer server, long now) => server is
+    private static bool IsFaultFree(SimServer server, long now) => server is
         {
-            IsUp: true, IsObserved: true, HiddenImpairments: 0, DiskSlowness: 1, Doom: PendingDiskLoss.None, CrashAtIo: 0,
+            IsUp: true, IsObserved: true, HiddenImpairments: 0, DiskSlowdown: 1, PendingLoss: PendingDiskLoss.None, CrashAtIo: 0,
             Disk.IsFull: false,
         }
         && server.StepMean == Duration.Zero
@@ -296,14 +298,14 @@ internal sealed class LivenessUnderFaults(SimWorld world)
     private bool Reaches(SimServer from, SimServer to) =>
         world.Network.Rule is null && !world.Network.IsBlocked(from.Number, to.Number);
 
-    private static bool IsAsNew(SimServer server, SimServer other) => server.Status.LastTerm > other.Status.LastTerm
+    private static bool IsUpToDate(SimServer server, SimServer other) => server.Status.LastTerm > other.Status.LastTerm
         || (server.Status.LastTerm == other.Status.LastTerm && server.Status.LastIndex >= other.Status.LastIndex);
 
     // The size of a majority, and since when it has been one. When a server is removed, fewer servers may be a
     // majority, but only from then on. The larger number was a majority before, too.
     private readonly record struct Quorum(int Size, long Since, int SizeBefore, long SinceBefore)
     {
-        public Quorum Becomes(int size, long now)
+        public Quorum Resize(int size, long now)
         {
             if (size < Size)
             {
@@ -317,16 +319,16 @@ internal sealed class LivenessUnderFaults(SimWorld world)
         /// Returns since when there has been a majority, given the times since which servers are fault-free, the earliest
         /// first.
         /// </summary>
-        public long SinceWhen(ReadOnlySpan<long> quiet)
+        public long MajoritySince(ReadOnlySpan<long> stable)
         {
-            long since = Math.Max(quiet[Size - 1], Since);
-            return SizeBefore == 0 || quiet.Length < SizeBefore
+            long since = Math.Max(stable[Size - 1], Since);
+            return SizeBefore == 0 || stable.Length < SizeBefore
                 ? since
-                : Math.Min(since, Math.Max(quiet[SizeBefore - 1], SinceBefore));
+                : Math.Min(since, Math.Max(stable[SizeBefore - 1], SinceBefore));
         }
     }
 
     // With more loss or delay than this, an election may fail any number of times.
-    private static bool IsBearable(LinkOptions options) =>
+    private static bool IsReliableEnough(LinkOptions options) =>
         options is { DropPerMille: <= 12, SlowPerMille: <= 8, CorruptPerMille: <= 1 };
 }

@@ -15,13 +15,13 @@ internal sealed class Reconnections(SimWorld world) : IChecker
     // The number of pairs grows quadratically.
     private const int ServersMax = 15;
     private const int ElectionTimeouts = 5;
-    private static readonly Duration _lookEvery = Duration.Milliseconds(100);
+    private static readonly Duration _pollInterval = Duration.Milliseconds(100);
 
     private readonly int _count = world.ServerCount;
-    private readonly long[] _wholeSince = new long[world.ServerCount];
+    private readonly long[] _connectedSince = new long[world.ServerCount];
     private readonly long[] _heardAt = new long[world.ServerCount * world.ServerCount];
     private (int Server, Term Term) _leader = (-1, default);
-    private long _lookAt;
+    private long _nextPollAt;
 
     /// <inheritdoc/>
     public string Name => "reconnections";
@@ -29,7 +29,7 @@ internal sealed class Reconnections(SimWorld world) : IChecker
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; } = false;
 
-    private bool IsFit => _count <= ServersMax && world.Network.Rule is null
+    private bool IsApplicable => _count <= ServersMax && world.Network.Rule is null
         && world.Network.Options is { DropPerMille: <= 12, SlowPerMille: <= 8, CorruptPerMille: <= 1 };
 
     /// <inheritdoc/>
@@ -53,14 +53,14 @@ internal sealed class Reconnections(SimWorld world) : IChecker
     /// <summary>
     /// Checks the leader, if the poll interval has elapsed. Must be called before anything happens at <paramref name="now"/>.
     /// </summary>
-    public void Look(long now)
+    public void Poll(long now)
     {
-        if (now < _lookAt || !IsFit)
+        if (now < _nextPollAt || !IsApplicable)
         {
             return;
         }
 
-        _lookAt = now + _lookEvery.Nanos;
+        _nextPollAt = now + _pollInterval.Nanos;
         if (world.Leader is not int number)
         {
             _leader.Server = -1;
@@ -71,24 +71,24 @@ internal sealed class Reconnections(SimWorld world) : IChecker
         if (_leader != (number, leader.Status.Term))
         {
             _leader = (number, leader.Status.Term);
-            Array.Fill(_wholeSince, now);
+            Array.Fill(_connectedSince, now);
         }
 
         foreach (SimServer other in world.Servers)
         {
             if (other != leader)
             {
-                Look(leader, other, now);
+                Poll(leader, other, now);
             }
         }
     }
 
-    private void Look(SimServer leader, SimServer other, long now)
+    private void Poll(SimServer leader, SimServer other, long now)
     {
-        ref long since = ref _wholeSince[other.Number];
-        bool isWhole = IsSound(leader, now) && IsSound(other, now) && IsMember(leader, other)
-            && IsPassable(leader.Number, other.Number) && IsPassable(other.Number, leader.Number);
-        since = isWhole ? Math.Max(since, Math.Max(leader.DisturbedAt, other.DisturbedAt)) : now;
+        ref long since = ref _connectedSince[other.Number];
+        bool isConnected = IsFaultFree(leader, now) && IsFaultFree(other, now) && IsMember(leader, other)
+            && IsLinkHealthy(leader.Number, other.Number) && IsLinkHealthy(other.Number, leader.Number);
+        since = isConnected ? Math.Max(since, Math.Max(leader.DisturbedAt, other.DisturbedAt)) : now;
         long heard = Math.Min(
             _heardAt[(leader.Number * _count) + other.Number], _heardAt[(other.Number * _count) + leader.Number]);
         Duration bound = leader.Options.ElectionTimeout * ElectionTimeouts;
@@ -100,15 +100,16 @@ internal sealed class Reconnections(SimWorld world) : IChecker
         }
     }
 
-    private bool IsPassable(int from, int to) => !world.Network.IsBlocked(from, to) && !world.Network.IsSlow(from, to);
+    private bool IsLinkHealthy(int from, int to) => !world.Network.IsBlocked(from, to) && !world.Network.IsSlow(from, to);
 
     private static bool IsMember(SimServer leader, SimServer other) =>
         leader.Status.Configuration.TryFind(other.Status.Self, out ConfiguredServer member) && member.Disk == other.DiskId
         && member.Address == other.Options.Address;
 
-    private static bool IsSound(SimServer server, long now) => server is
+    private static bool IsFaultFree(SimServer server, long now) => server is
         {
-            IsUp: true, IsObserved: true, HiddenImpairments: 0, DiskSlowness: 1, Doom: PendingDiskLoss.None, Disk.IsFull: false,
+            IsUp: true, IsObserved: true, HiddenImpairments: 0, DiskSlowdown: 1, PendingLoss: PendingDiskLoss.None,
+                Disk.IsFull: false,
         }
         && server.StepMean == Duration.Zero && server.DiskStall == Duration.Zero && server.DisturbedAt <= now;
 }

@@ -22,13 +22,13 @@ public sealed class CommitHistory : IChecker
     internal RestoreHistory Restores { get; } = new();
 
     /// <summary>Returns the hash of everything up to and including a committed index; 0 for index 0.</summary>
-    public ulong HashAt(LogIndex index) => index == LogIndex.Zero ? 0 : At(index).Prefix;
+    public ulong HashAt(LogIndex index) => index == LogIndex.Zero ? 0 : At(index).PrefixHash;
 
     /// <summary>Returns the committed entry at an index.</summary>
     public LogEntry EntryAt(LogIndex index) => At(index).Entry;
 
     /// <summary>Returns a term by which the entry was committed: the term of the first server that knew it.</summary>
-    public Term CommittedIn(LogIndex index) => index == LogIndex.Zero ? Term.Zero : At(index).In;
+    public Term CommittedIn(LogIndex index) => index == LogIndex.Zero ? Term.Zero : At(index).CommitTerm;
 
     /// <inheritdoc/>
     public void Observe(in ServerObservation observation)
@@ -104,5 +104,5 @@ public sealed class CommitHistory : IChecker
 
     private ref readonly Commit At(LogIndex index) => ref _commits[checked((int)index.Value - 1)];
 
-    private readonly record struct Commit(LogEntry Entry, ulong Prefix, Term In);
+    private readonly record struct Commit(LogEntry Entry, ulong PrefixHash, Term CommitTerm);
 }

@@ -39,9 +39,9 @@ public sealed class CommittedOnQuorum : IChecker
 
         // The configuration may change after the commit within the same step, so a quorum of either configuration is
         // enough.
-        ulong prefix = observation.Log.HashAt(commit);
-        if (!HasQuorum(observation.Now.Configuration, commit, prefix)
-            && !HasQuorum(observation.Before.Configuration, commit, prefix))
+        ulong prefixHash = observation.Log.HashAt(commit);
+        if (!HasQuorum(observation.Now.Configuration, commit, prefixHash)
+            && !HasQuorum(observation.Before.Configuration, commit, prefixHash))
         {
             throw new ViolationException(Name, $"server {observation.Server} leads term {observation.Now.Term} and treats "
                 + $"index {commit} as committed, but it is not durable on a majority of its "
@@ -49,7 +49,7 @@ public sealed class CommittedOnQuorum : IChecker
         }
     }
 
-    private bool HasQuorum(Configuration configuration, LogIndex index, ulong prefix)
+    private bool HasQuorum(Configuration configuration, LogIndex index, ulong prefixHash)
     {
         int count = 0;
         foreach (ConfiguredServer server in configuration.Servers)
@@ -58,13 +58,13 @@ public sealed class CommittedOnQuorum : IChecker
                 && _replicas.TryFind(server.Disk, out Replica replica)
                 && replica.Durable >= index
                 && replica.Log.LastIndex >= index
-                && replica.Log.HashAt(index) == prefix)
+                && replica.Log.HashAt(index) == prefixHash)
             {
                 count++;
             }
         }
 
-        return count >= Rulebook.Majority(configuration);
+        return count >= ReferenceRules.Majority(configuration);
     }
 
     private sealed class Replica

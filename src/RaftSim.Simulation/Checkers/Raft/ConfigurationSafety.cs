@@ -85,7 +85,7 @@ public sealed class ConfigurationSafety(Func<ReadOnlyMemory<byte>, Configuration
 
         foreach (ConfiguredServer server in configuration.Servers)
         {
-            if (!IsRemembered(server, old) || configuration.Absent.Any(absent => absent.Id == server.Id))
+            if (!KeepsJoinMetadata(server, old) || configuration.Absent.Any(absent => absent.Id == server.Id))
             {
                 throw new ViolationException(Name, $"the configuration at index {index} of server {observation.Server} has lost "
                     + $"how {server.Id} became a member");
@@ -108,10 +108,10 @@ public sealed class ConfigurationSafety(Func<ReadOnlyMemory<byte>, Configuration
 
     // A member keeps the name under which it joined, and its AddedAt index unless its address changes. A server that rejoins
     // has a name if it had one before.
-    private static bool IsRemembered(ConfiguredServer server, Configuration old) =>
-        old.TryFind(server.Id, out ConfiguredServer was) && was.Disk == server.Disk
-            ? string.Equals(was.JoinedAs, server.JoinedAs, StringComparison.Ordinal)
-                && (was.AddedAt == server.AddedAt || was.Address != server.Address)
+    private static bool KeepsJoinMetadata(ConfiguredServer server, Configuration old) =>
+        old.TryFind(server.Id, out ConfiguredServer previous) && previous.Disk == server.Disk
+            ? string.Equals(previous.JoinedAs, server.JoinedAs, StringComparison.Ordinal)
+                && (previous.AddedAt == server.AddedAt || previous.Address != server.Address)
             : server.JoinedAs.Length > 0 || !old.Absent.Any(absent => absent.Id == server.Id && absent.JoinedAs.Length > 0);
 
     // Counts the servers that are in only one of the configurations, or vote in only one. A server with a new disk

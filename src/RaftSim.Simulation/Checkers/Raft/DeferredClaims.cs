@@ -11,7 +11,7 @@ internal sealed class DeferredClaims
     private const int AppendsMax = 64;
 
     /// <summary>Whether there are any claims.</summary>
-    public bool IsAny { get; private set; }
+    public bool HasAny { get; private set; }
 
     /// <summary>The index up to which the server has acknowledged its log; 0 if there is no such claim to check.</summary>
     public LogIndex Acknowledged { get; private set; }
@@ -20,28 +20,28 @@ internal sealed class DeferredClaims
     public LogIndex Commit { get; private set; }
 
     /// <summary>Whether the server has sent a message as leader, after it was a candidate before the step.</summary>
-    public bool Leads { get; private set; }
+    public bool ClaimsLeadership { get; private set; }
 
     /// <summary>
     /// A server that was sent TimeoutNow although it may lack entries. A leader does this only when it steps down.
     /// </summary>
-    public ServerId Called { get; private set; }
+    public ServerId TimeoutNowTarget { get; private set; }
 
     /// <summary>The last log position in the server's pre-vote requests.</summary>
-    public LogPosition? Asked { get; private set; }
+    public LogPosition? PreVotePosition { get; private set; }
 
     /// <summary>Entries that the server has sent, but that were not in its log before the step.</summary>
-    public List<ToldEntries> Appends { get; } = [];
+    public List<AppendContent> Appends { get; } = [];
 
-    public void Acknowledge(LogIndex index) => (IsAny, Acknowledged) = (true, LogIndex.Max(Acknowledged, index));
+    public void Acknowledge(LogIndex index) => (HasAny, Acknowledged) = (true, LogIndex.Max(Acknowledged, index));
 
-    public void TellCommit(LogIndex index) => (IsAny, Commit) = (true, LogIndex.Max(Commit, index));
+    public void RecordCommit(LogIndex index) => (HasAny, Commit) = (true, LogIndex.Max(Commit, index));
 
-    public void Lead() => (IsAny, Leads) = (true, true);
+    public void ClaimLeadership() => (HasAny, ClaimsLeadership) = (true, true);
 
-    public void Call(ServerId server) => (IsAny, Called) = (true, server);
+    public void RecordTimeoutNow(ServerId server) => (HasAny, TimeoutNowTarget) = (true, server);
 
-    public void Ask(LogPosition last) => (IsAny, Asked) = (true, last);
+    public void RecordPreVote(LogPosition last) => (HasAny, PreVotePosition) = (true, last);
 
     /// <summary>
     /// Records sent entries; the same entries for several servers count once. Appends beyond the capacity are not checked.
@@ -55,27 +55,27 @@ internal sealed class DeferredClaims
             return;
         }
 
-        IsAny = true;
+        HasAny = true;
         if (Appends.Count < AppendsMax)
         {
             LogPosition previous = new(append.Index, append.LogTerm);
-            LogPosition end = ToldEntries.EndOf(append);
+            LogPosition end = AppendContent.EndOf(append);
             Appends.Add(new(append.Term, previous, end, append.Commit, append.Entries, default));
         }
     }
 
     public void Clear()
     {
-        if (!IsAny)
+        if (!HasAny)
         {
             return;
         }
 
-        IsAny = false;
+        HasAny = false;
         Acknowledged = Commit = LogIndex.Zero;
-        Leads = false;
-        Called = default;
-        Asked = null;
+        ClaimsLeadership = false;
+        TimeoutNowTarget = default;
+        PreVotePosition = null;
         Appends.Clear();
     }
 }

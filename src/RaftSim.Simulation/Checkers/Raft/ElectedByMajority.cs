@@ -54,7 +54,7 @@ public sealed class ElectedByMajority : IChecker
         }
 
         HasJudged |= now.Configuration.VoterCount > 1;
-        if (votes < Rulebook.Majority(now.Configuration))
+        if (votes < ReferenceRules.Majority(now.Configuration))
         {
             throw new ViolationException(Name, $"server {observation.Server} leads term {now.Term} with {votes} votes of "
                 + $"{now.Configuration.VoterCount} voters");

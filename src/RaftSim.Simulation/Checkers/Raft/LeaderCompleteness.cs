@@ -58,19 +58,19 @@ public sealed class LeaderCompleteness(CommitHistory history) : IChecker
         // Looks only at what was committed since the last check, because a term may be long.
         LogIndex last = history.Last;
         LogIndex committed = last;
-        while (committed > leader.Seen && history.CommittedIn(committed) >= leader.Term)
+        while (committed > leader.Checked && history.CommittedIn(committed) >= leader.Term)
         {
             committed = committed.Previous;
         }
 
-        leader.Owed = committed > leader.Seen ? committed : leader.Owed;
-        leader.Seen = last;
-        HasJudged |= leader.Owed > LogIndex.Zero;
+        leader.Required = committed > leader.Checked ? committed : leader.Required;
+        leader.Checked = last;
+        HasJudged |= leader.Required > LogIndex.Zero;
         ReplicaLog log = leader.Log;
-        if (leader.Owed > log.LastIndex || log.HashAt(leader.Owed) != history.HashAt(leader.Owed))
+        if (leader.Required > log.LastIndex || log.HashAt(leader.Required) != history.HashAt(leader.Required))
         {
             throw new ViolationException(Name, $"server {leader.Server} leads term {leader.Term} without everything that was "
-                + $"committed before it: {history.FirstDifference(log, leader.Owed)}");
+                + $"committed before it: {history.FirstDifference(log, leader.Required)}");
         }
     }
 
@@ -83,11 +83,11 @@ public sealed class LeaderCompleteness(CommitHistory history) : IChecker
         public ReplicaLog Log { get; } = log;
 
         /// <summary>The last committed index that was checked.</summary>
-        public LogIndex Seen { get; set; }
+        public LogIndex Checked { get; set; }
 
         /// <summary>
         /// The last checked index that was committed in an earlier term. The leader must have everything up to there.
         /// </summary>
-        public LogIndex Owed { get; set; }
+        public LogIndex Required { get; set; }
     }
 }

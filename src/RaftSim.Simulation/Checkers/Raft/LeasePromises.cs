@@ -36,15 +36,15 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
         Promise promise = _promises[server];
         if (promise.IsLive)
         {
-            NoteMessage(promise, envelope, clock(server));
+            RecordMessage(promise, envelope, clock(server));
         }
         else
         {
-            promise.Early.Add(envelope);
+            promise.StartupMessages.Add(envelope);
         }
     }
 
-    private static void NoteMessage(Promise promise, in Envelope envelope, MonoTime at)
+    private static void RecordMessage(Promise promise, in Envelope envelope, MonoTime at)
     {
         if (!envelope.ToDisk.IsNone && envelope.ToDisk != promise.Disk)
         {
@@ -52,13 +52,13 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
         }
 
         ref readonly RaftMessage message = ref envelope.Message.Raft;
-        promise.Settle(at);
+        promise.CompleteStep(at);
         switch (message.Kind)
         {
             case RaftMessageKind.Heartbeat or RaftMessageKind.Append or RaftMessageKind.Snapshot:
-                promise.Hear(message.Term, message.From, at);
+                promise.RecordLeaderMessage(message.Term, message.From, at);
                 break;
-            case RaftMessageKind.PreVote or RaftMessageKind.Vote when promise.IsTo(message.From):
+            case RaftMessageKind.PreVote or RaftMessageKind.Vote when promise.IsMadeTo(message.From):
                 promise.Release();
                 break;
             case RaftMessageKind.Vote when message.IsTransfer:
@@ -73,7 +73,7 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
     /// <inheritdoc/>
     public void Observe(in ServerObservation observation)
     {
-        if (promiseOf(observation.Server) is not { } span)
+        if (promiseOf(observation.Server) is not { } duration)
         {
             return;
         }
@@ -82,24 +82,24 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
         MonoTime at = clock(observation.Server);
         if (promise.Incarnation == observation.Incarnation)
         {
-            promise.Settle(at);
-            RequireUnbound(promise, observation, at, span);
+            promise.CompleteStep(at);
+            CheckVote(promise, observation, at, duration);
         }
         else
         {
             promise.Start(observation, at);
-            foreach (Envelope envelope in promise.Early)
+            foreach (Envelope envelope in promise.StartupMessages)
             {
-                NoteMessage(promise, envelope, at);
+                RecordMessage(promise, envelope, at);
             }
 
-            promise.Early.Clear();
+            promise.StartupMessages.Clear();
         }
 
-        promise.Stand(observation.Now);
+        promise.Update(observation.Now);
     }
 
-    private void RequireUnbound(Promise promise, in ServerObservation seen, MonoTime at, Duration span)
+    private void CheckVote(Promise promise, in ServerObservation seen, MonoTime at, Duration duration)
     {
         ref readonly RaftStatus before = ref seen.Before;
         ref readonly RaftStatus now = ref seen.Now;
@@ -110,12 +110,12 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
         }
 
         HasJudged = true;
-        if (at < since + span && !promise.IsAllowed(now.Term, now.Vote))
+        if (at < since + duration && !promise.IsAllowed(now.Term, now.Vote))
         {
             throw new ViolationException(Name, $"server {seen.Server} "
                 + (now.Vote == now.Self ? "campaigns" : $"votes for {now.Vote}") + $" in term {now.Term}, but "
                 + (promise.Leader.IsNone ? "started" : $"heard from its leader {promise.Leader}")
-                + $" {(at - since).RoundedAgainst(span)} ago, by its clock, and has promised not to for {span}");
+                + $" {(at - since).RoundedAgainst(duration)} ago, by its clock, and has promised not to for {duration}");
         }
     }
 
@@ -139,7 +139,7 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
         public DiskId Disk { get; private set; }
 
         /// <summary>The messages that arrived before the start was complete. The first step may handle them.</summary>
-        public List<Envelope> Early { get; } = [];
+        public List<Envelope> StartupMessages { get; } = [];
 
         /// <summary>When the server last heard from a leader in a completed step; null if it has made no promise.</summary>
         public MonoTime? Since { get; private set; }
@@ -157,18 +157,18 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
         public void Stop()
         {
             IsLive = false;
-            Early.Clear();
+            StartupMessages.Clear();
         }
 
-        public void Stand(in RaftStatus status) => (_term, _follows) = (status.Term, status.Leader);
+        public void Update(in RaftStatus status) => (_term, _follows) = (status.Term, status.Leader);
 
-        public void Hear(Term term, ServerId from, MonoTime at) => _heard = (term, from, at);
+        public void RecordLeaderMessage(Term term, ServerId from, MonoTime at) => _heard = (term, from, at);
 
         /// <summary>
         /// Completes the step of the last message from a leader once time has passed. The server has accepted the
         /// message if it follows the sender.
         /// </summary>
-        public void Settle(MonoTime at)
+        public void CompleteStep(MonoTime at)
         {
             if (_heard is { } heard && heard.At < at)
             {
@@ -182,7 +182,7 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
             }
         }
 
-        public bool IsTo(ServerId candidate) => candidate == Leader || candidate == _follows || candidate == _heard?.From;
+        public bool IsMadeTo(ServerId candidate) => candidate == Leader || candidate == _follows || candidate == _heard?.From;
 
         /// <summary>Ends the promise, because the leader itself requests a vote and so no longer leads.</summary>
         public void Release() => (Since, _heard) = (null, null);

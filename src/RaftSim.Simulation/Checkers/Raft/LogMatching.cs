@@ -31,7 +31,7 @@ public sealed class LogMatching : IChecker
                     + $"at index {index} follows one of term {log.TermAt(index.Previous)}");
             }
 
-            if (Known(index, term, log.HashAt(index)) != log.HashAt(index))
+            if (GetOrAddHash(index, term, log.HashAt(index)) != log.HashAt(index))
             {
                 throw new ViolationException(Name, $"server {observation.Server} has an entry of term {term} at index "
                     + $"{index}, as another server had, but the entries up to there differ");
@@ -39,14 +39,14 @@ public sealed class LogMatching : IChecker
         }
     }
 
-    private ulong Known(LogIndex index, Term term, ulong prefix)
+    private ulong GetOrAddHash(LogIndex index, Term term, ulong prefixHash)
     {
         int at = checked((int)index.Value - 1);
         if (at >= _first.Count)
         {
             // Logs grow without gaps: the first entry seen at an index extends the list by one.
-            _first.Add((term, prefix));
-            return prefix;
+            _first.Add((term, prefixHash));
+            return prefixHash;
         }
 
         if (_first[at].Term == term)
@@ -55,6 +55,6 @@ public sealed class LogMatching : IChecker
             return _first[at].Prefix;
         }
 
-        return _others.TryAdd((index, term), prefix) ? prefix : _others[(index, term)];
+        return _others.TryAdd((index, term), prefixHash) ? prefixHash : _others[(index, term)];
     }
 }

@@ -8,16 +8,16 @@ namespace RaftSim.Simulation.Checkers;
 /// </summary>
 internal sealed class ModelServer(int number)
 {
-    private const int FewMax = 16;
+    private const int ListCapacity = 16;
 
     private readonly Lookup<ServerId, LogIndex> _matches = new();
-    private readonly List<ServerId> _willing = [];
-    private readonly List<LogPosition> _asked = [];
+    private readonly List<ServerId> _preVoteGrants = [];
+    private readonly List<LogPosition> _votePositions = [];
     private readonly List<LogPosition> _offers = [];
-    private KeptStatus _kept = KeptStatus.Unknown;
-    private Configuration _askedIn = Configuration.Empty;
-    private bool _isAskedIncomplete;
-    private bool _areOffersIncomplete;
+    private SharedStatus _kept = SharedStatus.Unknown;
+    private Configuration _campaignConfig = Configuration.Empty;
+    private bool _positionsOverflowed;
+    private bool _offersOverflowed;
     private Term _ackedIn;
     private LogIndex _acked;
 
@@ -35,16 +35,16 @@ internal sealed class ModelServer(int number)
 
     public ReplicaLog Log { get; private set; } = new();
 
-    public ReceivedMessages Heard { get; } = new();
+    public ReceivedMessages Received { get; } = new();
 
     /// <summary>Claims sent during this step, checked against the state after it.</summary>
     public DeferredClaims Deferred { get; } = new();
 
     /// <summary>Whether the server has sent something since it was last observed or received something.</summary>
-    public bool HasSpoken { get; private set; }
+    public bool HasSent { get; private set; }
 
     /// <summary>The newest term that a stopped server may have on disk: its own, or one that it had received.</summary>
-    public Term Newest { get; private set; }
+    public Term NewestTerm { get; private set; }
 
     /// <summary>How far the log is known to match that of its term's leader, by what that leader has sent.</summary>
     public LogIndex Matched { get; private set; }
@@ -53,7 +53,7 @@ internal sealed class ModelServer(int number)
     /// Whether the server campaigns because of a leadership transfer (TimeoutNow). Null if it did not campaign, or if it had
     /// also requested pre-votes.
     /// </summary>
-    public bool? IsCalled { get; private set; }
+    public bool? IsTransfer { get; private set; }
 
     /// <summary>Starts with the first observation of an incarnation.</summary>
     public void Begin(in ServerObservation seen)
@@ -67,19 +67,19 @@ internal sealed class ModelServer(int number)
         Incarnation = seen.Incarnation;
         IsLive = true;
         EnterTerm();
-        Stand(seen);
+        SetStatus(seen);
 
         // The server may have handled messages that came during its start in this very step. One of them may have been a
         // TimeoutNow, which the model does not know.
-        LogIndex told = _ackedIn == Status.Term ? _acked : LogIndex.Zero;
-        Matched = LogIndex.Min(Heard.IsIncomplete ? Status.LastIndex : told, Status.LastIndex);
-        Match();
-        Matched = LogIndex.Max(Matched, OfferedAndThere(Log));
-        _isAskedIncomplete = Status.Role != RaftRole.Follower || Status.Vote == Status.Self;
-        IsCalled = null;
-        Heard.Clear();
+        LogIndex acked = _ackedIn == Status.Term ? _acked : LogIndex.Zero;
+        Matched = LogIndex.Min(Received.IsIncomplete ? Status.LastIndex : acked, Status.LastIndex);
+        UpdateMatched();
+        Matched = LogIndex.Max(Matched, LastMatchingOffer(Log));
+        _positionsOverflowed = Status.Role != RaftRole.Follower || Status.Vote == Status.Self;
+        IsTransfer = null;
+        Received.Clear();
         Deferred.Clear();
-        HasSpoken = false;
+        HasSent = false;
     }
 
     /// <summary>Adopts the observed status, after the model has accounted for the step.</summary>
@@ -90,128 +90,128 @@ internal sealed class ModelServer(int number)
 
         // A newer term ends the pre-vote of the one before, so a server that is a pre-candidate in both has started a new
         // pre-vote.
-        bool asks = now.Role == RaftRole.PreCandidate
+        bool startsPreVote = now.Role == RaftRole.PreCandidate
             && (Status.Role != RaftRole.PreCandidate || now.Term != Status.Term);
-        bool hasMoved = before.Index != now.LastIndex || before.Term != now.LastTerm;
+        bool hasLogChanged = before.Index != now.LastIndex || before.Term != now.LastTerm;
         if (now.Term != Status.Term)
         {
             EnterTerm();
         }
 
-        Stand(seen);
-        if (hasCampaigned || asks)
+        SetStatus(seen);
+        if (hasCampaigned || startsPreVote)
         {
             // The server may have sent a vote request with its last log position at any moment of this step.
-            Ask(before);
-            _isAskedIncomplete |= hasMoved && Heard.Appends.Count > 0;
-            _askedIn = now.Configuration;
+            AddVotePosition(before);
+            _positionsOverflowed |= hasLogChanged && Received.Appends.Count > 0;
+            _campaignConfig = now.Configuration;
         }
 
-        if (hasCampaigned || asks || (now.Role == RaftRole.PreCandidate && hasMoved))
+        if (hasCampaigned || startsPreVote || (now.Role == RaftRole.PreCandidate && hasLogChanged))
         {
-            Ask(new(now.LastIndex, now.LastTerm));
+            AddVotePosition(new(now.LastIndex, now.LastTerm));
         }
 
-        Match();
-        Matched = LogIndex.Max(Matched, OfferedAndThere(Log));
-        Heard.Clear();
-        HasSpoken = false;
+        UpdateMatched();
+        Matched = LogIndex.Max(Matched, LastMatchingOffer(Log));
+        Received.Clear();
+        HasSent = false;
     }
 
     /// <summary>
     /// Completes the step in which the server last sent something. There was no observation since, so the server has
     /// handled all received messages, and they have changed nothing.
     /// </summary>
-    public void Rest()
+    public void CompleteStep()
     {
-        Match();
-        Heard.Clear();
-        HasSpoken = false;
+        UpdateMatched();
+        Received.Clear();
+        HasSent = false;
     }
 
     /// <summary>Records why the server campaigns: because of a leadership transfer, or after a pre-vote.</summary>
-    public void Campaigns(bool isCalled, bool hasAsked) => IsCalled = isCalled == hasAsked ? null : isCalled;
+    public void RecordCampaign(bool isTransfer, bool hasPreVoted) => IsTransfer = isTransfer == hasPreVoted ? null : isTransfer;
 
     /// <summary>Handles the stop of the server.</summary>
     public void Stop()
     {
-        Newest = Status.Term > Heard.Newest ? Status.Term : Heard.Newest;
+        NewestTerm = Status.Term > Received.Newest ? Status.Term : Received.Newest;
         IsLive = false;
         _offers.Clear();
-        _areOffersIncomplete = false;
-        Heard.Clear();
+        _offersOverflowed = false;
+        Received.Clear();
         Deferred.Clear();
-        HasSpoken = false;
+        HasSent = false;
     }
 
     /// <summary>Records a message that came before the first observation and may be handled during the start.</summary>
-    public void HearEarly(in RaftMessage message)
+    public void ReceiveAtStartup(in RaftMessage message)
     {
-        Newest = message.Term > Newest ? message.Term : Newest;
+        NewestTerm = message.Term > NewestTerm ? message.Term : NewestTerm;
         switch (message.Kind)
         {
             case RaftMessageKind.Vote:
-                Heard.AddBallot(message.Term, message.From, new(message.Index, message.LogTerm), IsUpToDate(message));
+                Received.AddVoteRequest(message.Term, message.From, new(message.Index, message.LogTerm), IsUpToDate(message));
                 break;
             case RaftMessageKind.Append:
-                Heard.AddAppend(ToldEntries.Of(message, Log));
+                Received.AddAppend(AppendContent.Of(message, Log));
                 break;
             case RaftMessageKind.Snapshot:
-                HearOffer(new(message.Index, message.LogTerm));
+                ReceiveOffer(new(message.Index, message.LogTerm));
                 break;
         }
     }
 
     /// <summary>Records that the server sends something. It will handle later messages in a later step.</summary>
-    public void Speak() => HasSpoken = true;
+    public void RecordSend() => HasSent = true;
 
     /// <summary>Returns whether the log has an entry of this term at this index.</summary>
     public bool Has(in LogPosition position) =>
         position.Index <= Log.LastIndex && Log.TermAt(position.Index) == position.Term;
 
     /// <summary>Returns whether a leader has offered a snapshot that ends at a position, in this incarnation.</summary>
-    public bool IsOffered(in LogPosition last) => _areOffersIncomplete || _offers.Contains(last);
+    public bool IsOffered(in LogPosition last) => _offersOverflowed || _offers.Contains(last);
 
     /// <summary>Returns the last index at which an offered snapshot ends that fits a log; 0 for none.</summary>
-    public LogIndex OfferedAndThere(ReplicaLog log)
+    public LogIndex LastMatchingOffer(ReplicaLog log)
     {
         LogIndex last = LogIndex.Zero;
         foreach (LogPosition offer in _offers)
         {
-            bool isThere = offer.Index <= log.LastIndex && log.TermAt(offer.Index) == offer.Term;
-            last = isThere ? LogIndex.Max(last, offer.Index) : last;
+            bool isInLog = offer.Index <= log.LastIndex && log.TermAt(offer.Index) == offer.Term;
+            last = isInLog ? LogIndex.Max(last, offer.Index) : last;
         }
 
         return last;
     }
 
     /// <summary>Returns whether a request for votes or pre-votes may state that the log ends at a position.</summary>
-    public bool HasAskedWith(in LogPosition last) => _isAskedIncomplete || _asked.Contains(last);
+    public bool IsValidVotePosition(in LogPosition last) => _positionsOverflowed || _votePositions.Contains(last);
 
     /// <summary>Returns whether a majority of a configuration has granted the server its pre-vote.</summary>
-    public bool IsWantedBy(Configuration configuration)
+    public bool HasPreVoteQuorumIn(Configuration configuration)
     {
         int votes = configuration.IsVoter(Status.Self) ? 1 : 0;
-        foreach (ServerId server in _willing)
+        foreach (ServerId server in _preVoteGrants)
         {
             votes += configuration.IsVoter(server) ? 1 : 0;
         }
 
-        return votes >= Rulebook.Majority(configuration);
+        return votes >= ReferenceRules.Majority(configuration);
     }
 
     /// <summary>Whether the same holds for the configuration in which the server began to campaign.</summary>
-    public bool IsWanted => IsWantedBy(_askedIn);
+    public bool HasPreVoteQuorum => HasPreVoteQuorumIn(_campaignConfig);
 
     /// <summary>Returns how far another server has acknowledged, in this term, that its log matches.</summary>
     public LogIndex MatchOf(ServerId server) => _matches.TryFind(server, out LogIndex index) ? index : LogIndex.Zero;
 
     /// <summary>Records how far the server has acknowledged its log to a term's leader. This survives a crash.</summary>
-    public void Acknowledges(Term term, LogIndex index) =>
+    public void RecordAck(Term term, LogIndex index) =>
         (_ackedIn, _acked) = (term, term == _ackedIn ? LogIndex.Max(_acked, index) : index);
 
     /// <summary>Handles a message that is meant for the server.</summary>
-    public void Hear(in RaftMessage message, DiskId from)
+    public void Receive(in RaftMessage message, DiskId from)
     {
         Term term = message.Term;
         if (message.Kind == RaftMessageKind.PreVote)
@@ -221,7 +221,7 @@ internal sealed class ModelServer(int number)
 
         if (message is { Kind: RaftMessageKind.PreVoteReply, Reject: false })
         {
-            HearWilling(message, from);
+            ReceivePreVoteGrant(message, from);
             return;
         }
 
@@ -232,31 +232,31 @@ internal sealed class ModelServer(int number)
 
         if (term > Status.Term)
         {
-            Heard.AddTerm(term);
+            Received.AddTerm(term);
         }
 
         switch (message.Kind)
         {
             case RaftMessageKind.Vote:
-                Heard.AddBallot(term, message.From, new(message.Index, message.LogTerm), IsUpToDate(message));
+                Received.AddVoteRequest(term, message.From, new(message.Index, message.LogTerm), IsUpToDate(message));
                 break;
             case RaftMessageKind.Append:
-                HearLeader(message);
-                HearAppend(message);
+                ReceiveFromLeader(message);
+                ReceiveAppend(message);
                 break;
             case RaftMessageKind.Heartbeat:
-                HearLeader(message);
-                Heard.AddCommit(LogIndex.Min(message.Commit, MatchedIn(term)));
+                ReceiveFromLeader(message);
+                Received.AddCommit(LogIndex.Min(message.Commit, MatchedIn(term)));
                 break;
             case RaftMessageKind.Snapshot:
-                HearLeader(message);
-                HearOffer(new(message.Index, message.LogTerm));
+                ReceiveFromLeader(message);
+                ReceiveOffer(new(message.Index, message.LogTerm));
                 break;
             case RaftMessageKind.TimeoutNow:
-                Heard.AddCall(term, message.From);
+                Received.AddTimeoutNow(term, message.From);
                 break;
-            case RaftMessageKind.AppendReply when !message.Reject && term == Status.Term && IsOfItsDisk(message.From, from):
-                HearMatch(message.From, message.Index);
+            case RaftMessageKind.AppendReply when !message.Reject && term == Status.Term && IsConfiguredDisk(message.From, from):
+                ReceiveAck(message.From, message.Index);
                 break;
         }
     }
@@ -264,54 +264,54 @@ internal sealed class ModelServer(int number)
     /// <summary>
     /// Returns whether a log ending there is at least as up to date as the server's own (dissertation §3.6.1).
     /// </summary>
-    public bool IsUpToDate(in LogPosition last) => Rulebook.IsUpToDate(last, Status);
+    public bool IsUpToDate(in LogPosition last) => ReferenceRules.IsUpToDate(last, Status);
 
     private bool IsUpToDate(in RaftMessage vote) => IsUpToDate(new LogPosition(vote.Index, vote.LogTerm));
 
     // The leader may know of the match from an acknowledgement in an earlier incarnation.
     private LogIndex MatchedIn(Term term)
     {
-        LogIndex told = term == _ackedIn ? _acked : LogIndex.Zero;
-        return term == Status.Term ? LogIndex.Max(Matched, told) : told;
+        LogIndex acked = term == _ackedIn ? _acked : LogIndex.Zero;
+        return term == Status.Term ? LogIndex.Max(Matched, acked) : acked;
     }
 
     // Another message from a leader that the server already follows explains nothing new.
-    private void HearLeader(in RaftMessage message)
+    private void ReceiveFromLeader(in RaftMessage message)
     {
         if (message.Term != Status.Term || message.From != Status.Leader || Status.Role != RaftRole.Follower)
         {
-            Heard.AddLeader(message.Term, message.From);
+            Received.AddLeader(message.Term, message.From);
         }
     }
 
     // By Log Matching, a log that has the last of the entries has all of them. Then nothing changes, and the message
     // need not be kept.
-    private void HearAppend(in RaftMessage append)
+    private void ReceiveAppend(in RaftMessage append)
     {
-        LogPosition end = ToldEntries.EndOf(append);
-        if (append.Term == Status.Term && Heard.Appends.Count == 0 && Has(end))
+        LogPosition end = AppendContent.EndOf(append);
+        if (append.Term == Status.Term && Received.Appends.Count == 0 && Has(end))
         {
             Matched = LogIndex.Max(Matched, end.Index);
-            Heard.AddCommit(LogIndex.Min(append.Commit, end.Index));
+            Received.AddCommit(LogIndex.Min(append.Commit, end.Index));
             return;
         }
 
-        Heard.AddAppend(ToldEntries.Of(append, Log));
+        Received.AddAppend(AppendContent.Of(append, Log));
     }
 
-    private void HearOffer(in LogPosition last)
+    private void ReceiveOffer(in LogPosition last)
     {
         if (Has(last))
         {
             Matched = LogIndex.Max(Matched, last.Index);
-            Heard.AddCommit(last.Index);
+            Received.AddCommit(last.Index);
         }
 
         if (!_offers.Contains(last))
         {
-            if (_offers.Count == FewMax)
+            if (_offers.Count == ListCapacity)
             {
-                _areOffersIncomplete = true;
+                _offersOverflowed = true;
                 _offers.RemoveAt(0);
             }
 
@@ -319,19 +319,19 @@ internal sealed class ModelServer(int number)
         }
     }
 
-    private void HearWilling(in RaftMessage reply, DiskId from)
+    private void ReceivePreVoteGrant(in RaftMessage reply, DiskId from)
     {
-        if (reply.Term == Status.Term.Next && IsOfItsDisk(reply.From, from) && !_willing.Contains(reply.From))
+        if (reply.Term == Status.Term.Next && IsConfiguredDisk(reply.From, from) && !_preVoteGrants.Contains(reply.From))
         {
-            _willing.Add(reply.From);
+            _preVoteGrants.Add(reply.From);
         }
     }
 
     // §3.5, and docs/RAFT.md (5): a response counts only if it comes from the disk that was added to the configuration.
-    private bool IsOfItsDisk(ServerId server, DiskId disk) =>
+    private bool IsConfiguredDisk(ServerId server, DiskId disk) =>
         !Status.Configuration.TryFind(server, out ConfiguredServer known) || known.Disk == disk;
 
-    private void HearMatch(ServerId server, LogIndex index)
+    private void ReceiveAck(ServerId server, LogIndex index)
     {
         if (!_matches.TryFind(server, out LogIndex known) || index > known)
         {
@@ -341,29 +341,29 @@ internal sealed class ModelServer(int number)
 
     // Extends the known match by what a leader of this term has sent and the log contains, in any order of arrival. If the
     // message buffer overflowed, the messages may have contained the whole log.
-    private void Match()
+    private void UpdateMatched()
     {
-        Matched = Heard.IsIncomplete ? Status.LastIndex : Matched;
-        foreach (ToldEntries told in Heard.Appends)
+        Matched = Received.IsIncomplete ? Status.LastIndex : Matched;
+        foreach (AppendContent acked in Received.Appends)
         {
-            if (told.Term == Status.Term && Has(told.End))
+            if (acked.Term == Status.Term && Has(acked.End))
             {
-                Matched = LogIndex.Max(Matched, told.End.Index);
+                Matched = LogIndex.Max(Matched, acked.End.Index);
             }
         }
     }
 
-    private void Ask(in LogPosition last)
+    private void AddVotePosition(in LogPosition last)
     {
-        if (_asked.Contains(last))
+        if (_votePositions.Contains(last))
         {
             return;
         }
 
-        _isAskedIncomplete |= _asked.Count == FewMax;
-        if (!_isAskedIncomplete)
+        _positionsOverflowed |= _votePositions.Count == ListCapacity;
+        if (!_positionsOverflowed)
         {
-            _asked.Add(last);
+            _votePositions.Add(last);
         }
     }
 
@@ -372,10 +372,10 @@ internal sealed class ModelServer(int number)
     {
         Matched = LogIndex.Zero;
         _matches.Clear();
-        _willing.Clear();
-        _asked.Clear();
-        _isAskedIncomplete = false;
+        _preVoteGrants.Clear();
+        _votePositions.Clear();
+        _positionsOverflowed = false;
     }
 
-    private void Stand(in ServerObservation seen) => (_kept, Log) = (seen.Kept, seen.Log);
+    private void SetStatus(in ServerObservation seen) => (_kept, Log) = (seen.SharedNow, seen.Log);
 }

@@ -12,7 +12,7 @@ namespace RaftSim.Simulation.Checkers;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PromisesKept : IChecker
 {
-    private readonly PerServer<Promise> _promises = new(_ => new Promise());
+    private readonly PerServer<PromisedState> _promised = new(_ => new PromisedState());
 
     /// <inheritdoc/>
     public string Name => "promises-kept";
@@ -29,83 +29,84 @@ public sealed class PromisesKept : IChecker
         }
 
         ref readonly RaftMessage message = ref envelope.Message.Raft;
-        Promise promise = Of(server, envelope.FromDisk);
+        PromisedState promised = Of(server, envelope.FromDisk);
         switch (message.Kind)
         {
             case RaftMessageKind.PreVote or RaftMessageKind.PreVoteReply:
                 // These messages are about a term that may never begin.
                 return;
             case RaftMessageKind.Vote:
-                Vote(promise, server, message.Term, message.From);
+                Vote(promised, server, message.Term, message.From);
                 break;
             case RaftMessageKind.VoteReply when !message.Reject:
-                Vote(promise, server, message.Term, message.To);
+                Vote(promised, server, message.Term, message.To);
                 break;
             case RaftMessageKind.AppendReply when !message.Reject:
-                promise.Acknowledge(message.Term, message.Index);
+                promised.Acknowledge(message.Term, message.Index);
                 break;
         }
 
-        promise.Term = message.Term > promise.Term ? message.Term : promise.Term;
+        promised.Term = message.Term > promised.Term ? message.Term : promised.Term;
     }
 
     /// <inheritdoc/>
     public void Observe(in ServerObservation observation)
     {
-        Promise promise = Of(observation.Server, observation.Disk);
-        if (promise.Incarnation == observation.Incarnation)
+        PromisedState promised = Of(observation.Server, observation.Disk);
+        if (promised.Incarnation == observation.Incarnation)
         {
             return;
         }
 
-        promise.Incarnation = observation.Incarnation;
-        HasJudged |= promise.Term > Term.Zero;
+        promised.Incarnation = observation.Incarnation;
+        HasJudged |= promised.Term > Term.Zero;
         ref readonly RaftStatus now = ref observation.Now;
-        if (now.Term < promise.Term)
+        if (now.Term < promised.Term)
         {
-            throw Broken(observation.Server, $"starts in term {now.Term}, but had sent messages in term {promise.Term}");
+            throw NewViolation(observation.Server, $"starts in term {now.Term}, but had sent messages in term {promised.Term}");
         }
 
-        if (now.Term == promise.VotedIn && now.Vote != promise.Vote)
+        if (now.Term == promised.VotedIn && now.Vote != promised.Vote)
         {
-            throw Broken(observation.Server, $"starts in term {now.Term} with a vote for "
-                + $"{(now.Vote.IsNone ? "no server" : now.Vote)}, but had announced its vote for {promise.Vote}");
+            throw NewViolation(observation.Server, $"starts in term {now.Term} with a vote for "
+                + $"{(now.Vote.IsNone ? "no server" : now.Vote)}, but had announced its vote for {promised.Vote}");
         }
 
-        if (now.Term == promise.AcknowledgedIn && now.LastIndex < promise.Acknowledged)
+        if (now.Term == promised.AcknowledgedIn && now.LastIndex < promised.Acknowledged)
         {
-            throw Broken(observation.Server, $"starts in term {now.Term} with a log up to {now.LastIndex}, but had acknowledged "
-                + $"everything up to {promise.Acknowledged} to the leader of that term");
+            throw NewViolation(
+                observation.Server, $"starts in term {now.Term} with a log up to {now.LastIndex}, but had acknowledged "
+                + $"everything up to {promised.Acknowledged} to the leader of that term");
         }
     }
 
-    private void Vote(Promise promise, int server, Term term, ServerId candidate)
+    private void Vote(PromisedState promised, int server, Term term, ServerId candidate)
     {
-        if (promise.VotedIn == term && promise.Vote != candidate)
+        if (promised.VotedIn == term && promised.Vote != candidate)
         {
-            throw Broken(server, $"votes for {candidate} in term {term}, but had voted for {promise.Vote}");
+            throw NewViolation(server, $"votes for {candidate} in term {term}, but had voted for {promised.Vote}");
         }
 
-        if (term > promise.VotedIn)
+        if (term > promised.VotedIn)
         {
-            (promise.VotedIn, promise.Vote) = (term, candidate);
+            (promised.VotedIn, promised.Vote) = (term, candidate);
         }
     }
 
     // A server with another disk counts as another server.
-    private Promise Of(int server, DiskId disk)
+    private PromisedState Of(int server, DiskId disk)
     {
-        if (_promises[server].Disk != disk)
+        if (_promised[server].Disk != disk)
         {
-            _promises[server] = new Promise { Disk = disk };
+            _promised[server] = new PromisedState { Disk = disk };
         }
 
-        return _promises[server];
+        return _promised[server];
     }
 
-    private ViolationException Broken(int server, string what) => new(Name, $"server {server} {what}");
+    private ViolationException NewViolation(int server, string detail) => new(Name, $"server {server} {detail}");
 
-    private sealed class Promise
+    private sealed class PromisedState
     {
         public DiskId Disk { get; init; }
 

@@ -10,13 +10,13 @@ namespace RaftSim.Simulation.Checkers;
 /// </summary>
 internal sealed class ReceivedMessages
 {
-    private const int FewMax = 16;
+    private const int PerKindMax = 16;
     private const int AppendsMax = 256;
 
     private readonly List<Term> _terms = [];
     private readonly List<(Term Term, ServerId From)> _leaders = [];
-    private readonly List<(Term Term, ServerId From)> _calls = [];
-    private readonly List<Ballot> _ballots = [];
+    private readonly List<(Term Term, ServerId From)> _timeoutNows = [];
+    private readonly List<ReceivedVoteRequest> _voteRequests = [];
     private bool _isEmpty = true;
 
     /// <summary>Whether a message was not recorded because the capacity was exceeded.</summary>
@@ -28,7 +28,7 @@ internal sealed class ReceivedMessages
     public LogIndex Commit { get; private set; }
 
     /// <summary>The Append messages that contained something new for the log.</summary>
-    public List<ToldEntries> Appends { get; } = [];
+    public List<AppendContent> Appends { get; } = [];
 
     /// <summary>The newest term in a message; 0 if none was newer than the server's own.</summary>
     public Term Newest { get; private set; }
@@ -44,14 +44,14 @@ internal sealed class ReceivedMessages
     public void AddLeader(Term term, ServerId leader) => Add(_leaders, (term, leader));
 
     /// <summary>Records a TimeoutNow from the leader of a term.</summary>
-    public void AddCall(Term term, ServerId leader) => Add(_calls, (term, leader));
+    public void AddTimeoutNow(Term term, ServerId leader) => Add(_timeoutNows, (term, leader));
 
     /// <summary>Records a vote request.</summary>
-    public void AddBallot(Term term, ServerId candidate, LogPosition last, bool isUpToDate) =>
-        Add(_ballots, new Ballot(term, candidate, last, isUpToDate));
+    public void AddVoteRequest(Term term, ServerId candidate, LogPosition last, bool isUpToDate) =>
+        Add(_voteRequests, new ReceivedVoteRequest(term, candidate, last, isUpToDate));
 
     /// <summary>Records that a leader sent entries, or probed where the logs match.</summary>
-    public void AddAppend(in ToldEntries told)
+    public void AddAppend(in AppendContent content)
     {
         _isEmpty = false;
         if (Appends.Count == AppendsMax)
@@ -60,7 +60,7 @@ internal sealed class ReceivedMessages
             return;
         }
 
-        Appends.Add(told);
+        Appends.Add(content);
     }
 
     /// <summary>
@@ -82,9 +82,9 @@ internal sealed class ReceivedMessages
     /// <summary>Returns whether any server, or a specific one, sent a message as the leader of a term.</summary>
     public bool HasLeader(Term term, ServerId leader = default)
     {
-        foreach ((Term Term, ServerId From) one in _leaders)
+        foreach ((Term Term, ServerId From) item in _leaders)
         {
-            if (one.Term == term && (leader.IsNone || one.From == leader))
+            if (item.Term == term && (leader.IsNone || item.From == leader))
             {
                 return true;
             }
@@ -96,11 +96,11 @@ internal sealed class ReceivedMessages
     /// <summary>
     /// Returns whether a TimeoutNow arrived from the leader of a term: the leader known before, or one heard from since.
     /// </summary>
-    public bool HasCall(Term term, ServerId known)
+    public bool HasTimeoutNow(Term term, ServerId known)
     {
-        foreach ((Term Term, ServerId From) one in _calls)
+        foreach ((Term Term, ServerId From) item in _timeoutNows)
         {
-            if (one.Term == term && (one.From == known || HasLeader(term, one.From)))
+            if (item.Term == term && (item.From == known || HasLeader(term, item.From)))
             {
                 return true;
             }
@@ -110,13 +110,13 @@ internal sealed class ReceivedMessages
     }
 
     /// <summary>Returns a candidate's vote request in a term; null if there was none.</summary>
-    public Ballot? FindBallot(Term term, ServerId candidate)
+    public ReceivedVoteRequest? FindVoteRequest(Term term, ServerId candidate)
     {
-        foreach (Ballot ballot in _ballots)
+        foreach (ReceivedVoteRequest request in _voteRequests)
         {
-            if (ballot.Term == term && ballot.Candidate == candidate)
+            if (request.Term == term && request.Candidate == candidate)
             {
-                return ballot;
+                return request;
             }
         }
 
@@ -133,8 +133,8 @@ internal sealed class ReceivedMessages
 
         _terms.Clear();
         _leaders.Clear();
-        _calls.Clear();
-        _ballots.Clear();
+        _timeoutNows.Clear();
+        _voteRequests.Clear();
         Appends.Clear();
         Commit = LogIndex.Zero;
         Newest = Term.Zero;
@@ -142,21 +142,21 @@ internal sealed class ReceivedMessages
         _isEmpty = true;
     }
 
-    private void Add<T>(List<T> list, T one)
+    private void Add<T>(List<T> list, T item)
     {
         _isEmpty = false;
-        if (list.Contains(one))
+        if (list.Contains(item))
         {
             return;
         }
 
-        if (list.Count == FewMax)
+        if (list.Count == PerKindMax)
         {
             IsIncomplete = true;
             return;
         }
 
-        list.Add(one);
+        list.Add(item);
     }
 }
 
@@ -167,7 +167,7 @@ internal sealed class ReceivedMessages
 /// <param name="IsUpToDate">
 /// Whether that log was at least as up-to-date as the log of the receiving server when the request arrived.
 /// </param>
-internal readonly record struct Ballot(Term Term, ServerId Candidate, LogPosition Last, bool IsUpToDate);
+internal readonly record struct ReceivedVoteRequest(Term Term, ServerId Candidate, LogPosition Last, bool IsUpToDate);
 
 /// <summary>The content of an Append message.</summary>
 /// <param name="Term">The leader's term.</param>
@@ -179,11 +179,11 @@ internal readonly record struct Ballot(Term Term, ServerId Candidate, LogPositio
 /// The first index at which the log had an entry of another term when the message arrived; the maximum index if there was no
 /// conflict.
 /// </param>
-internal readonly record struct ToldEntries(
+internal readonly record struct AppendContent(
     Term Term, LogPosition Previous, LogPosition End, LogIndex Commit, ReadOnlyMemory<LogEntry> Entries, LogIndex ConflictAt)
 {
     /// <summary>Reads an Append and compares it with the log of the receiving server.</summary>
-    public static ToldEntries Of(in RaftMessage append, ReplicaLog log)
+    public static AppendContent Of(in RaftMessage append, ReplicaLog log)
     {
         LogPosition end = EndOf(append);
         ReadOnlySpan<LogEntry> entries = append.Entries.Span;
@@ -211,7 +211,7 @@ internal readonly record struct ToldEntries(
     /// Returns the last index up to which a log contains these entries; 0 if it contains none of them. The end may be
     /// missing because the server handled an Append of a later leader in the same step.
     /// </summary>
-    public LogIndex KeptIn(ReplicaLog log)
+    public LogIndex LastMatchIn(ReplicaLog log)
     {
         ReadOnlySpan<LogEntry> entries = Entries.Span;
         for (int i = entries.Length - 1; i >= 0; i--)
@@ -233,8 +233,8 @@ internal readonly record struct ToldEntries(
             return false;
         }
 
-        ref readonly LogEntry told = ref Entries.Span[(int)(entry.Index - Previous.Index) - 1];
-        return told.Index == entry.Index && told.Term == entry.Term && told.Kind == entry.Kind
-            && (told.Payload.Equals(entry.Payload) || told.Payload.Span.SequenceEqual(entry.Payload.Span));
+        ref readonly LogEntry content = ref Entries.Span[(int)(entry.Index - Previous.Index) - 1];
+        return content.Index == entry.Index && content.Term == entry.Term && content.Kind == entry.Kind
+            && (content.Payload.Equals(entry.Payload) || content.Payload.Span.SequenceEqual(entry.Payload.Span));
     }
 }

@@ -14,12 +14,12 @@ public sealed partial class Refinement
     {
         if (isInstalled && !model.IsOffered(now.Snapshot))
         {
-            throw Broken(model, $"has a snapshot up to index {now.Snapshot.Index} of term {now.Snapshot.Term}, which no leader "
+            throw Error(model, $"has a snapshot up to index {now.Snapshot.Index} of term {now.Snapshot.Term}, which no leader "
                 + "has offered");
         }
 
-        RequireCut(model, seen, isInstalled);
-        if (seen.ChangedFrom > now.LastIndex || model.Heard.IsIncomplete)
+        RequireTruncation(model, seen, isInstalled);
+        if (seen.ChangedFrom > now.LastIndex || model.Received.IsIncomplete)
         {
             return;
         }
@@ -27,37 +27,37 @@ public sealed partial class Refinement
         LogIndex first = isInstalled && seen.ChangedFrom <= now.Snapshot.Index ? now.Snapshot.Index.Next : seen.ChangedFrom;
         if (now.Role == RaftRole.Leader)
         {
-            RequireOwn(model, seen.Log, now, first);
+            RequireLeaderEntries(model, seen.Log, now, first);
         }
         else
         {
-            RequireTold(model, seen.Log, now, first);
+            RequireFollowerEntries(model, seen.Log, now, first);
         }
     }
 
     // §3.5: a log is truncated only for an Append with a conflicting entry (same index, different term).
-    private void RequireCut(ModelServer model, in ServerObservation seen, bool isInstalled)
+    private void RequireTruncation(ModelServer model, in ServerObservation seen, bool isInstalled)
     {
         ref readonly RaftStatus before = ref model.Status;
-        if (seen.ChangedFrom > before.LastIndex || isInstalled || model.Heard.IsIncomplete)
+        if (seen.ChangedFrom > before.LastIndex || isInstalled || model.Received.IsIncomplete)
         {
             return;
         }
 
-        foreach (ToldEntries told in model.Heard.Appends)
+        foreach (AppendContent reported in model.Received.Appends)
         {
-            if (told.ConflictAt <= seen.ChangedFrom && told.Term <= seen.Now.Term)
+            if (reported.ConflictAt <= seen.ChangedFrom && reported.Term <= seen.Now.Term)
             {
                 return;
             }
         }
 
-        throw Broken(model, $"dropped its log from index {seen.ChangedFrom} on, which ended at {before.LastIndex}, but no leader "
+        throw Error(model, $"dropped its log from index {seen.ChangedFrom} on, which ended at {before.LastIndex}, but no leader "
             + "has sent an entry of another term for that index");
     }
 
     // §3.5, §6.4: a leader appends entries of its own term, the first of them a no-op.
-    private void RequireOwn(ModelServer model, ReplicaLog log, in RaftStatus now, LogIndex first)
+    private void RequireLeaderEntries(ModelServer model, ReplicaLog log, in RaftStatus now, LogIndex first)
     {
         bool isNew = model.Status.Role != RaftRole.Leader;
         LogIndex configuration = model.Status.ConfigurationIndex;
@@ -66,13 +66,13 @@ public sealed partial class Refinement
             LogEntry entry = log.EntryAt(index);
             if (entry.Term != now.Term || (isNew && index == first && entry.Kind != EntryKind.Noop))
             {
-                throw Broken(model, $"leads term {now.Term} and appends, as index {index}, an entry of term {entry.Term} and "
+                throw Error(model, $"leads term {now.Term} and appends, as index {index}, an entry of term {entry.Term} and "
                     + $"kind {entry.Kind}");
             }
 
             if (entry.Kind == EntryKind.Configuration)
             {
-                RequireChange(model, log, now, index, configuration);
+                RequireConfigChange(model, log, now, index, configuration);
                 configuration = index;
             }
         }
@@ -80,18 +80,18 @@ public sealed partial class Refinement
 
     // §4.1 as amended in 2015: a configuration change requires that the previous change and an entry of the leader's own term are
     // both committed.
-    private void RequireChange(ModelServer model, ReplicaLog log, in RaftStatus now, LogIndex index, LogIndex previous)
+    private void RequireConfigChange(ModelServer model, ReplicaLog log, in RaftStatus now, LogIndex index, LogIndex previous)
     {
         if (previous > now.Commit || log.TermAt(now.Commit) != now.Term)
         {
-            throw Broken(model, $"leads term {now.Term} and changes the configuration at index {index}, but has committed up to "
+            throw Error(model, $"leads term {now.Term} and changes the configuration at index {index}, but has committed up to "
                 + $"index {now.Commit} of term {log.TermAt(now.Commit)} only, and the configuration before is at {previous}");
         }
     }
 
     // §3.5: each entry that a follower appends came from a leader. A server that was leader, or was elected and deposed
     // in one step, may have appended entries of its own before.
-    private void RequireTold(ModelServer model, ReplicaLog log, in RaftStatus now, LogIndex first)
+    private void RequireFollowerEntries(ModelServer model, ReplicaLog log, in RaftStatus now, LogIndex first)
     {
         ref readonly RaftStatus before = ref model.Status;
         bool mayLead = before.Role is RaftRole.Leader or RaftRole.Candidate;
@@ -100,17 +100,17 @@ public sealed partial class Refinement
             LogEntry entry = log.EntryAt(index);
             bool isOwn = mayLead && entry.Term == before.Term;
             bool isFirst = index.Value == 1 && entry.Kind == EntryKind.Configuration && before.Term == Term.Zero;
-            if (!isOwn && !isFirst && !IsTold(model, entry, now.Term))
+            if (!isOwn && !isFirst && !WasReceived(model, entry, now.Term))
             {
-                throw Broken(model, $"is {now.Role} in term {now.Term} and has a new entry of term {entry.Term} and kind "
+                throw Error(model, $"is {now.Role} in term {now.Term} and has a new entry of term {entry.Term} and kind "
                     + $"{entry.Kind} at index {index}, which no leader has sent");
             }
         }
     }
 
-    private static bool IsTold(ModelServer model, in LogEntry entry, Term term)
+    private static bool WasReceived(ModelServer model, in LogEntry entry, Term term)
     {
-        List<ToldEntries> appends = model.Heard.Appends;
+        List<AppendContent> appends = model.Received.Appends;
         for (int i = appends.Count - 1; i >= 0; i--)
         {
             if (appends[i].Term <= term && appends[i].Has(entry))
@@ -134,44 +134,44 @@ public sealed partial class Refinement
 
         Term term = log.TermAt(now.Commit);
         bool hasLed = before.Role == RaftRole.Leader && term == before.Term;
-        if (now.Role == RaftRole.Leader ? term == now.Term : hasLed || model.Heard.IsIncomplete)
+        if (now.Role == RaftRole.Leader ? term == now.Term : hasLed || model.Received.IsIncomplete)
         {
             return;
         }
 
-        LogIndex told = now.Role == RaftRole.Leader ? LogIndex.Zero : ToldCommit(model, log, now);
-        if (now.Commit > told)
+        LogIndex reported = now.Role == RaftRole.Leader ? LogIndex.Zero : ReportedCommit(model, log, now);
+        if (now.Commit > reported)
         {
-            throw Broken(model, $"is {now.Role} in term {now.Term} and treats index {now.Commit} of term {term} as committed, "
-                + $"but may do so only up to {LogIndex.Max(told, before.Commit)}");
+            throw Error(model, $"is {now.Role} in term {now.Term} and treats index {now.Commit} of term {term} as committed, "
+                + $"but may do so only up to {LogIndex.Max(reported, before.Commit)}");
         }
     }
 
-    private static LogIndex ToldCommit(ModelServer model, ReplicaLog log, in RaftStatus now)
+    private static LogIndex ReportedCommit(ModelServer model, ReplicaLog log, in RaftStatus now)
     {
-        LogIndex told = LogIndex.Max(model.Heard.Commit, model.OfferedAndThere(log));
-        foreach (ToldEntries append in model.Heard.Appends)
+        LogIndex reported = LogIndex.Max(model.Received.Commit, model.LastMatchingOffer(log));
+        foreach (AppendContent append in model.Received.Appends)
         {
             if (append.Term <= now.Term)
             {
-                LogIndex kept = append.KeptIn(log);
-                kept = kept > LogIndex.Zero ? kept : LeftOf(append, model, log, now.Term);
-                told = LogIndex.Max(told, LogIndex.Min(append.Commit, kept));
+                LogIndex kept = append.LastMatchIn(log);
+                kept = kept > LogIndex.Zero ? kept : SurvivingPrefix(append, model, log, now.Term);
+                reported = LogIndex.Max(reported, LogIndex.Min(append.Commit, kept));
             }
         }
 
-        return told;
+        return reported;
     }
 
     // Returns how much of an Append's log survives if all its entries and the position before them were overwritten, because the
     // log was truncated for a later leader in the same step. Whatever is not from that later leader was in the log when the
     // Append was handled.
-    private static LogIndex LeftOf(in ToldEntries gone, ModelServer model, ReplicaLog log, Term now)
+    private static LogIndex SurvivingPrefix(in AppendContent overwritten, ModelServer model, ReplicaLog log, Term now)
     {
-        Term term = gone.Term;
-        bool isCut = model.Heard.Appends.Exists(
-            later => later.Term > term && later.Term <= now && later.KeptIn(log) > LogIndex.Zero);
-        LogIndex last = isCut ? log.LastIndex : LogIndex.Zero;
+        Term term = overwritten.Term;
+        bool isTruncated = model.Received.Appends.Exists(
+            later => later.Term > term && later.Term <= now && later.LastMatchIn(log) > LogIndex.Zero);
+        LogIndex last = isTruncated ? log.LastIndex : LogIndex.Zero;
         while (last > LogIndex.Zero && log.TermAt(last) > term)
         {
             last = last.Previous;

@@ -20,17 +20,17 @@ public sealed partial class Refinement
         ModelServer model = _servers[server];
         if (model.IsLive && model.Status.Term > Term.Zero)
         {
-            model.Speak();
-            RequireSpoken(model, envelope.Message.Raft);
+            model.RecordSend();
+            RequireValidMessage(model, envelope.Message.Raft);
         }
         else if (envelope.Message.Raft is { Kind: RaftMessageKind.AppendReply, Reject: false } granted)
         {
             // In the step in which it starts, a server may also handle an append. Its ack counts after the next crash, too.
-            model.Acknowledges(granted.Term, granted.Index);
+            model.RecordAck(granted.Term, granted.Index);
         }
     }
 
-    private void RequireSpoken(ModelServer model, in RaftMessage message)
+    private void RequireValidMessage(ModelServer model, in RaftMessage message)
     {
         RequireTermOf(model, message);
         switch (message.Kind)
@@ -42,27 +42,27 @@ public sealed partial class Refinement
                 RequireVoteRequest(model, message);
                 break;
             case RaftMessageKind.VoteReply when !message.Reject && message.To != model.Status.Vote:
-                throw Broken(model, $"grants its vote in term {message.Term} to {message.To}, but had given it to "
-                    + $"{Named(model.Status.Vote)}");
+                throw Error(model, $"grants its vote in term {message.Term} to {message.To}, but had given it to "
+                    + $"{Describe(model.Status.Vote)}");
             case RaftMessageKind.AppendReply when !message.Reject:
                 RequireAcknowledged(model, message);
                 break;
             case RaftMessageKind.Append:
-                RequireLead(model, message);
+                RequireLeadership(model, message);
                 RequireCommitOf(model, message.Commit);
                 RequireSentEntries(model, message);
                 break;
             case RaftMessageKind.Heartbeat:
-                RequireLead(model, message);
+                RequireLeadership(model, message);
                 RequireHeartbeat(model, message);
                 break;
             case RaftMessageKind.Snapshot:
-                RequireLead(model, message);
+                RequireLeadership(model, message);
                 RequireCommitOf(model, message.Index);
                 break;
             case RaftMessageKind.TimeoutNow:
-                RequireLead(model, message);
-                RequireCall(model, message);
+                RequireLeadership(model, message);
+                RequireTimeoutNow(model, message);
                 break;
         }
     }
@@ -71,15 +71,15 @@ public sealed partial class Refinement
     private void RequireTermOf(ModelServer model, in RaftMessage message)
     {
         Term own = model.Status.Term;
-        bool isRight = message switch
+        bool isValid = message switch
         {
             { Kind: RaftMessageKind.PreVote } => message.Term == own.Next,
             { Kind: RaftMessageKind.PreVoteReply, Reject: false } => message.Term > own,
             _ => message.Term == own,
         };
-        if (!isRight)
+        if (!isValid)
         {
-            throw Broken(model, $"sends a {message.Kind} of term {message.Term}, but was in term {own}");
+            throw Error(model, $"sends a {message.Kind} of term {message.Term}, but was in term {own}");
         }
     }
 
@@ -87,9 +87,9 @@ public sealed partial class Refinement
     private static void RequirePreVote(ModelServer model, in RaftMessage message)
     {
         LogPosition last = new(message.Index, message.LogTerm);
-        if (!model.HasAskedWith(last) && last != new LogPosition(model.Status.LastIndex, model.Status.LastTerm))
+        if (!model.IsValidVotePosition(last) && last != new LogPosition(model.Status.LastIndex, model.Status.LastTerm))
         {
-            model.Deferred.Ask(last);
+            model.Deferred.RecordPreVote(last);
         }
     }
 
@@ -97,16 +97,16 @@ public sealed partial class Refinement
     // leader sent a TimeoutNow.
     private void RequireVoteRequest(ModelServer model, in RaftMessage message)
     {
-        if (model.Status.Vote != model.Status.Self || !model.HasAskedWith(new(message.Index, message.LogTerm)))
+        if (model.Status.Vote != model.Status.Self || !model.IsValidVotePosition(new(message.Index, message.LogTerm)))
         {
-            throw Broken(model, $"asks for votes in term {message.Term} with a log up to {message.Index} of term "
+            throw Error(model, $"asks for votes in term {message.Term} with a log up to {message.Index} of term "
                 + $"{message.LogTerm}, but campaigned with another, or not at all");
         }
 
-        if (model.IsCalled is bool isCalled && isCalled != message.IsTransfer)
+        if (model.IsTransfer is bool isTransfer && isTransfer != message.IsTransfer)
         {
-            throw Broken(model, $"asks for votes in term {message.Term} as "
-                + (isCalled
+            throw Error(model, $"asks for votes in term {message.Term} as "
+                + (isTransfer
                     ? "a normal candidate, but the leader had asked it to campaign"
                     : "the target of a leadership transfer, but the leader had not asked it to campaign"));
         }
@@ -121,22 +121,22 @@ public sealed partial class Refinement
             model.Deferred.Acknowledge(message.Index);
         }
 
-        model.Acknowledges(message.Term, message.Index);
+        model.RecordAck(message.Term, message.Index);
     }
 
     private static bool MayAcknowledge(ModelServer model, LogIndex index) => index <= model.Status.DurableIndex
         && index <= LogIndex.Max(model.Matched, model.Status.Snapshot.Index);
 
     // §3.4: a candidate leads once its term is durable and it is elected, which may happen in this very step.
-    private void RequireLead(ModelServer model, in RaftMessage message)
+    private void RequireLeadership(ModelServer model, in RaftMessage message)
     {
         if (model.Status.Role == RaftRole.Candidate)
         {
-            model.Deferred.Lead();
+            model.Deferred.ClaimLeadership();
         }
         else if (model.Status.Role != RaftRole.Leader)
         {
-            throw Broken(model, $"sends a {message.Kind} of term {message.Term}, which it does not lead");
+            throw Error(model, $"sends a {message.Kind} of term {message.Term}, which it does not lead");
         }
     }
 
@@ -144,7 +144,7 @@ public sealed partial class Refinement
     {
         if (commit > model.Status.Commit)
         {
-            model.Deferred.TellCommit(commit);
+            model.Deferred.RecordCommit(commit);
         }
     }
 
@@ -155,18 +155,18 @@ public sealed partial class Refinement
         RequireCommitOf(model, message.Commit);
         if (message.Commit > LogIndex.Zero && message.Commit > model.MatchOf(message.To))
         {
-            throw Broken(model, $"reports to {message.To} in term {message.Term} that index {message.Commit} is committed, but "
+            throw Error(model, $"reports to {message.To} in term {message.Term} that index {message.Commit} is committed, but "
                 + $"knows that follower's log to match only up to {model.MatchOf(message.To)}");
         }
     }
 
     // §3.10: a leader sends TimeoutNow only to a fully caught-up server. A leader that leaves permanently sends it to the server
     // with the highest match index.
-    private static void RequireCall(ModelServer model, in RaftMessage message)
+    private static void RequireTimeoutNow(ModelServer model, in RaftMessage message)
     {
         if (model.MatchOf(message.To) < model.Status.LastIndex)
         {
-            model.Deferred.Call(message.To);
+            model.Deferred.RecordTimeoutNow(message.To);
         }
     }
 
@@ -178,7 +178,7 @@ public sealed partial class Refinement
         }
         else if (!IsInLog(model.Log, new(append.Index, append.LogTerm), append.Entries.Span))
         {
-            throw NotItsOwn(model, append.Term, append.Index);
+            throw EntriesNotInLog(model, append.Term, append.Index);
         }
     }
 
@@ -209,10 +209,10 @@ public sealed partial class Refinement
 
     // Checks the messages of a completed step against the status after it. Claims about a term that the server has left within
     // the step can no longer be checked.
-    private void Settle(ModelServer model, Term before)
+    private void CheckDeferredClaims(ModelServer model, Term before)
     {
-        DeferredClaims owed = model.Deferred;
-        if (!owed.IsAny)
+        DeferredClaims claims = model.Deferred;
+        if (!claims.HasAny)
         {
             return;
         }
@@ -220,33 +220,33 @@ public sealed partial class Refinement
         ref readonly RaftStatus now = ref model.Status;
         if (now.Term == before)
         {
-            SettleWords(model, owed, now);
+            CheckSameTermClaims(model, claims, now);
         }
 
-        if (owed.Commit > now.Commit)
+        if (claims.Commit > now.Commit)
         {
-            throw Broken(model, $"reports that index {owed.Commit} is committed, but its own commit index is {now.Commit}");
+            throw Error(model, $"reports that index {claims.Commit} is committed, but its own commit index is {now.Commit}");
         }
 
-        if (owed.Leads && (now.Role != RaftRole.Leader || now.Term != before))
+        if (claims.ClaimsLeadership && (now.Role != RaftRole.Leader || now.Term != before))
         {
-            throw Broken(model, $"was a candidate in term {before} and acts as its leader, but is {now.Role} in {now.Term}");
+            throw Error(model, $"was a candidate in term {before} and acts as its leader, but is {now.Role} in {now.Term}");
         }
 
-        owed.Clear();
+        claims.Clear();
     }
 
-    private void SettleWords(ModelServer model, DeferredClaims owed, in RaftStatus now)
+    private void CheckSameTermClaims(ModelServer model, DeferredClaims claims, in RaftStatus now)
     {
-        if (owed.Acknowledged > LogIndex.Zero && !MayAcknowledge(model, owed.Acknowledged))
+        if (claims.Acknowledged > LogIndex.Zero && !MayAcknowledge(model, claims.Acknowledged))
         {
-            throw Broken(model, $"acknowledges index {owed.Acknowledged} in term {now.Term}, but its log is durable up to "
+            throw Error(model, $"acknowledges index {claims.Acknowledged} in term {now.Term}, but its log is durable up to "
                 + $"{now.DurableIndex} and known to match the leader's up to {model.Matched}");
         }
 
-        if (owed.Asked is { } asked && !model.HasAskedWith(asked))
+        if (claims.PreVotePosition is { } last && !model.IsValidVotePosition(last))
         {
-            throw Broken(model, $"asks for pre-votes in term {now.Term} with a log up to {asked.Index} of term {asked.Term}, but "
+            throw Error(model, $"asks for pre-votes in term {now.Term} with a log up to {last.Index} of term {last.Term}, but "
                 + $"it ends at {now.LastIndex} with term {now.LastTerm}");
         }
 
@@ -255,21 +255,22 @@ public sealed partial class Refinement
             return;
         }
 
-        if (!owed.Called.IsNone)
+        if (!claims.TimeoutNowTarget.IsNone)
         {
-            throw Broken(model, $"still leads term {now.Term} and asks {owed.Called} to campaign, but that server's log is known "
-                + $"to match only up to {model.MatchOf(owed.Called)}");
+            throw Error(model,
+                $"still leads term {now.Term} and asks {claims.TimeoutNowTarget} to campaign, but that server's log is known "
+                + $"to match only up to {model.MatchOf(claims.TimeoutNowTarget)}");
         }
 
-        foreach (ToldEntries sent in owed.Appends)
+        foreach (AppendContent sent in claims.Appends)
         {
             if (!IsInLog(model.Log, sent.Previous, sent.Entries.Span))
             {
-                throw NotItsOwn(model, sent.Term, sent.Previous.Index);
+                throw EntriesNotInLog(model, sent.Term, sent.Previous.Index);
             }
         }
     }
 
-    private ViolationException NotItsOwn(ModelServer model, Term term, LogIndex previous) =>
-        Broken(model, $"sends entries after index {previous} in term {term} that are not in its log");
+    private ViolationException EntriesNotInLog(ModelServer model, Term term, LogIndex previous) =>
+        Error(model, $"sends entries after index {previous} in term {term} that are not in its log");
 }

@@ -48,20 +48,20 @@ public sealed partial class Refinement : IChecker
         ref readonly RaftMessage message = ref envelope.Message.Raft;
         if (!model.IsLive)
         {
-            model.HearEarly(message);
+            model.ReceiveAtStartup(message);
             return;
         }
 
         // A message for a former server with another disk is not meant for this one.
         if (envelope.ToDisk.IsNone || envelope.ToDisk == model.Disk)
         {
-            if (model.HasSpoken)
+            if (model.HasSent)
             {
-                model.Rest();
-                Settle(model, model.Status.Term);
+                model.CompleteStep();
+                CheckDeferredClaims(model, model.Status.Term);
             }
 
-            model.Hear(message, IsCopy(envelope.FromAddress) ? default : envelope.FromDisk);
+            model.Receive(message, IsCopy(envelope.FromAddress) ? default : envelope.FromDisk);
         }
     }
 
@@ -86,7 +86,7 @@ public sealed partial class Refinement : IChecker
             RequireCommit(model, observation.Log, now, isInstalled);
             Term before = model.Status.Term;
             model.Advance(observation, now);
-            Settle(model, before);
+            CheckDeferredClaims(model, before);
         }
     }
 
@@ -102,17 +102,17 @@ public sealed partial class Refinement : IChecker
         }
 
         ref readonly RaftStatus last = ref model.Status;
-        Term newest = model.Newest > last.Term ? model.Newest : last.Term;
+        Term newest = model.NewestTerm > last.Term ? model.NewestTerm : last.Term;
         if (now.Term > newest.Next)
         {
-            throw Broken(model, $"starts in term {now.Term}, but stopped in term {last.Term} and saw no term after {newest}");
+            throw Error(model, $"starts in term {now.Term}, but stopped in term {last.Term} and saw no term after {newest}");
         }
 
         // A vote that was not durable may be lost, and the server may immediately grant another one.
         bool isOther = now.Term == last.Term && !now.Vote.IsNone && !last.Vote.IsNone && now.Vote != last.Vote;
-        if (isOther && !model.Heard.IsIncomplete && model.Heard.FindBallot(now.Term, now.Vote) is null)
+        if (isOther && !model.Received.IsIncomplete && model.Received.FindVoteRequest(now.Term, now.Vote) is null)
         {
-            throw Broken(
+            throw Error(
                 model, $"starts in term {now.Term} with a vote for {now.Vote}, but stopped with a vote for {last.Vote}");
         }
     }
@@ -132,16 +132,16 @@ public sealed partial class Refinement : IChecker
         {
             RequireCandidacy(model, now);
         }
-        else if (!model.Heard.HasTerm(now.Term) && !IsForming(before, now.Term))
+        else if (!model.Received.HasTerm(now.Term) && !IsBootstrapping(before, now.Term))
         {
-            throw Broken(model, $"went from term {before.Term} to {now.Term}, but has received no message of that term, nor "
+            throw Error(model, $"went from term {before.Term} to {now.Term}, but has received no message of that term, nor "
                 + "voted for itself in it");
         }
     }
 
     // Decision 2: the first configuration is written outside of Raft, as the only entry of a term without an election.
     // The server that writes it may go on to campaign in the same step.
-    private static bool IsForming(in RaftStatus before, Term first) =>
+    private static bool IsBootstrapping(in RaftStatus before, Term first) =>
         before.Term == Term.Zero && before.LastIndex == LogIndex.Zero && first.Value == 1;
 
     // §9.6: a majority has granted its pre-vote. §3.10: or the leader has sent a TimeoutNow. A sole voter needs no pre-votes.
@@ -150,34 +150,36 @@ public sealed partial class Refinement : IChecker
         ref readonly RaftStatus before = ref model.Status;
         Term last = new(now.Term.Value - 1);
         bool isNext = last == before.Term;
-        bool isAlone = (IsAlone(before) || IsAlone(now)) && (isNext || model.Heard.HasTerm(last) || IsForming(before, last));
-        bool hasAsked = isAlone || (isNext && before.Role == RaftRole.PreCandidate
-            && (model.IsWanted || model.IsWantedBy(before.Configuration) || model.IsWantedBy(now.Configuration)));
+        bool isSoleVoter = (IsSoleVoter(before) || IsSoleVoter(now))
+            && (isNext || model.Received.HasTerm(last) || IsBootstrapping(before, last));
+        bool wonPreVote = isSoleVoter || (isNext && before.Role == RaftRole.PreCandidate
+            && (model.HasPreVoteQuorum || model.HasPreVoteQuorumIn(before.Configuration)
+                || model.HasPreVoteQuorumIn(now.Configuration)));
         bool hasLed = isNext && before.Role == RaftRole.Leader;
-        bool isCalled = !hasLed && model.Heard.HasCall(last, isNext ? before.Leader : default);
-        if (!isCalled && !hasAsked)
+        bool isTransfer = !hasLed && model.Received.HasTimeoutNow(last, isNext ? before.Leader : default);
+        if (!isTransfer && !wonPreVote)
         {
-            throw Broken(model, $"was {before.Role} in term {before.Term} and campaigns in {now.Term}, but it won no pre-vote, "
+            throw Error(model, $"was {before.Role} in term {before.Term} and campaigns in {now.Term}, but it won no pre-vote, "
                 + "and no leader of the previous term asked it to campaign");
         }
 
-        RequireRight(model, now);
-        model.Campaigns(isCalled || model.Heard.IsIncomplete, hasAsked || model.Heard.IsIncomplete);
+        RequireMayCampaign(model, now);
+        model.RecordCampaign(isTransfer || model.Received.IsIncomplete, wonPreVote || model.Received.IsIncomplete);
     }
 
-    private static bool IsAlone(in RaftStatus status) =>
+    private static bool IsSoleVoter(in RaftStatus status) =>
         status.Configuration.VoterCount == 1 && status.Configuration.IsVoter(status.Self);
 
     // §4.2.2 and docs/RAFT.md (3): only a voter may campaign, or a server that was one before a change not known to be
     // committed.
-    private void RequireRight(ModelServer model, in RaftStatus now)
+    private void RequireMayCampaign(ModelServer model, in RaftStatus now)
     {
         ref readonly RaftStatus before = ref model.Status;
         bool mayCampaign = before.Configuration.IsVoter(now.Self) || now.Configuration.IsVoter(now.Self)
             || before.ConfigurationIndex > before.Commit || now.ConfigurationIndex > now.Commit;
         if (!mayCampaign)
         {
-            throw Broken(model, $"campaigns in term {now.Term} without being a voter in configuration "
+            throw Error(model, $"campaigns in term {now.Term} without being a voter in configuration "
                 + $"{now.ConfigurationIndex}, which is committed");
         }
     }
@@ -197,27 +199,28 @@ public sealed partial class Refinement : IChecker
 
         if (!isNewTerm && (!before.Vote.IsNone || now.Vote == now.Self))
         {
-            throw Broken(model, $"has a vote for {Named(now.Vote)} in term {now.Term}, where it had one for {Named(before.Vote)} "
+            throw Error(
+                model, $"has a vote for {Describe(now.Vote)} in term {now.Term}, where it had one for {Describe(before.Vote)} "
                 + "and began no election");
         }
 
-        if (model.Heard.FindBallot(now.Term, now.Vote) is not { } ballot)
+        if (model.Received.FindVoteRequest(now.Term, now.Vote) is not { } request)
         {
-            if (!model.Heard.IsIncomplete)
+            if (!model.Received.IsIncomplete)
             {
-                throw Broken(model, $"voted for {now.Vote} in term {now.Term}, which has not asked for its vote");
+                throw Error(model, $"voted for {now.Vote} in term {now.Term}, which has not asked for its vote");
             }
 
             return;
         }
 
         // The log may have changed before or after the vote. Its state between two changes is not known.
-        bool isUpToDate = ballot.IsUpToDate || isInstalled || model.Heard.Appends.Count > 1
-            || Rulebook.IsUpToDate(ballot.Last, now);
+        bool isUpToDate = request.IsUpToDate || isInstalled || model.Received.Appends.Count > 1
+            || ReferenceRules.IsUpToDate(request.Last, now);
         if (!isUpToDate)
         {
-            throw Broken(model, $"voted for {now.Vote} in term {now.Term}, although that server's log ends "
-                + $"at {ballot.Last.Index} with term {ballot.Last.Term}, and its own at {before.LastIndex} "
+            throw Error(model, $"voted for {now.Vote} in term {now.Term}, although that server's log ends "
+                + $"at {request.Last.Index} with term {request.Last.Term}, and its own at {before.LastIndex} "
                 + $"with term {before.LastTerm}");
         }
     }
@@ -232,19 +235,19 @@ public sealed partial class Refinement : IChecker
         switch (now.Role)
         {
             case RaftRole.Leader when before.Role is not (RaftRole.Leader or RaftRole.Candidate) || !isSameTerm:
-                throw Broken(model, $"leads term {now.Term}, but was {before.Role} in term {before.Term}, and a leader's "
+                throw Error(model, $"leads term {now.Term}, but was {before.Role} in term {before.Term}, and a leader's "
                     + "term must be durable first");
             case RaftRole.Candidate when now.Vote != now.Self || (isSameTerm && before.Role != RaftRole.Candidate):
-                throw Broken(model, $"is a candidate in term {now.Term}, but was {before.Role} in term {before.Term} and has a "
-                    + $"vote for {Named(now.Vote)}");
+                throw Error(model, $"is a candidate in term {now.Term}, but was {before.Role} in term {before.Term} and has a "
+                    + $"vote for {Describe(now.Vote)}");
             case RaftRole.PreCandidate when before.Role == RaftRole.Leader:
-                throw Broken(model, $"led term {before.Term} and asks for pre-votes in {now.Term} at once");
+                throw Error(model, $"led term {before.Term} and asks for pre-votes in {now.Term} at once");
             case RaftRole.PreCandidate when before.Role != RaftRole.PreCandidate:
-                RequireRight(model, now);
+                RequireMayCampaign(model, now);
                 break;
-            case RaftRole.Follower when isSameTerm && !model.Heard.HasLeader(now.Term)
+            case RaftRole.Follower when isSameTerm && !model.Received.HasLeader(now.Term)
                 && before.Role is RaftRole.Candidate or RaftRole.PreCandidate:
-                throw Broken(model,
+                throw Error(model,
                     $"was {before.Role} in term {now.Term} and follows, but no leader of that term has sent a message");
         }
 
@@ -260,14 +263,14 @@ public sealed partial class Refinement : IChecker
             return;
         }
 
-        bool isKnown = now.Role == RaftRole.Leader ? now.Leader == now.Self : model.Heard.HasLeader(now.Term, now.Leader);
+        bool isKnown = now.Role == RaftRole.Leader ? now.Leader == now.Self : model.Received.HasLeader(now.Term, now.Leader);
         if (!isKnown)
         {
-            throw Broken(model, $"follows {now.Leader} in term {now.Term}, which has sent no message as the leader of that term");
+            throw Error(model, $"follows {now.Leader} in term {now.Term}, which has sent no message as the leader of that term");
         }
     }
 
-    private static string Named(ServerId server) => server.IsNone ? "no server" : server.Value;
+    private static string Describe(ServerId server) => server.IsNone ? "no server" : server.Value;
 
-    private ViolationException Broken(ModelServer model, string what) => new(Name, $"server {model.Number} {what}");
+    private ViolationException Error(ModelServer model, string message) => new(Name, $"server {model.Number} {message}");
 }

@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Checkers;
 public sealed class ReplicaLog
 {
     private readonly PagedList<Record> _records = new();
-    private readonly KnownPrefixes? _known;
+    private readonly PrefixHashCache? _known;
 
     /// <summary>Creates an empty log.</summary>
     public ReplicaLog()
@@ -16,7 +16,7 @@ public sealed class ReplicaLog
     }
 
     /// <summary>Creates an empty log that shares the hashes of other logs.</summary>
-    internal ReplicaLog(KnownPrefixes known) => _known = known;
+    internal ReplicaLog(PrefixHashCache known) => _known = known;
 
     /// <summary>The last index.</summary>
     public LogIndex LastIndex => new((ulong)_records.Count);
@@ -47,7 +47,7 @@ public sealed class ReplicaLog
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void TruncateFrom(LogIndex index)
     {
-        _records.Keep(checked((int)index.Previous.Value));
+        _records.Truncate(checked((int)index.Previous.Value));
     }
 
     /// <summary>
@@ -56,7 +56,7 @@ public sealed class ReplicaLog
     /// change at the end, so this looks backwards for the last entry that is still the same; <see cref="Audit"/> does not rely on
     /// that.
     /// </summary>
-    internal LogIndex Follow(RaftNode node, in RaftStatus now, CommitHistory history)
+    internal LogIndex SyncFrom(RaftNode node, in RaftStatus now, CommitHistory history)
     {
         LogPosition start = now.LogStart;
         LogIndex same = LogIndex.Min(now.LastIndex, LastIndex);

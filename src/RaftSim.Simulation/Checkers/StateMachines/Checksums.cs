@@ -18,15 +18,15 @@ internal sealed class Checksums(SimWorld world) : IChecker
     public string Name => "checksums";
 
     /// <summary>Whether divergence was injected, so that the cluster need not become healthy.</summary>
-    public bool IsPlanted => _suspects.Count > 0;
+    public bool HasDivergence => _suspects.Count > 0;
 
     /// <summary>Records that the state of a server has diverged, or may diverge, from now on.</summary>
-    public void Plant(int server)
+    public void MarkDiverged(int server)
     {
         _suspects.Add(server);
-        world.Checkers.Find<StateMachineSafety>()!.AnswersMayDiffer = true;
-        world.Checkers.Find<Linearizability>()!.AnswersMayDiffer = true;
-        Array.ForEach([.. world.Servers], one => NoteVoters(one.Status.Configuration));
+        world.Checkers.Find<StateMachineSafety>()!.ResultsMayDiffer = true;
+        world.Checkers.Find<Linearizability>()!.ResultsMayDiffer = true;
+        Array.ForEach([.. world.Servers], one => CheckMajority(one.Status.Configuration));
     }
 
     /// <summary>Records that a server captures its state for a snapshot.</summary>
@@ -43,16 +43,16 @@ internal sealed class Checksums(SimWorld world) : IChecker
     {
         if (_suspectSnapshots.Contains(through))
         {
-            Plant(server);
+            MarkDiverged(server);
         }
     }
 
     /// <inheritdoc/>
     public void Observe(in ServerObservation observation)
     {
-        if (IsPlanted)
+        if (HasDivergence)
         {
-            NoteVoters(observation.Now.Configuration);
+            CheckMajority(observation.Now.Configuration);
         }
     }
 
@@ -71,16 +71,16 @@ internal sealed class Checksums(SimWorld world) : IChecker
         }
     }
 
-    private void NoteVoters(Configuration configuration)
+    private void CheckMajority(Configuration configuration)
     {
-        int voters = 0, right = 0;
+        int voters = 0, correct = 0;
         foreach (ConfiguredServer voter in configuration.Servers)
         {
             int vote = voter.Suffrage == Suffrage.Voter ? 1 : 0;
             voters += vote;
-            right += _suspects.Any(suspect => world.At(suspect).DiskId == voter.Disk) ? 0 : vote;
+            correct += _suspects.Any(suspect => world.At(suspect).DiskId == voter.Disk) ? 0 : vote;
         }
 
-        _mayLackMajority |= voters > 0 && right < Rulebook.Majority(voters);
+        _mayLackMajority |= voters > 0 && correct < ReferenceRules.Majority(voters);
     }
 }

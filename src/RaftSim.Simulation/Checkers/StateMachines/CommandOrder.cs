@@ -27,15 +27,15 @@ internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBou
     public bool? HasJudged { get; private set; } = false;
 
     /// <summary>Converts a client-visible index to a log index.</summary>
-    public LogIndex InLog(LogIndex shown)
+    public LogIndex ToLogIndex(LogIndex clientIndex)
     {
         int at = _shifts.Count - 1;
-        while (_shifts[at].From + _shifts[at].Shift > shown)
+        while (_shifts[at].From + _shifts[at].Shift > clientIndex)
         {
             at--;
         }
 
-        return new(shown.Value - _shifts[at].Shift);
+        return new(clientIndex.Value - _shifts[at].Shift);
     }
 
     /// <summary>Handles the last step of a restore, when a server applies it.</summary>
@@ -46,10 +46,10 @@ internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBou
             _shifts.Add((commit.Index, commit.IndexShift));
         }
 
-        LogIndex shown = commit.Index + commit.IndexShift;
-        if (commit.ClusterTime > TimeSpan.Zero && shown <= commit.Restore!.SavedIndex)
+        LogIndex clientIndex = commit.Index + commit.IndexShift;
+        if (commit.ClusterTime > TimeSpan.Zero && clientIndex <= commit.Restore!.SavedIndex)
         {
-            throw new ViolationException(Name, $"indexes continue at {shown} after the restore of a state that had "
+            throw new ViolationException(Name, $"indexes continue at {clientIndex} after the restore of a state that had "
                 + $"reached {commit.Restore.SavedIndex}");
         }
     }
@@ -58,10 +58,10 @@ internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBou
     public void Applied(in AppliedObservation observation)
     {
         AppliedEntry entry = observation.Entry;
-        int place = checked((int)entry.Index.Value - 1);
+        int slot = checked((int)entry.Index.Value - 1);
         if (entry.Index <= _last.Index)
         {
-            Require(_commands[place] == (entry.ClusterTime, entry.IndexShift), observation, "another server saw it differently");
+            Require(_commands[slot] == (entry.ClusterTime, entry.IndexShift), observation, "another server saw it differently");
             return;
         }
 
@@ -74,7 +74,7 @@ internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBou
         }
 
         HasJudged |= _bound is not null;
-        _commands.Put(place, (entry.ClusterTime, entry.IndexShift));
+        _commands.Put(slot, (entry.ClusterTime, entry.IndexShift));
         _last = (entry.Index, entry.ClusterTime);
     }
 
@@ -89,13 +89,13 @@ internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBou
         }
     }
 
-    private void Require(bool isSo, in AppliedObservation seen, string otherwise)
+    private void Require(bool holds, in AppliedObservation seen, string message)
     {
-        if (!isSo)
+        if (!holds)
         {
             throw new ViolationException(Name, $"server {seen.Server} applied index {seen.Entry.Index} as "
                 + $"{seen.Entry.Index + seen.Entry.IndexShift} at the time {Duration.FromTimeSpan(seen.Entry.ClusterTime)}, "
-                + $"but {otherwise}");
+                + $"but {message}");
         }
     }
 }

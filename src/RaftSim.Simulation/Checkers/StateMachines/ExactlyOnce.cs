@@ -24,14 +24,14 @@ public sealed class ExactlyOnce : IChecker
     {
         LogIndex index = observation.Entry.Index;
         CommandId command = observation.Entry.Command;
-        int place = checked((int)index.Value - 1);
-        if (place < _commands.Count && _commands[place] == command)
+        int slot = checked((int)index.Value - 1);
+        if (slot < _commands.Count && _commands[slot] == command)
         {
             return;
         }
 
         HasJudged |= _commands.Count > 0;
-        _commands.Put(place, command);
+        _commands.Put(slot, command);
         if (!_indexes.Add(command, index) && _indexes[command] != index)
         {
             throw new ViolationException(Name, $"command {command.Sequence} of {command.Origin} was applied twice: at index "

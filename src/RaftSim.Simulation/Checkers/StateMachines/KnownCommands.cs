@@ -11,7 +11,7 @@ internal static class KnownCommands
     public const string Name = "known-commands";
 
     /// <summary>Returns why a state machine rejects a command; <see langword="null"/> if it does not.</summary>
-    public static string? Objection(IStateMachine machine, ReadOnlyMemory<byte> command)
+    public static string? RejectionReason(IStateMachine machine, ReadOnlyMemory<byte> command)
     {
         try
         {
@@ -33,18 +33,19 @@ internal static class KnownCommands
             return;
         }
 
-        string? problem = Objection(machine, entry.Payload) is { } objection
-            ? $"its state machine refuses: {objection}"
+        string? problem = RejectionReason(machine, entry.Payload) is { } reason
+            ? $"its state machine refuses: {reason}"
             : MissingVersion(machine, newest, entry.Payload);
         if (problem is not null)
         {
-            throw new ViolationException(Name, $"server {server.Number} is given the command {Readable.Of(entry.Payload.Span)} "
+            throw new ViolationException(
+                Name, $"server {server.Number} is given the command {ByteFormatter.Of(entry.Payload.Span)} "
                 + $"at index {entry.Index}, which {problem}");
         }
     }
 
     private static string? MissingVersion(IStateMachine machine, IStateMachine newest, ReadOnlyMemory<byte> command) =>
-        newest.CodeVersion > machine.CodeVersion && Objection(newest, command) is null
+        newest.CodeVersion > machine.CodeVersion && RejectionReason(newest, command) is null
         && newest.RequiredVersion(command) is var required && required > machine.CodeVersion
             ? $"requires version {required}, although the server has version {machine.CodeVersion}"
             : null;

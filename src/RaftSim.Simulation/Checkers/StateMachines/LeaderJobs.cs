@@ -6,11 +6,11 @@ namespace RaftSim.Simulation.Checkers;
 
 /// <summary>An observation of a server that runs a leader job, taken after one of its steps.</summary>
 /// <param name="Server">The server.</param>
-/// <param name="FencingNumber">The fencing token of the job run.</param>
+/// <param name="FencingToken">The fencing token of the job run.</param>
 /// <param name="Status">The server's status.</param>
-internal readonly record struct JobSight(int Server, ulong FencingNumber, RaftStatus Status)
+internal readonly record struct JobObservation(int Server, ulong FencingToken, RaftStatus Status)
 {
-    /// <summary>The log index that clients see as <see cref="FencingNumber"/>.</summary>
+    /// <summary>The log index that clients see as <see cref="FencingToken"/>.</summary>
     public LogIndex Entry { get; init; }
 
     /// <summary>The last entry that the server's state machine has applied.</summary>
@@ -20,7 +20,7 @@ internal readonly record struct JobSight(int Server, ulong FencingNumber, RaftSt
     public bool IsStopping { get; init; }
 
     /// <summary>How long the leadership session lasts without a further confirmation, by the server's clock.</summary>
-    public Duration Left { get; init; }
+    public Duration Remaining { get; init; }
 
     /// <summary>The server's election timeout.</summary>
     public Duration ElectionTimeout { get; init; }
@@ -42,12 +42,13 @@ internal sealed class LeaderJobs(CommitHistory history) : IChecker
     public bool? HasJudged => _runs.Count > 0;
 
     /// <summary>Checks a job that is running at the given real time.</summary>
-    public void Runs(in JobSight seen, Duration now)
+    public void CheckRunning(in JobObservation seen, Duration now)
     {
         RaftStatus status = seen.Status;
         Require(status.Role == RaftRole.Leader, seen, "does not lead");
         Require(status.TransferTarget.IsNone && !seen.IsStopping, seen, "transfers its leadership or stops");
-        Require(seen.Left > Duration.Zero && seen.Left <= seen.ElectionTimeout, seen, "its leader session is over or too long");
+        Require(seen.Remaining > Duration.Zero && seen.Remaining <= seen.ElectionTimeout, seen,
+            "its leader session is over or too long");
         Require(seen.Entry > LogIndex.Zero && seen.Entry <= history.Last && history.EntryAt(seen.Entry).Term == status.Term,
             seen, "that is not the index of a committed entry of its term");
         foreach (RestoreHistory.Restored restored in history.Restores.Committed)
@@ -58,28 +59,28 @@ internal sealed class LeaderJobs(CommitHistory history) : IChecker
         bool isNew = true;
         foreach (Run run in _runs)
         {
-            isNew &= run.FencingNumber != seen.FencingNumber || run.Term != status.Term;
+            isNew &= run.FencingToken != seen.FencingToken || run.Term != status.Term;
 
             // The slowest clock needs less than an election timeout for a whole leadership session.
-            if (run.Term > status.Term && now + seen.Left > run.BeganAt + seen.ElectionTimeout)
+            if (run.Term > status.Term && now + seen.Remaining > run.BeganAt + seen.ElectionTimeout)
             {
-                Require(false, seen, $"the job of term {run.Term} began {now - run.BeganAt} ago, and {seen.Left} are left");
+                Require(false, seen, $"the job of term {run.Term} began {now - run.BeganAt} ago, and {seen.Remaining} are left");
             }
         }
 
         if (isNew)
         {
-            Begins(seen, now);
+            CheckStart(seen, now);
         }
     }
 
-    private void Begins(in JobSight seen, Duration now)
+    private void CheckStart(in JobObservation seen, Duration now)
     {
         foreach (Run run in _runs)
         {
-            if (run.Term <= seen.Status.Term ? run.FencingNumber >= seen.FencingNumber : run.FencingNumber <= seen.FencingNumber)
+            if (run.Term <= seen.Status.Term ? run.FencingToken >= seen.FencingToken : run.FencingToken <= seen.FencingToken)
             {
-                Require(false, seen, $"a job of term {run.Term} had {run.FencingNumber}");
+                Require(false, seen, $"a job of term {run.Term} had {run.FencingToken}");
             }
         }
 
@@ -92,18 +93,18 @@ internal sealed class LeaderJobs(CommitHistory history) : IChecker
             }
         }
 
-        _runs.Add(new Run(seen.Status.Term, seen.FencingNumber, now));
+        _runs.Add(new Run(seen.Status.Term, seen.FencingToken, now));
         _runs.RemoveRange(0, Math.Max(0, _runs.Count - RunsKept));
     }
 
-    private void Require(bool isSo, in JobSight seen, string otherwise)
+    private void Require(bool holds, in JobObservation seen, string message)
     {
-        if (!isSo)
+        if (!holds)
         {
             throw new ViolationException(Name, $"server {seen.Server} runs the leader's job in term {seen.Status.Term} with the "
-                + $"fencing token {seen.FencingNumber}, but {otherwise}");
+                + $"fencing token {seen.FencingToken}, but {message}");
         }
     }
 
-    private readonly record struct Run(Term Term, ulong FencingNumber, Duration BeganAt);
+    private readonly record struct Run(Term Term, ulong FencingToken, Duration BeganAt);
 }

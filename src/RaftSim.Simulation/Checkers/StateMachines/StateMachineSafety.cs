@@ -20,7 +20,7 @@ public sealed class StateMachineSafety(CommitHistory history) : IChecker
     public bool? HasJudged { get; private set; } = false;
 
     /// <summary>Whether divergence was injected, so that results are not compared.</summary>
-    internal bool AnswersMayDiffer { get; set; }
+    internal bool ResultsMayDiffer { get; set; }
 
     /// <inheritdoc/>
     public void Stopped(int server) => _servers[server] = default;
@@ -85,7 +85,7 @@ public sealed class StateMachineSafety(CommitHistory history) : IChecker
         {
             _applied.Put(checked((int)index.Value - 1), record);
         }
-        else if ((known.Sequence, known.Payload) == (sequence, command) && (known.Result == result || AnswersMayDiffer))
+        else if ((known.Sequence, known.Payload) == (sequence, command) && (known.Result == result || ResultsMayDiffer))
         {
             HasJudged = true;
         }

@@ -27,12 +27,12 @@ internal sealed class StatesOnDisk(SimWorld world) : IChecker
     {
         if (index < _durable[server])
         {
-            throw Broken(server, $"has opened {Describe(index)}, although its state was durable up to index {_durable[server]}");
+            throw Error(server, $"has opened {Describe(index)}, although its state was durable up to index {_durable[server]}");
         }
 
         if (_extras.TryFind(index, out Extras stored) && stored != extras)
         {
-            throw Broken(server, $"has opened {Describe(index)} and {extras}, but that state was persisted with {stored}");
+            throw Error(server, $"has opened {Describe(index)} and {extras}, but that state was persisted with {stored}");
         }
 
         HasJudged = HasJudged == true || index > LogIndex.Zero;
@@ -56,17 +56,18 @@ internal sealed class StatesOnDisk(SimWorld world) : IChecker
         Run run = _runs[server];
         if (run.IsOpen && run.Requests-- == 0)
         {
-            throw Broken(server, $"takes a snapshot of index {index}, although no server has asked for one");
+            throw Error(server, $"takes a snapshot of index {index}, although no server has asked for one");
         }
 
         run.InSnapshot = LogIndex.Max(run.InSnapshot, index);
     }
 
     /// <summary>Records what is durable, after a batch of calls that no crash has interrupted.</summary>
-    public void Survived(int server, LogIndex? reported)
+    public void RecordDurable(int server, LogIndex? reported)
     {
         Run run = _runs[server];
-        LogIndex synced = reported is { } shown ? LogIndex.Min(world.Checkers.Order.InLog(shown), run.Persisted) : run.Persisted;
+        LogIndex synced =
+            reported is { } index ? LogIndex.Min(world.Checkers.Order.ToLogIndex(index), run.Persisted) : run.Persisted;
         _durable[server] = LogIndex.Max(_durable[server], LogIndex.Max(synced, run.Replaced));
     }
 
@@ -79,7 +80,7 @@ internal sealed class StatesOnDisk(SimWorld world) : IChecker
         Run run = _runs[server];
         if (run.IsOpen && through <= run.Opened)
         {
-            throw Broken(server, $"restores a snapshot of index {through} over {Describe(run.Opened)}");
+            throw Error(server, $"restores a snapshot of index {through} over {Describe(run.Opened)}");
         }
 
         run.Replaced = run.IsOpen ? through : LogIndex.Zero;
@@ -106,7 +107,7 @@ internal sealed class StatesOnDisk(SimWorld world) : IChecker
         LogIndex start = observation.Now.LogStart.Index;
         if (run.IsOpen && start > _durable[observation.Server] && start > run.InSnapshot)
         {
-            throw Broken(observation.Server, $"has dropped its log up to index {start}, but its state is durable only up to "
+            throw Error(observation.Server, $"has dropped its log up to index {start}, but its state is durable only up to "
                 + $"index {_durable[observation.Server]}");
         }
     }
@@ -118,7 +119,7 @@ internal sealed class StatesOnDisk(SimWorld world) : IChecker
     public static string Describe(LogIndex index) =>
         index > LogIndex.Zero ? $"a state with the checkpoint of index {index}" : "a state without a checkpoint";
 
-    private static ViolationException Broken(int server, string what) => new(Name, $"server {server} {what}");
+    private static ViolationException Error(int server, string message) => new(Name, $"server {server} {message}");
 
     /// <summary>The metadata that a server persists alongside the state of its state machine.</summary>
     internal readonly record struct Extras(int Sessions, RunningChecksum Checksum);

@@ -7,13 +7,13 @@ namespace RaftSim.Simulation.Checkers;
 /// after its index, or is notified that it must reread the state; that happens after every restore, and never without a cause. A
 /// server that reports an index has applied it.
 /// </summary>
-/// <param name="inLog">Converts a client-visible index to a log index.</param>
-internal sealed class Watches(Func<LogIndex, LogIndex> inLog) : IChecker
+/// <param name="toLogIndex">Converts a client-visible index to a log index.</param>
+internal sealed class Watches(Func<LogIndex, LogIndex> toLogIndex) : IChecker
 {
     private readonly List<EventBatch> _published = [];
     private readonly List<LogIndex> _indexes = [];
     private readonly List<LogIndex> _restores = [];
-    private readonly PerServer<Known> _servers = new(_ => new Known());
+    private readonly PerServer<ServerProgress> _servers = new(_ => new ServerProgress());
     private LogIndex _last;
 
     /// <inheritdoc/>
@@ -37,7 +37,7 @@ internal sealed class Watches(Func<LogIndex, LogIndex> inLog) : IChecker
 
         if (index <= _servers[server].Reported)
         {
-            throw Broken(server, $"applies index {index} only now, but has reported {_servers[server].Reported} as applied");
+            throw Error(server, $"applies index {index} only now, but has reported {_servers[server].Reported} as applied");
         }
 
         if (index <= _last)
@@ -45,7 +45,8 @@ internal sealed class Watches(Func<LogIndex, LogIndex> inLog) : IChecker
             EventBatch? first = _indexes.BinarySearch(index) is >= 0 and int at ? _published[at] : null;
             if (!AreSame(first, batch))
             {
-                throw Broken(server, $"published {Text(batch)} at index {index}, but {Text(first)} was published there before; "
+                throw Error(
+                    server, $"published {Format(batch)} at index {index}, but {Format(first)} was published there before; "
                     + "events must depend only on the state and the entry");
             }
 
@@ -69,7 +70,7 @@ internal sealed class Watches(Func<LogIndex, LogIndex> inLog) : IChecker
     public void Restored(int server, int incarnation, LogIndex through) => _servers[server].Snapshot = through;
 
     /// <inheritdoc/>
-    public void Stopped(int server) => _servers[server] = new Known();
+    public void Stopped(int server) => _servers[server] = new ServerProgress();
 
     /// <inheritdoc/>
     public void Replied(in ReplyObservation observation)
@@ -80,8 +81,8 @@ internal sealed class Watches(Func<LogIndex, LogIndex> inLog) : IChecker
         }
 
         HasJudged = true;
-        Known known = _servers[observation.Server];
-        known.Reported = LogIndex.Max(known.Reported, reply.Through);
+        ServerProgress progress = _servers[observation.Server];
+        progress.Reported = LogIndex.Max(progress.Reported, reply.Through);
         if (observation.Request is WatchRequest watch)
         {
             Check(observation.Server, watch.After, reply);
@@ -93,40 +94,41 @@ internal sealed class Watches(Func<LogIndex, LogIndex> inLog) : IChecker
         : one.Index == other.Index && one.Events.Count == other.Events.Count
             && one.Events.Zip(other.Events).All(static pair => pair.First.Span.SequenceEqual(pair.Second.Span));
 
-    private static string Text(EventBatch? batch) => batch is null
+    private static string Format(EventBatch? batch) => batch is null
         ? "nothing"
-        : string.Join(", ", batch.Events.Take(8).Select(static data => Readable.Of(data.Span)));
+        : string.Join(", ", batch.Events.Take(8).Select(static data => ByteFormatter.Of(data.Span)));
 
     private void Check(int server, LogIndex after, WatchReply reply)
     {
-        List<EventBatch> due = _published[FirstAfter(after)..FirstAfter(LogIndex.Max(after, reply.Through))];
+        List<EventBatch> wanted = _published[FirstAfter(after)..FirstAfter(LogIndex.Max(after, reply.Through))];
         bool isRestored = _restores.Exists(restore => after < restore && restore <= reply.Through);
         string watch = $"a watch from index {after} up to {reply.Through}";
         if (reply.IsLost)
         {
-            bool isTooMuch = due.Sum(static batch => (long)batch.Events.Count) > EventBuffer.EventsMax
-                || due.SelectMany(static batch => batch.Events).Sum(static data => (long)data.Length) > EventBuffer.BytesMax;
-            if (!isRestored && !isTooMuch && inLog(after) >= _servers[server].Snapshot)
+            bool isOverflow = wanted.Sum(static batch => (long)batch.Events.Count) > EventBuffer.EventsMax
+                || wanted.SelectMany(static batch => batch.Events).Sum(static data => (long)data.Length) > EventBuffer.BytesMax;
+            if (!isRestored && !isOverflow && toLogIndex(after) >= _servers[server].Snapshot)
             {
-                throw Broken(server, $"ended {watch} without a cause");
+                throw Error(server, $"ended {watch} without a cause");
             }
         }
         else if (isRestored)
         {
-            throw Broken(server, $"continued {watch}, although the state was restored in between");
+            throw Error(server, $"continued {watch}, although the state was restored in between");
         }
-        else if (due.Count != reply.Batches.Count || !due.Zip(reply.Batches).All(static pair => AreSame(pair.First, pair.Second)))
+        else if (wanted.Count != reply.Batches.Count
+            || !wanted.Zip(reply.Batches).All(static pair => AreSame(pair.First, pair.Second)))
         {
-            throw Broken(server, $"gave {watch} events of [{string.Join(", ", reply.Batches.Select(static one => one.Index))}] "
-                + $"that differ from those published at [{string.Join(", ", due.Select(static one => one.Index))}]");
+            throw Error(server, $"gave {watch} events of [{string.Join(", ", reply.Batches.Select(static one => one.Index))}] "
+                + $"that differ from those published at [{string.Join(", ", wanted.Select(static one => one.Index))}]");
         }
     }
 
     private int FirstAfter(LogIndex index) => _indexes.BinarySearch(index) is var at && at >= 0 ? at + 1 : ~at;
 
-    private ViolationException Broken(int server, string what) => new(Name, $"server {server} {what}");
+    private ViolationException Error(int server, string message) => new(Name, $"server {server} {message}");
 
-    private sealed class Known
+    private sealed class ServerProgress
     {
         /// <summary>The highest client-visible index that the server has reported as applied.</summary>
         public LogIndex Reported { get; set; }

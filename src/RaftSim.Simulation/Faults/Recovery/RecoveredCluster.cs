@@ -15,31 +15,31 @@ namespace RaftSim.Simulation.Recovery;
 /// <param name="survivors">The surviving data directories, the recovered one first.</param>
 /// <param name="address">The address of the recovered server.</param>
 /// <param name="random">The source of all random decisions.</param>
-internal sealed class RecoveredCluster(SimWorld origin, List<StoppedFolder> survivors, ServerAddress address, Prng random)
+internal sealed class RecoveredCluster(SimWorld origin, List<OfflineDataDirectory> survivors, ServerAddress address, Prng random)
 {
     private const int RoundsMax = 100;
 
-    private static readonly Duration _bound = Duration.Seconds(30);
+    private static readonly Duration _timeout = Duration.Seconds(30);
 
     private readonly SimWorld _world =
-        Fork(origin, random.NextUInt64(), [.. survivors.Select(static folder => folder.Entries)]);
-    private readonly List<int> _running = [.. survivors.Select(static folder => folder.Server.Number)];
+        Fork(origin, random.NextUInt64(), [.. survivors.Select(static survivor => survivor.Entries)]);
+    private readonly List<int> _running = [.. survivors.Select(static survivor => survivor.Server.Number)];
 
     /// <summary>Runs the forked world. Throws <see cref="ViolationException"/> if an invariant is violated.</summary>
     public void Run()
     {
         string copies = string.Join(", ", _running.Select(static server => $"s{server}"));
-        origin.Say($"copies of {copies} start in another world");
+        origin.Log($"copies of {copies} start in another world");
         try
         {
             // Either every server has all others as initial peers, or the lost ones send join requests.
-            bool listsAll = address == origin.AddressOf(_running[0]) && random.Chance(1, 2);
-            Start(listsAll);
+            bool allArePeers = address == origin.AddressOf(_running[0]) && random.Chance(1, 2);
+            Start(allArePeers);
             _running.ForEach(RequireCommand);
             int[] lost = [.. Enumerable.Range(0, origin.ServerCount).Except(_running)];
             if (lost.Length > 0 && random.Chance(1, 2))
             {
-                Return(lost[random.Below((ulong)lost.Length)], listsAll);
+                RejoinLostServer(lost[random.Below((ulong)lost.Length)], allArePeers);
             }
 
             RequireSameState();
@@ -51,24 +51,24 @@ internal sealed class RecoveredCluster(SimWorld origin, List<StoppedFolder> surv
                 + $"{survivors[0].Last.Index}: {_world.Result.Violation!.Explanation}");
         }
 
-        origin.Say("the recovered cluster has worked");
+        origin.Log("the recovered cluster has worked");
         origin.Tracer.Include(_world);
     }
 
-    private void Start(bool listsAll)
+    private void Start(bool allArePeers)
     {
         int[] all = [.. Enumerable.Range(0, origin.ServerCount)];
         _world.Addresses.Move(all, [.. all.Select(server => server == _running[0] ? address : origin.AddressOf(server))]);
-        foreach (StoppedFolder folder in survivors)
+        foreach (OfflineDataDirectory survivor in survivors)
         {
-            SimServer server = _world.At(folder.Server.Number);
-            Configure(server, listsAll ? all : _running, join: []);
-            server.Disk.CopyFrom(folder.Disk, random);
-            if (folder.State is { } state)
+            SimServer server = _world.At(survivor.Server.Number);
+            Configure(server, allArePeers ? all : _running, join: []);
+            server.Disk.CopyFrom(survivor.Disk, random);
+            if (survivor.State is { } state)
             {
-                TallyFolder files = new(() => _world.Now);
+                TallyStateDirectory files = new(() => _world.Now);
                 files.Write(state.Index, state.State, state.Checkpoint, Duration.Zero);
-                server.StateFolder = files;
+                server.StateDirectory = files;
             }
         }
 
@@ -87,36 +87,37 @@ internal sealed class RecoveredCluster(SimWorld origin, List<StoppedFolder> surv
         }
     }
 
-    private void Return(int server, bool listsAll)
+    private void RejoinLostServer(int server, bool allArePeers)
     {
-        Configure(_world.At(server), listsAll ? Enumerable.Range(0, origin.ServerCount) : [server], listsAll ? [] : [address]);
+        Configure(
+            _world.At(server), allArePeers ? Enumerable.Range(0, origin.ServerCount) : [server], allArePeers ? [] : [address]);
         _world.Restart(server);
         _running.Add(server);
         RequireCommand(server);
     }
 
-    private void Configure(SimServer server, IEnumerable<int> listed, ServerAddress[] join) =>
+    private void Configure(SimServer server, IEnumerable<int> peers, ServerAddress[] join) =>
         server.Options = origin.At(server.Number).Options with
         {
             Address = server.Options.Address,
-            Peers = [.. listed.Select(peer => new ListedPeer($"s{peer}", _world.AddressOf(peer)))],
+            Peers = [.. peers.Select(peer => new ListedPeer($"s{peer}", _world.AddressOf(peer)))],
             Join = join,
             WaitToJoin = false,
         };
 
     private void RequireCommand(int server)
     {
-        SimRequest? asked = null;
+        SimRequest? request = null;
         Await(IsDone, $"no command succeeds through server {server}");
 
         bool IsDone()
         {
-            if (asked is null or { IsOver: true, Reply: not CommandReply } && !_world.Status(server).Leader.IsNone)
+            if (request is null or { IsOver: true, Reply: not CommandReply } && !_world.Status(server).Leader.IsNone)
             {
-                asked = _world.Propose(server, Encoding.UTF8.GetBytes($"recovered {_world.Requests.Count}"));
+                request = _world.Propose(server, Encoding.UTF8.GetBytes($"recovered {_world.Requests.Count}"));
             }
 
-            return asked?.Reply is CommandReply;
+            return request?.Reply is CommandReply;
         }
     }
 
@@ -125,16 +126,16 @@ internal sealed class RecoveredCluster(SimWorld origin, List<StoppedFolder> surv
         Await(() => _running.TrueForAll(server => _world.Status(server).Commit == _world.Committed), "a server lacks entries");
         Await(() => _running.TrueForAll(server => StateOf(server).SequenceEqual(StateOf(_running[0]))), "the states diverge");
 
-        ReadOnlySpan<byte> StateOf(int server) => _world.At(server).Apply!.Ask(default).Result.GetValueOrDefault().Span;
+        ReadOnlySpan<byte> StateOf(int server) => _world.At(server).Apply!.QueryNow(default).Result.GetValueOrDefault().Span;
     }
 
     // Replicating a long log over a slow link takes time, so the timeout restarts while logs or snapshots grow.
-    private void Await(Func<bool> condition, string otherwise)
+    private void Await(Func<bool> condition, string message)
     {
         for (int rounds = 0; rounds < RoundsMax; rounds++)
         {
             long operations = _running.Sum(_world.DiskOperations);
-            if (_world.RunUntil(condition, _bound))
+            if (_world.RunUntil(condition, _timeout))
             {
                 return;
             }
@@ -145,7 +146,7 @@ internal sealed class RecoveredCluster(SimWorld origin, List<StoppedFolder> surv
             }
         }
 
-        _world.Fail(RecoveryRun.Name, $"{otherwise}: {Liveness.Describe(_world)}");
+        _world.Fail(RecoveryRun.Name, $"{message}: {Liveness.Describe(_world)}");
     }
 
     // Creates a fault-free world like the original, whose servers are down and have empty disks. It checks only elections, and
@@ -157,7 +158,7 @@ internal sealed class RecoveredCluster(SimWorld origin, List<StoppedFolder> surv
             Network = origin.Options.Network,
             EncodesMessages = origin.Options.EncodesMessages,
             StateMachine = origin.Versions.NewestMachine,
-            Profile = Profile.Story,
+            Profile = Profile.RecordOnly,
         });
         Array.ForEach(fork.Servers, server => fork.Wipe(server.Number));
         (fork.Trace, fork.IsCancelled) = (origin.Trace, origin.IsCancelled);
@@ -170,9 +171,9 @@ internal sealed class RecoveredCluster(SimWorld origin, List<StoppedFolder> surv
             }
         }
 
-        RaftStatus committed = SimWorld.Unknown with { Commit = replicas[0].LastIndex };
+        RaftStatus committed = SimWorld.UnknownStatus with { Commit = replicas[0].LastIndex };
         fork.Checkers.History.Observe(
-            new(0, 0, default, SimWorld.Unknown, committed, RaftChanges.Commit, replicas[0], committed.Commit.Next));
+            new(0, 0, default, SimWorld.UnknownStatus, committed, RaftChanges.Commit, replicas[0], committed.Commit.Next));
         return fork;
     }
 }

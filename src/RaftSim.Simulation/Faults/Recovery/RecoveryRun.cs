@@ -16,7 +16,7 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
 
     private const ulong Million = 1_000_000;
 
-    private static readonly ServerAddress _unknown = new("recovered:4647");
+    private static readonly ServerAddress _unknownAddress = new("recovered:4647");
 
     private readonly Prng _random = draw.Stream();
 
@@ -25,7 +25,7 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
 
     /// <inheritdoc cref="MembershipRecovery.Plan"/>
     public delegate MembershipRecovery? Planner(
-        Storage.LogReading reading, IReadOnlyList<ServerAddress> listed, Prng prng, out string problem);
+        Storage.LogReading reading, IReadOnlyList<ServerAddress> addresses, Prng prng, out string problem);
 
     /// <summary>
     /// Recovers from a subset of the given servers, preferring the first ones. Returns false if there is nothing to recover.
@@ -35,7 +35,7 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
     {
         try
         {
-            List<StoppedFolder> survivors = Choose(servers);
+            List<OfflineDataDirectory> survivors = ChooseSurvivors(servers);
             if (survivors.Count == 0 || !TryRecover(survivors, out ServerAddress address))
             {
                 return false;
@@ -50,18 +50,19 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
         }
     }
 
-    private static void Require(bool isSo, StoppedFolder folder, string otherwise)
+    private static void Require(bool condition, OfflineDataDirectory copy, string message)
     {
-        if (!isSo)
+        if (!condition)
         {
             throw new ViolationException(
-                Name, $"in a copy of the log of server {folder.Server.Number}, which ends at {folder.Last.Index}, {otherwise}");
+                Name, $"in a copy of the log of server {copy.Server.Number}, which ends at {copy.Last.Index}, {message}");
         }
     }
 
-    private static bool IsMajority(Configuration configuration, List<StoppedFolder> folders) =>
-        configuration.Servers.ToArray().Count(one => one.Suffrage == Suffrage.Voter && folders.Exists(folder => folder.Is(one)))
-            >= Rulebook.Majority(configuration.VoterCount);
+    private static bool IsMajority(Configuration configuration, List<OfflineDataDirectory> copies) =>
+        configuration.Servers.ToArray()
+            .Count(member => member.Suffrage == Suffrage.Voter && copies.Exists(copy => copy.Matches(member)))
+            >= ReferenceRules.Majority(configuration.VoterCount);
 
     private static string Describe(IEnumerable<ConfiguredServer> members) =>
         string.Join(", ", members.Select(static member => $"{member.Id} at {member.Address} as {member.Suffrage}"));
@@ -69,116 +70,120 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
     // Returns the data directories that the operator keeps, the most up-to-date log first. Servers that could elect a leader
     // need no recovery. The tool cannot know about a state that is ahead of that log, or about another server's new address, so
     // such servers are excluded.
-    private List<StoppedFolder> Choose(IEnumerable<int> servers)
+    private List<OfflineDataDirectory> ChooseSurvivors(IEnumerable<int> servers)
     {
         CommitHistory history = world.Checkers.Find<CommitHistory>()!;
-        List<StoppedFolder> folders =
+        List<OfflineDataDirectory> copies =
         [
-            .. servers.Select(world.At).Where(server => world.IsHere(server.Number) && server.Doom == PendingDiskLoss.None)
-                .Select(server => new StoppedFolder(server, history, _random)).Where(IsUsable),
+            .. servers.Select(world.At)
+                .Where(server => world.IsPresent(server.Number) && server.PendingLoss == PendingDiskLoss.None)
+                .Select(server => new OfflineDataDirectory(server, history, _random)).Where(IsUsable),
         ];
-        while (folders.Count > 1 && folders.Exists(folder => IsMajority(folder.Configuration, folders)))
+        while (copies.Count > 1 && copies.Exists(copy => IsMajority(copy.Configuration, copies)))
         {
-            folders.RemoveAt(folders.Count - 1);
+            copies.RemoveAt(copies.Count - 1);
         }
 
-        if (folders.MaxBy(static folder => (folder.Last.Term, folder.Last.Index)) is not { } longest)
+        if (copies.MaxBy(static copy => (copy.Last.Term, copy.Last.Index)) is not { } longest)
         {
             return [];
         }
 
-        return [longest, .. folders.Where(folder => folder != longest && longest.Covers(folder) && IsInPlace(folder))];
+        return [longest, .. copies.Where(copy => copy != longest && longest.Covers(copy) && HasKnownAddress(copy))];
 
-        bool IsInPlace(StoppedFolder folder) => longest.Configuration.TryFind(folder.Reading.Id, out ConfiguredServer member)
-            && folder.Is(member) && member.Address == folder.Server.Options.Address;
+        bool HasKnownAddress(OfflineDataDirectory copy) =>
+            longest.Configuration.TryFind(copy.Reading.Id, out ConfiguredServer member)
+            && copy.Matches(member) && member.Address == copy.Server.Options.Address;
     }
 
     // Also checks the output of `raftsim storage inspect`, on which the operator bases the choice.
-    private bool IsUsable(StoppedFolder folder)
+    private bool IsUsable(OfflineDataDirectory copy)
     {
-        if (folder.Reading.Damage is { } damage)
+        if (copy.Reading.Damage is { } corruption)
         {
             // Bit rot may have hit a file that the server has not read since.
-            Require(world.Faults[FaultKind.BitRot] > 0, folder, $"the tool finds corruption: {damage}");
+            Require(world.Faults[FaultKind.BitRot] > 0, copy, $"the tool finds corruption: {corruption}");
             return false;
         }
 
-        LogContents contents = LogContents.Of(folder.Reading);
-        Require(contents.Problem is null, folder, $"the tool refuses an entry: {contents.Problem}");
-        Require(contents.Last == folder.Last, folder, $"the tool shows {contents.Last} as the last entry");
-        Require(contents.ConfigurationIndex == folder.ConfigurationIndex
-            && contents.Configuration.Servers.SequenceEqual(folder.Configuration.Servers), folder,
+        LogContents contents = LogContents.Of(copy.Reading);
+        Require(contents.Problem is null, copy, $"the tool refuses an entry: {contents.Problem}");
+        Require(contents.Last == copy.Last, copy, $"the tool shows {contents.Last} as the last entry");
+        Require(contents.ConfigurationIndex == copy.ConfigurationIndex
+            && contents.Configuration.Servers.SequenceEqual(copy.Configuration.Servers), copy,
             $"the tool shows the configuration of index {contents.ConfigurationIndex}, which is not the latest");
         (int, int, int) counts = (Count(EntryKind.Noop), Count(EntryKind.Command), Count(EntryKind.Configuration));
-        Require((contents.Noops, contents.Commands, contents.Configurations) == counts, folder,
+        Require((contents.Noops, contents.Commands, contents.Configurations) == counts, copy,
             $"the tool does not count {counts} no-ops, commands and configurations");
-        return folder.Reading.Segments.Count > 0 && folder.Covers(folder);
+        return copy.Reading.Segments.Count > 0 && copy.Covers(copy);
 
-        int Count(EntryKind kind) => folder.IsReplaced ? 0 : folder.Reading.State.Entries.Count(entry => entry.Kind == kind);
+        int Count(EntryKind kind) => copy.IsLogSuperseded ? 0 : copy.Reading.State.Entries.Count(entry => entry.Kind == kind);
     }
 
-    private bool TryRecover(List<StoppedFolder> survivors, out ServerAddress address)
+    private bool TryRecover(List<OfflineDataDirectory> survivors, out ServerAddress address)
     {
-        StoppedFolder folder = survivors[0];
-        world.Say($"an operator tries a recovery on a copy of the folder of s{folder.Server.Number}");
-        ConfiguredServer[] before = folder.Configuration.Servers.ToArray();
+        OfflineDataDirectory copy = survivors[0];
+        world.Log($"an operator tries a recovery on a copy of the folder of s{copy.Server.Number}");
+        ConfiguredServer[] before = copy.Configuration.Servers.ToArray();
         ServerAddress[] others = [.. survivors.Skip(1).Select(static other => other.Server.Options.Address)];
-        address = folder.Server.Options.Address;
-        if (!Array.Exists(before, folder.Is))
+        address = copy.Server.Options.Address;
+        if (!Array.Exists(before, copy.Matches))
         {
-            RequireRefusal(folder, [address, .. others], "its server is not a member");
+            RequireRejection(copy, [address, .. others], "its server is not a member");
             return false;
         }
 
-        ServerAddress known = Array.Find(before, folder.Is).Address;
-        RequireRefusal(folder, [known, _unknown], "an address is unknown");
-        RequireRefusal(folder, [.. before.Where(one => !folder.Is(one)).Select(one => one.Address)], "its server is left out");
-        ServerAddress own = address = address != known || _random.Chance(1, 4) ? _unknown : known;
+        ServerAddress knownAddress = Array.Find(before, copy.Matches).Address;
+        RequireRejection(copy, [knownAddress, _unknownAddress], "an address is unknown");
+        RequireRejection(
+            copy, [.. before.Where(member => !copy.Matches(member)).Select(member => member.Address)], "its server is left out");
+        ServerAddress newAddress = address = address != knownAddress || _random.Chance(1, 4) ? _unknownAddress : knownAddress;
         ConfiguredServer[] after =
         [
-            .. before.Where(member => survivors.Exists(survivor => survivor.Is(member)))
-                .Select(member => member with { Suffrage = Suffrage.Voter, Address = folder.Is(member) ? own : member.Address }),
+            .. before.Where(member => survivors.Exists(survivor => survivor.Matches(member)))
+                .Select(member =>
+                    member with { Suffrage = Suffrage.Voter, Address = copy.Matches(member) ? newAddress : member.Address }),
         ];
-        ServerAddress[] listed = [.. others, own];
+        ServerAddress[] addresses = [.. others, newAddress];
         bool isNeeded = !before.SequenceEqual(after);
         if (isNeeded)
         {
-            Write(survivors, listed, after);
+            Write(survivors, addresses, after);
         }
 
-        RequireRefusal(folder, listed, "these are the voters already");
+        RequireRejection(copy, addresses, "these are the voters already");
         return isNeeded;
     }
 
     // In half of all attempts the power may fail midway, and the operator retries the command.
-    private void Write(List<StoppedFolder> survivors, ServerAddress[] listed, ConfiguredServer[] after)
+    private void Write(List<OfflineDataDirectory> survivors, ServerAddress[] addresses, ConfiguredServer[] after)
     {
-        StoppedFolder folder = survivors[0];
-        List<LogEntry> kept = folder.Entries;
-        Term stored = folder.Reading.State.HardState.Term;
-        while (folder.Entries.Count == kept.Count)
+        OfflineDataDirectory copy = survivors[0];
+        List<LogEntry> original = copy.Entries;
+        Term stored = copy.Reading.State.HardState.Term;
+        while (copy.Entries.Count == original.Count)
         {
-            MembershipRecovery? plan = Plan(folder.Reading, listed, _random, out string problem);
-            Require(plan is not null, folder, $"a recovery with {string.Join(", ", listed)} is refused: {problem}");
-            Require(plan!.IsMajority == IsMajority(folder.Configuration, survivors), folder, "the plan's majority flag is wrong");
-            int operations = 1 + (int)_random.Below(8 + (3 * (ulong)folder.Disk.Files.Count));
-            bool isDone = folder.Append(plan.Batch, _random.Chance(1, 2) ? operations : int.MaxValue);
-            Require(folder.Reading.Damage is null, folder, $"the recovery has left corruption: {folder.Reading.Damage}");
-            Require(!isDone || folder.Entries.Count > kept.Count, folder, "a recovery that was reported as done is missing");
-            Require(folder.Entries.Count - kept.Count is 0 or 1
-                && kept.Zip(folder.Entries).All(static pair => ReplicaLog.IsSame(pair.First, pair.Second)),
-                folder, $"the recovery has not kept the log of {kept.Count} entries as it was");
+            MembershipRecovery? plan = Plan(copy.Reading, addresses, _random, out string problem);
+            Require(plan is not null, copy, $"a recovery with {string.Join(", ", addresses)} is refused: {problem}");
+            Require(plan!.IsMajority == IsMajority(copy.Configuration, survivors), copy, "the plan's majority flag is wrong");
+            int operations = 1 + (int)_random.Below(8 + (3 * (ulong)copy.Disk.Files.Count));
+            bool isDone = copy.Append(plan.Batch, _random.Chance(1, 2) ? operations : int.MaxValue);
+            Require(copy.Reading.Damage is null, copy, $"the recovery has left corruption: {copy.Reading.Damage}");
+            Require(!isDone || copy.Entries.Count > original.Count, copy, "a recovery that was reported as done is missing");
+            Require(copy.Entries.Count - original.Count is 0 or 1
+                && original.Zip(copy.Entries).All(static pair => ReplicaLog.IsSame(pair.First, pair.Second)),
+                copy, $"the recovery has not kept the log of {original.Count} entries as it was");
         }
 
-        Require(folder.Configuration.Servers.SequenceEqual(after), folder,
-            $"the recovery has written {Describe(folder.Configuration.Servers.ToArray())}, not {Describe(after)}");
-        HardState hard = folder.Reading.State.HardState;
-        Require(hard == new HardState(folder.Last.Term, folder.Reading.Id) && hard.Term.Value >= stored.Value + Million, folder,
-            $"the recovery has gone from term {stored} to {hard}, with an entry of term {folder.Last.Term}");
+        Require(copy.Configuration.Servers.SequenceEqual(after), copy,
+            $"the recovery has written {Describe(copy.Configuration.Servers.ToArray())}, not {Describe(after)}");
+        HardState hard = copy.Reading.State.HardState;
+        Require(hard == new HardState(copy.Last.Term, copy.Reading.Id) && hard.Term.Value >= stored.Value + Million, copy,
+            $"the recovery has gone from term {stored} to {hard}, with an entry of term {copy.Last.Term}");
     }
 
-    private void RequireRefusal(StoppedFolder folder, ServerAddress[] listed, string reason) => Require(
-        Plan(folder.Reading, listed, _random, out string problem) is null && problem.Length > 0,
-        folder,
-        $"a recovery with {string.Join(", ", listed)} is accepted although {reason}");
+    private void RequireRejection(OfflineDataDirectory copy, ServerAddress[] addresses, string reason) => Require(
+        Plan(copy.Reading, addresses, _random, out string problem) is null && problem.Length > 0,
+        copy,
+        $"a recovery with {string.Join(", ", addresses)} is accepted although {reason}");
 }

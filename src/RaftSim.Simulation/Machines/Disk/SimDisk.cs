@@ -21,18 +21,18 @@ public sealed partial class SimDisk : IDisk
     private readonly Queue<DiskOp> _queue = new();
     private readonly SortedDictionary<FileId, SimDiskFile> _names = [];
     private readonly SortedDictionary<FileId, SimDiskFile> _durableNames = [];
-    private readonly List<NameChange> _nameChanges = [];
+    private readonly List<DirChange> _dirChanges = [];
     private readonly ulong[] _counts = new ulong[(int)SimDiskFault.Misdirected + 1];
     private long _bytes;
 
     // The executing operation. The queue behind it is usually empty.
-    private DiskOp _underWay;
+    private DiskOp _currentOp;
 
     private bool _isBusy;
-    private ulong _wake;
-    private ulong _lives;
-    private ulong _begun;
-    private Draw _current;
+    private ulong _token;
+    private ulong _epoch;
+    private ulong _startedOps;
+    private Draw _currentDraw;
 
     /// <summary>Creates an empty disk.</summary>
     /// <param name="prng">
@@ -73,7 +73,7 @@ public sealed partial class SimDisk : IDisk
             return;
         }
 
-        _underWay = op;
+        _currentOp = op;
         _isBusy = true;
         Begin(op.Kind);
     }
@@ -84,17 +84,17 @@ public sealed partial class SimDisk : IDisk
     /// </summary>
     public bool TryComplete(ulong wake, out DiskCompletion completion)
     {
-        if (wake != _wake || !_isBusy)
+        if (wake != _token || !_isBusy)
         {
             completion = default;
             return false;
         }
 
-        completion = Execute(_underWay, _current);
+        completion = Execute(_currentOp, _currentDraw);
         Advance();
         if (_isBusy)
         {
-            Begin(_underWay.Kind);
+            Begin(_currentOp.Kind);
         }
 
         return true;
@@ -109,22 +109,22 @@ public sealed partial class SimDisk : IDisk
     public void Crash(Prng prng, SimDiskCrash crash = SimDiskCrash.Any)
     {
         ArgumentNullException.ThrowIfNull(prng);
-        CarryOutSome(prng);
-        CrashAtOnce(prng, crash);
+        ExecuteRandomPrefix(prng);
+        CrashImmediately(prng, crash);
     }
 
     /// <summary>Simulates a power failure without executing any in-flight operation.</summary>
-    internal void CrashAtOnce(Prng prng, SimDiskCrash crash)
+    internal void CrashImmediately(Prng prng, SimDiskCrash crash)
     {
-        Note(SimDiskFault.Crash);
-        IsTearing = false;
-        CutOff();
+        RecordFault(SimDiskFault.Crash);
+        IsTornWritePending = false;
+        CancelPending();
         foreach (SimDiskFile file in FilesThatMaySurvive())
         {
-            file.Crash(Choose(crash, prng), prng, Note);
+            file.Crash(ResolveCrashMode(crash, prng), prng, RecordFault);
         }
 
-        LoseNames(Choose(crash, prng), prng);
+        LoseDirChanges(ResolveCrashMode(crash, prng), prng);
         _bytes = _names.Values.Sum(file => (long)file.Length);
     }
 
@@ -135,19 +135,19 @@ public sealed partial class SimDisk : IDisk
     public void Kill(Prng prng)
     {
         ArgumentNullException.ThrowIfNull(prng);
-        CarryOutSome(prng);
+        ExecuteRandomPrefix(prng);
     }
 
     /// <summary>Permanently deletes all files, as an operator might while the server is down.</summary>
     public void Wipe()
     {
-        Note(SimDiskFault.Wipe);
-        _next = null;
+        RecordFault(SimDiskFault.Wipe);
+        _armedFault = null;
         _names.Clear();
         _durableNames.Clear();
-        _nameChanges.Clear();
+        _dirChanges.Clear();
         _bytes = 0;
-        CutOff();
+        CancelPending();
     }
 
     /// <summary>
@@ -173,47 +173,47 @@ public sealed partial class SimDisk : IDisk
     public void FlipBit(FileId file, int offset, int bit)
     {
         _names[file].FlipBit(offset, bit);
-        Note(SimDiskFault.BitFlip);
+        RecordFault(SimDiskFault.BitFlip);
     }
 
     // Cancels all pending operations and starts a new epoch, in which operation numbers restart.
-    private void CutOff()
+    private void CancelPending()
     {
         _queue.Clear();
         Advance();
-        _wake++;
-        _lives++;
-        _begun = 0;
+        _token++;
+        _epoch++;
+        _startedOps = 0;
     }
 
-    private void Advance() => _isBusy = _queue.TryDequeue(out _underWay);
+    private void Advance() => _isBusy = _queue.TryDequeue(out _currentOp);
 
-    private void Note(SimDiskFault fault)
+    private void RecordFault(SimDiskFault fault)
     {
         _counts[(int)fault]++;
-        Noted?.Invoke(fault);
+        OnFault?.Invoke(fault);
     }
 
     private DiskCompletion Execute(in DiskOp op, Draw draw)
     {
         if (op.Kind is DiskOpKind.Sync or DiskOpKind.SyncDirectory)
         {
-            if (Happens(draw, OperationKey.Fails, _options.SyncFailuresPerMillion) || IsNext(SimDiskFault.SyncFailure))
+            if (Happens(draw, OperationKey.Fails, _options.SyncFailuresPerMillion) || TryConsumeFault(SimDiskFault.SyncFailure))
             {
                 return FailSync(op);
             }
 
             if (op.Kind == DiskOpKind.Sync && _names.TryGetValue(op.File, out SimDiskFile? synced)
-                && IsNext(SimDiskFault.SyncLie))
+                && TryConsumeFault(SimDiskFault.SyncLie))
             {
-                Note(SimDiskFault.SyncLie);
-                synced.Forget();
+                RecordFault(SimDiskFault.SyncLie);
+                synced.DiscardUnsynced();
                 return new(op.Ticket, DiskStatus.Ok);
             }
         }
-        else if (Happens(draw, OperationKey.Fails, _options.FailuresPerMillion) || IsNext(SimDiskFault.Failure))
+        else if (Happens(draw, OperationKey.Fails, _options.FailuresPerMillion) || TryConsumeFault(SimDiskFault.Failure))
         {
-            Note(SimDiskFault.Failure);
+            RecordFault(SimDiskFault.Failure);
             return new(op.Ticket, DiskStatus.Failed, Detail: "simulated input/output error");
         }
 
@@ -238,10 +238,10 @@ public sealed partial class SimDisk : IDisk
             _ => before,
         };
         bool needsSpace = after > before || (op.Kind == DiskOpKind.Write && _options.CopiesOnWrite)
-            || (op.Kind == DiskOpKind.Rename && _options.CopiesNames);
+            || (op.Kind == DiskOpKind.Rename && _options.RenameNeedsSpace);
         if (needsSpace && (IsFull || _bytes + (after - before) > _options.CapacityBytes))
         {
-            Note(SimDiskFault.Full);
+            RecordFault(SimDiskFault.Full);
             return new(op.Ticket, DiskStatus.Full, Detail: "no space left on the simulated disk");
         }
 
@@ -255,14 +255,14 @@ public sealed partial class SimDisk : IDisk
                 length = file.Read(op.Offset, op.Buffer.Span);
                 break;
             case DiskOpKind.Write:
-                file.Write(PlaceOf(op), op.Data.Span);
-                TearIfNext(op);
+                file.Write(WriteOffsetOf(op), op.Data.Span);
+                TearIfArmed(op);
                 break;
             case DiskOpKind.Sync:
                 file.Sync();
                 break;
             case DiskOpKind.Preallocate:
-                file.Fill((int)op.Length);
+                file.Preallocate((int)op.Length);
                 break;
             case DiskOpKind.Truncate:
                 file.Truncate((int)op.Length);
@@ -278,10 +278,10 @@ public sealed partial class SimDisk : IDisk
 
     private DiskCompletion FailSync(in DiskOp op)
     {
-        Note(SimDiskFault.SyncFailure);
+        RecordFault(SimDiskFault.SyncFailure);
         if (op.Kind == DiskOpKind.Sync && _names.TryGetValue(op.File, out SimDiskFile? file))
         {
-            file.Forget();
+            file.DiscardUnsynced();
         }
 
         return new(op.Ticket, DiskStatus.Failed, Detail: "simulated input/output error");
@@ -295,7 +295,7 @@ public sealed partial class SimDisk : IDisk
             return new(op.Ticket, DiskStatus.Failed, Detail: "the file exists");
         }
 
-        _nameChanges.Add(new(null, op.File, file));
+        _dirChanges.Add(new(null, op.File, file));
         return new(op.Ticket, DiskStatus.Ok);
     }
 
@@ -313,7 +313,7 @@ public sealed partial class SimDisk : IDisk
             _names[name] = file;
         }
 
-        _nameChanges.Add(new(op.File, target, file));
+        _dirChanges.Add(new(op.File, target, file));
     }
 
     private DiskCompletion SyncDirectory(in DiskOp op)
@@ -324,33 +324,33 @@ public sealed partial class SimDisk : IDisk
             _durableNames.Add(name, file);
         }
 
-        _nameChanges.Clear();
+        _dirChanges.Clear();
         return new(op.Ticket, DiskStatus.Ok);
     }
 
-    private void CarryOutSome(Prng prng)
+    private void ExecuteRandomPrefix(Prng prng)
     {
-        ulong first = _begun;
-        ulong some = prng.Below((ulong)InFlight + 1);
-        for (ulong i = 0; i < some; i++)
+        ulong first = _startedOps;
+        ulong count = prng.Below((ulong)InFlight + 1);
+        for (ulong i = 0; i < count; i++)
         {
-            Execute(_underWay, DrawOf(first + i));
+            Execute(_currentOp, DrawOf(first + i));
             Advance();
         }
 
-        CutOff();
+        CancelPending();
     }
 
-    private static SimDiskCrash Choose(SimDiskCrash crash, Prng prng) =>
+    private static SimDiskCrash ResolveCrashMode(SimDiskCrash crash, Prng prng) =>
         crash == SimDiskCrash.Any ? (SimDiskCrash)(1 + prng.Below((ulong)SimDiskCrash.Each)) : crash;
 
     private IEnumerable<SimDiskFile> FilesThatMaySurvive() =>
-        _durableNames.Values.Concat(_nameChanges.Select(change => change.File)).Distinct();
+        _durableNames.Values.Concat(_dirChanges.Select(change => change.File)).Distinct();
 
-    private void LoseNames(SimDiskCrash crash, Prng prng)
+    private void LoseDirChanges(SimDiskCrash crash, Prng prng)
     {
-        int point = (int)prng.Below((ulong)_nameChanges.Count + 1);
-        for (int i = 0; i < _nameChanges.Count; i++)
+        int point = (int)prng.Below((ulong)_dirChanges.Count + 1);
+        for (int i = 0; i < _dirChanges.Count; i++)
         {
             bool kept = crash switch
             {
@@ -359,13 +359,13 @@ public sealed partial class SimDisk : IDisk
                 SimDiskCrash.PointInTime => i < point,
                 _ => prng.Chance(1, 2),
             };
-            if (!kept || !Apply(_nameChanges[i]))
+            if (!kept || !Apply(_dirChanges[i]))
             {
-                Note(SimDiskFault.NameLost);
+                RecordFault(SimDiskFault.NameLost);
             }
         }
 
-        _nameChanges.Clear();
+        _dirChanges.Clear();
         _names.Clear();
         foreach ((FileId name, SimDiskFile file) in _durableNames)
         {
@@ -374,7 +374,7 @@ public sealed partial class SimDisk : IDisk
     }
 
     // Returns false if the old name of the file did not survive: then there is nothing to rename or delete.
-    private bool Apply(NameChange change)
+    private bool Apply(DirChange change)
     {
         if (change.From is { } from)
         {
@@ -394,7 +394,7 @@ public sealed partial class SimDisk : IDisk
         return true;
     }
 
-    private readonly record struct NameChange(FileId? From, FileId? To, SimDiskFile File);
+    private readonly record struct DirChange(FileId? From, FileId? To, SimDiskFile File);
 
     /// <summary>
     /// Turns this empty disk into a crash-consistent copy of another: all synced data, plus whatever unsynced data a crash at
@@ -413,12 +413,12 @@ public sealed partial class SimDisk : IDisk
             _durableNames.Add(name, CopyOf(file));
         }
 
-        foreach (NameChange change in original._nameChanges)
+        foreach (DirChange change in original._dirChanges)
         {
-            _nameChanges.Add(change with { File = CopyOf(change.File) });
+            _dirChanges.Add(change with { File = CopyOf(change.File) });
         }
 
-        CrashAtOnce(prng, SimDiskCrash.Any);
+        CrashImmediately(prng, SimDiskCrash.Any);
 
         // A file may have several names, including previous ones.
         SimDiskFile CopyOf(SimDiskFile file)
@@ -438,22 +438,22 @@ public sealed partial class SimDisk : IDisk
 
     private void Begin(DiskOpKind kind)
     {
-        _current = DrawOf(++_begun);
+        _currentDraw = DrawOf(++_startedOps);
         bool sync = kind is DiskOpKind.Sync or DiskOpKind.SyncDirectory;
         Duration delay = sync
-            ? _current.Between(OperationKey.Delay, _options.SyncMin, _options.SyncMax)
-            : _current.Between(OperationKey.Delay, _options.OperationMin, _options.OperationMax);
-        if (Happens(_current, OperationKey.HasStall, _options.StallsPerMillion))
+            ? _currentDraw.Between(OperationKey.Delay, _options.SyncMin, _options.SyncMax)
+            : _currentDraw.Between(OperationKey.Delay, _options.OperationMin, _options.OperationMax);
+        if (Happens(_currentDraw, OperationKey.HasStall, _options.StallsPerMillion))
         {
-            Note(SimDiskFault.Stall);
-            delay += _current.Between(OperationKey.Stall, Duration.Zero, _options.StallMax);
+            RecordFault(SimDiskFault.Stall);
+            delay += _currentDraw.Between(OperationKey.Stall, Duration.Zero, _options.StallMax);
         }
 
-        _schedule(++_wake, delay);
+        _schedule(++_token, delay);
     }
 
     // Returns the draw for the n-th operation of the current epoch.
-    private Draw DrawOf(ulong number) => _draw.At(_lives).At(number);
+    private Draw DrawOf(ulong number) => _draw.At(_epoch).At(number);
 
     private static bool Happens(Draw draw, ushort key, uint perMillion) =>
         perMillion > 0 && draw.Below(key, 1_000_000UL) < perMillion;

@@ -9,9 +9,9 @@ internal sealed class SimDiskFile
     internal const int SectorBytes = 512;
 
     private readonly List<Change> _changes = [];
-    private readonly SparseBytes _seen = new();
+    private readonly SparseBytes _visible = new();
     private readonly SparseBytes _durable = new();
-    private int _seenLength;
+    private int _visibleLength;
     private int _durableLength;
     private byte[] _images = [];
     private int _imagesLength;
@@ -19,23 +19,23 @@ internal sealed class SimDiskFile
     private enum ChangeKind : byte
     {
         Write,
-        Fill,
+        Preallocate,
         Truncate,
     }
 
-    internal int Length => _seenLength;
+    internal int Length => _visibleLength;
 
     /// <summary>Returns an independent copy, with the visible and the durable bytes.</summary>
     internal SimDiskFile Copy()
     {
         SimDiskFile copy = new()
         {
-            _seenLength = _seenLength,
+            _visibleLength = _visibleLength,
             _durableLength = _durableLength,
             _images = [.. _images],
             _imagesLength = _imagesLength,
         };
-        copy._seen.CopyFrom(_seen, 0, _seenLength);
+        copy._visible.CopyFrom(_visible, 0, _visibleLength);
         copy._durable.CopyFrom(_durable, 0, _durableLength);
         copy._changes.AddRange(_changes);
         return copy;
@@ -43,40 +43,40 @@ internal sealed class SimDiskFile
 
     internal int Read(long offset, Span<byte> buffer)
     {
-        int start = (int)Math.Min(offset, _seenLength);
-        int count = Math.Min(buffer.Length, _seenLength - start);
-        _seen.Read(start, buffer[..count]);
+        int start = (int)Math.Min(offset, _visibleLength);
+        int count = Math.Min(buffer.Length, _visibleLength - start);
+        _visible.Read(start, buffer[..count]);
         return count;
     }
 
     internal void Write(int offset, ReadOnlySpan<byte> data)
     {
         int end = checked(offset + data.Length);
-        _seenLength = Math.Max(_seenLength, end);
-        _seen.Write(offset, data);
+        _visibleLength = Math.Max(_visibleLength, end);
+        _visible.Write(offset, data);
 
         // The image consists of whole sectors, because the cached page reaches the disk, not the bytes of one write.
         int from = offset / SectorBytes * SectorBytes;
-        int to = Math.Min(RoundUp(end), _seenLength);
+        int to = Math.Min(RoundUp(end), _visibleLength);
         Grow(ref _images, checked(_imagesLength + (to - from)));
-        _seen.Read(from, _images.AsSpan(_imagesLength, to - from));
+        _visible.Read(from, _images.AsSpan(_imagesLength, to - from));
         _changes.Add(new(ChangeKind.Write, from, to, _imagesLength));
         _imagesLength += to - from;
     }
 
-    internal void Fill(int length)
+    internal void Preallocate(int length)
     {
-        if (length > _seenLength)
+        if (length > _visibleLength)
         {
-            _changes.Add(new(ChangeKind.Fill, _seenLength, length, 0));
-            _seenLength = length;
+            _changes.Add(new(ChangeKind.Preallocate, _visibleLength, length, 0));
+            _visibleLength = length;
         }
     }
 
     internal void Truncate(int length)
     {
-        _seen.Clear(length, _seenLength);
-        _seenLength = length;
+        _visible.Clear(length, _visibleLength);
+        _visibleLength = length;
         _changes.Add(new(ChangeKind.Truncate, length, length, 0));
     }
 
@@ -84,19 +84,19 @@ internal sealed class SimDiskFile
     {
         foreach (Change change in _changes)
         {
-            int to = Math.Min(change.To, _seenLength);
-            _durable.CopyFrom(_seen, change.From, to);
+            int to = Math.Min(change.To, _visibleLength);
+            _durable.CopyFrom(_visible, change.From, to);
             SetDurableLength(change.Kind == ChangeKind.Truncate ? to : Math.Max(_durableLength, to));
         }
 
-        Forget();
+        DiscardUnsynced();
     }
 
     /// <summary>
     /// Stops tracking all unsynced changes. After a failed sync this means that nothing became durable, and no later sync
     /// retries them.
     /// </summary>
-    internal void Forget()
+    internal void DiscardUnsynced()
     {
         _changes.Clear();
         _imagesLength = 0;
@@ -116,9 +116,9 @@ internal sealed class SimDiskFile
     internal void FlipBit(int offset, int bit)
     {
         _durable[offset] ^= (byte)(1 << bit);
-        if (offset < _seenLength)
+        if (offset < _visibleLength)
         {
-            _seen[offset] ^= (byte)(1 << bit);
+            _visible[offset] ^= (byte)(1 << bit);
         }
     }
 
@@ -129,17 +129,17 @@ internal sealed class SimDiskFile
         for (int i = 0; i < _changes.Count; i++)
         {
             bool isTorn = crash == SimDiskCrash.Tear && i == _changes.Count - 1;
-            KeepPart(_changes[i], isTorn ? 2 : SharesOf(crash, i, point, prng), prng, count);
+            PersistPartially(_changes[i], isTorn ? 2 : SurvivingQuarters(crash, i, point, prng), prng, count);
         }
 
-        Forget();
-        _seen.CopyFrom(_durable, 0, _durableLength);
-        _seen.Clear(_durableLength, _seenLength);
-        _seenLength = _durableLength;
+        DiscardUnsynced();
+        _visible.CopyFrom(_durable, 0, _durableLength);
+        _visible.Clear(_durableLength, _visibleLength);
+        _visibleLength = _durableLength;
     }
 
     // Returns how many of 4 sectors survive on average.
-    private static ulong SharesOf(SimDiskCrash crash, int index, int point, Prng prng) => crash switch
+    private static ulong SurvivingQuarters(SimDiskCrash crash, int index, int point, Prng prng) => crash switch
     {
         SimDiskCrash.LoseAll => 0,
         SimDiskCrash.KeepAll => 4,
@@ -148,11 +148,11 @@ internal sealed class SimDiskFile
         _ => prng.Below(3) * 2,
     };
 
-    private void KeepPart(in Change change, ulong shares, Prng prng, Action<SimDiskFault> count)
+    private void PersistPartially(in Change change, ulong quarters, Prng prng, Action<SimDiskFault> count)
     {
         if (change.Kind == ChangeKind.Truncate)
         {
-            if (prng.Chance(shares, 4))
+            if (prng.Chance(quarters, 4))
             {
                 SetDurableLength(change.To);
             }
@@ -165,10 +165,10 @@ internal sealed class SimDiskFile
         for (int from = change.From; from < change.To;)
         {
             int to = Math.Min(RoundUp(from + 1), change.To);
-            if (shares == 4 || prng.Chance(shares, 4))
+            if (quarters == 4 || prng.Chance(quarters, 4))
             {
                 kept++;
-                KeepSector(change, from, to);
+                PersistSector(change, from, to);
             }
             else
             {
@@ -184,10 +184,10 @@ internal sealed class SimDiskFile
         }
     }
 
-    private void KeepSector(in Change change, int from, int to)
+    private void PersistSector(in Change change, int from, int to)
     {
         SetDurableLength(Math.Max(_durableLength, to));
-        if (change.Kind == ChangeKind.Fill)
+        if (change.Kind == ChangeKind.Preallocate)
         {
             _durable.Clear(from, to);
         }

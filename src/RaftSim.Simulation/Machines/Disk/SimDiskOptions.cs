@@ -44,7 +44,7 @@ public sealed record SimDiskOptions
     public bool CopiesOnWrite { get; init; }
 
     /// <summary>Whether the disk needs free space even to rename a file, as a copy-on-write file system may.</summary>
-    internal bool CopiesNames { get; init; }
+    internal bool RenameNeedsSpace { get; init; }
 
     /// <summary>
     /// Throws <see cref="ArgumentOutOfRangeException"/>, naming the option and its constraint, if a probability, a duration or

@@ -11,9 +11,9 @@ internal enum FileChangeKind : byte
     Deleted,
 
     /// <summary>The old name in a rename. The next change carries the new name.</summary>
-    RenamedAway,
+    RenamedFrom,
 
-    Renamed,
+    RenamedTo,
 }
 
 /// <summary>One file system event in a directory.</summary>
@@ -21,5 +21,5 @@ internal enum FileChangeKind : byte
 /// <param name="Kind">The kind of event.</param>
 internal readonly record struct FileChange(string Name, FileChangeKind Kind)
 {
-    public bool Concerns(string name) => string.Equals(Name, name, StringComparison.Ordinal);
+    public bool Affects(string name) => string.Equals(Name, name, StringComparison.Ordinal);
 }

@@ -8,7 +8,7 @@ namespace RaftSim.Simulation;
 public sealed partial class SimNetwork
 {
     // The size of a message on the wire without its payload.
-    private const int MessageBytes = 100;
+    private const int OverheadBytes = 100;
 
     // The maximum send backlog of a bandwidth-limited link. A real transport would not queue more, either.
     private static readonly Duration _backlogMax = Duration.Seconds(2);
@@ -18,36 +18,36 @@ public sealed partial class SimNetwork
     private FirstEffect _burstEffect;
 
     /// <summary>Called for every message that the network accepts, before any fault is applied.</summary>
-    internal SentHandler? Watched { get; init; }
+    internal SentHandler? OnSent { get; init; }
 
     /// <summary>Called for every message that a server tries to send, before the network can reject it.</summary>
-    internal SentHandler? Offered { get; init; }
+    internal SentHandler? OnSendAttempt { get; init; }
 
     /// <summary>Called when a server reports that its messages to an address reach the wrong server.</summary>
-    internal Action<int, ServerAddress>? Rerouted { get; set; }
+    internal Action<int, ServerAddress>? OnReroute { get; set; }
 
     /// <summary>Decides whether a fault that was drawn for a message is injected. Null: always.</summary>
-    internal NoiseHandler? Decided { get; init; }
+    internal FaultFilterHandler? FaultFilter { get; init; }
 
     /// <summary>Called with the outcome of single messages; null for no callback.</summary>
-    internal FateHandler? Told { get; set; }
+    internal OutcomeHandler? OnOutcome { get; set; }
 
     /// <summary>Records when messages leave and when they arrive; null for no record.</summary>
-    internal RecordedMessages? Recorded { get; set; }
+    internal RecordedMessages? Recorder { get; set; }
 
     /// <summary>
     /// Returns whether a server is up to receive messages. If it is not, a lost message does not count as a fault's effect.
     /// </summary>
-    internal Func<int, bool> Hears { get; init; } = _ => true;
+    internal Func<int, bool> IsUp { get; init; } = _ => true;
 
     /// <summary>The latency multiplier for all messages.</summary>
-    internal int Slowness { get; private set; } = 1;
+    internal int Slowdown { get; private set; } = 1;
 
     /// <summary>The current burst loss rate per 1000 messages, in addition to the loss rate in <see cref="Options"/>.</summary>
     internal int BurstLossPerMille { get; private set; }
 
     /// <summary>How often the whole network was healed. Each heal ends all faults that were active.</summary>
-    internal int Heals { get; private set; }
+    internal int HealCount { get; private set; }
 
     /// <summary>
     /// Adds <paramref name="count"/> cuts to one direction of a link; a negative count removes as many. The link works again
@@ -69,7 +69,8 @@ public sealed partial class SimNetwork
     }
 
     /// <summary>Sets the latency multiplier of a link.</summary>
-    internal void Slow(int from, int to, int times, Action? onEffect = null) => LinkOf(from, to).SetSlowness(times, onEffect);
+    internal void SetSlowdown(int from, int to, int factor, Action? onEffect = null) =>
+        LinkOf(from, to).SetSlowdown(factor, onEffect);
 
     /// <summary>Sets the additional latency of a link.</summary>
     internal void Delay(int from, int to, Duration delay) => LinkOf(from, to).Delay = delay;
@@ -82,11 +83,11 @@ public sealed partial class SimNetwork
     }
 
     /// <summary>Sets the latency multiplier for all messages.</summary>
-    internal void Slow(int times, Action? onEffect = null)
+    internal void SetSlowdown(int factor, Action? onEffect = null)
     {
-        Slowness = times;
+        Slowdown = factor;
         _slowEffect.Set(onEffect);
-        if (times > 1)
+        if (factor > 1)
         {
             return;
         }
@@ -98,7 +99,7 @@ public sealed partial class SimNetwork
     }
 
     /// <summary>Limits a link to a number of bytes per second; null removes the limit.</summary>
-    internal void Limit(int from, int to, int? bytesPerSecond, Action? onEffect = null) =>
+    internal void LimitBandwidth(int from, int to, int? bytesPerSecond, Action? onEffect = null) =>
         LinkOf(from, to).SetBandwidth(bytesPerSecond, onEffect);
 
     /// <summary>Stops or resumes the bulk lane of a link.</summary>
@@ -117,13 +118,13 @@ public sealed partial class SimNetwork
     }
 
     /// <summary>Resets the connection as soon as the first server sends a message to the other.</summary>
-    internal void ResetWhenUsed(int from, int to, Action onEffect) => LinkOf(from, to).BreaksWith = onEffect;
+    internal void ResetOnNextSend(int from, int to, Action onEffect) => LinkOf(from, to).ArmedReset = onEffect;
 
     /// <summary>
     /// Returns whether a server may seem dead to others: a link from or to it is cut, or it is on the smaller side of a
     /// partition. With equal halves, this holds for both.
     /// </summary>
-    internal bool IsSilenced(int server)
+    internal bool IsPartitioned(int server)
     {
         int side = 0;
         for (int other = 0; other < _servers; other++)
@@ -154,30 +155,31 @@ public sealed partial class SimNetwork
 
         if (link.IsBulkStalled && envelope.Lane == Lane.Bulk)
         {
-            return Loses(link, envelope, "the link blocks bulk traffic", ref link.BulkEffect);
+            return RecordLoss(link, envelope, "the link blocks bulk traffic", ref link.BulkEffect);
         }
 
         if (draw.PerMille(MessageKey.IsInBurst, BurstLossPerMille))
         {
-            return Loses(link, envelope, "a burst of packet loss", ref _burstEffect);
+            return RecordLoss(link, envelope, "a burst of packet loss", ref _burstEffect);
         }
 
         bool isDropped = Fires(draw.PerMille(MessageKey.IsDropped, Options.DropPerMille), FaultKind.Drop, link, envelope);
         if (isDropped)
         {
-            Told?.Invoke(link.From, link.To, envelope, Hears(link.To) ? "is dropped at random" : "is lost: the receiver is down");
+            OnOutcome?.Invoke(
+                link.From, link.To, envelope, IsUp(link.To) ? "is dropped at random" : "is lost: the receiver is down");
         }
 
         return isDropped;
     }
 
-    private bool IsForbidden(Link link, in Envelope envelope, out Duration late)
+    private bool IsDroppedByRule(Link link, in Envelope envelope, out Duration extraDelay)
     {
         Verdict verdict = Rule?.Invoke(link.From, link.To, envelope) ?? Verdict.Keep;
-        late = verdict.Late;
+        extraDelay = verdict.Late;
         if (verdict.IsDropped)
         {
-            Told?.Invoke(link.From, link.To, envelope, "is lost: a rule drops it");
+            OnOutcome?.Invoke(link.From, link.To, envelope, "is lost: a rule drops it");
         }
 
         return verdict.IsDropped;
@@ -187,14 +189,14 @@ public sealed partial class SimNetwork
     private bool IsCut(Link link, in Envelope envelope)
     {
         bool isSplit = _side[link.From] != _side[link.To];
-        if (isSplit && link.IsCut && Hears(link.To))
+        if (isSplit && link.IsCut && IsUp(link.To))
         {
             link.CutEffect.Fire();
         }
 
         return isSplit
-            ? Loses(link, envelope, "the network is partitioned", ref _splitEffect)
-            : link.IsCut && Loses(link, envelope, "the link is cut", ref link.CutEffect);
+            ? RecordLoss(link, envelope, "the network is partitioned", ref _splitEffect)
+            : link.IsCut && RecordLoss(link, envelope, "the link is cut", ref link.CutEffect);
     }
 
     private bool IsBroken(Link link, in Message message)
@@ -204,61 +206,61 @@ public sealed partial class SimNetwork
             return false;
         }
 
-        FirstEffect nobody = default;
-        ref FirstEffect effects = ref message.Connection == link.BrokenConnection ? ref link.BrokenEffect : ref nobody;
-        return Loses(link, message.Envelope, "its connection has ended", ref effects);
+        FirstEffect none = default;
+        ref FirstEffect effects = ref message.Connection == link.BrokenConnection ? ref link.BrokenEffect : ref none;
+        return RecordLoss(link, message.Envelope, "its connection has ended", ref effects);
     }
 
-    private bool Loses(Link link, in Envelope envelope, string why, ref FirstEffect effects)
+    private bool RecordLoss(Link link, in Envelope envelope, string reason, ref FirstEffect effects)
     {
-        if (Hears(link.To))
+        if (IsUp(link.To))
         {
             effects.Fire();
         }
 
-        Told?.Invoke(link.From, link.To, envelope, $"is lost: {why}");
+        OnOutcome?.Invoke(link.From, link.To, envelope, $"is lost: {reason}");
         return true;
     }
 
     // Counts a slowed message as a fault's effect, unless it had to wait for earlier messages anyway.
-    private void NoteSlowness(Link link, bool isLast)
+    private void RecordSlowdown(Link link, bool isLast)
     {
-        if (!isLast || !Hears(link.To))
+        if (!isLast || !IsUp(link.To))
         {
             return;
         }
 
         link.BandwidthEffect.Fire();
-        if (link.Slowness > Slowness)
+        if (link.Slowdown > Slowdown)
         {
             link.SlowEffect.Fire();
         }
-        else if (Slowness > link.Slowness)
+        else if (Slowdown > link.Slowdown)
         {
             _slowEffect.Fire();
         }
     }
 
-    private void NoteArrival(in Message message)
+    private void RecordArrival(in Message message)
     {
-        if (!Hears(message.To))
+        if (!IsUp(message.To))
         {
-            Told?.Invoke(message.From, message.To, message.Envelope, "is lost: the receiver is down");
+            OnOutcome?.Invoke(message.From, message.To, message.Envelope, "is lost: the receiver is down");
         }
         else if (message.Copy is { } copy)
         {
             _counts.Fired(copy);
-            Told?.Invoke(
+            OnOutcome?.Invoke(
                 message.From, message.To, message.Envelope,
                 copy == FaultKind.LateCopy ? "is duplicated with a long delay" : "is duplicated");
         }
     }
 
-    private void BreakIfDue(Link link)
+    private void ResetIfArmed(Link link)
     {
-        if (link.BreaksWith is { } onEffect)
+        if (link.ArmedReset is { } onEffect)
         {
-            link.BreaksWith = null;
+            link.ArmedReset = null;
             Reset(link.From, link.To, onEffect);
         }
     }
@@ -275,28 +277,28 @@ public sealed partial class SimNetwork
     }
 
     // Returns a message's departure time. On a bandwidth-limited link, it queues behind earlier messages.
-    private long Occupy(Link link, in Envelope envelope, byte[]? bytes)
+    private long ReserveBandwidth(Link link, in Envelope envelope, byte[]? bytes)
     {
         if (link.BytesPerSecond is not int bytesPerSecond)
         {
             return _timeline.Now;
         }
 
-        int size = bytes is null ? Estimate(envelope) : SizeWithoutTexts(envelope, bytes);
-        long span = size * Duration.Seconds(1).Nanos / bytesPerSecond;
-        link.FreeAt = Math.Max(link.FreeAt, _timeline.Now) + span;
+        int size = bytes is null ? EstimateSize(envelope) : SizeWithoutStrings(envelope, bytes);
+        long transmitNanos = size * Duration.Seconds(1).Nanos / bytesPerSecond;
+        link.FreeAt = Math.Max(link.FreeAt, _timeline.Now) + transmitNanos;
         return link.FreeAt;
     }
 
     // Rewording a human-readable string must not change a run.
-    private int SizeWithoutTexts(in Envelope envelope, byte[] bytes) =>
-        Wordless.Of(envelope.Message) is var message && ReferenceEquals(message, envelope.Message)
+    private int SizeWithoutStrings(in Envelope envelope, byte[] bytes) =>
+        TextRedactor.Of(envelope.Message) is var message && ReferenceEquals(message, envelope.Message)
             ? bytes.Length
             : Encode(envelope with { Message = message }).Length;
 
-    private static int Estimate(in Envelope envelope)
+    private static int EstimateSize(in Envelope envelope)
     {
-        int bytes = MessageBytes;
+        int bytes = OverheadBytes;
         if (envelope.Message.Kind == ServerMessageKind.Raft)
         {
             foreach (ref readonly LogEntry entry in envelope.Message.Raft.Entries.Span)
@@ -312,10 +314,10 @@ public sealed partial class SimNetwork
     internal delegate void SentHandler(int from, in Envelope envelope);
 
     /// <summary>Decides whether a fault affects a message, identified by its sequence number on the link.</summary>
-    internal delegate bool NoiseHandler(FaultKind kind, int from, int to, ulong number, in Envelope envelope);
+    internal delegate bool FaultFilterHandler(FaultKind kind, int from, int to, ulong number, in Envelope envelope);
 
     /// <summary>Handles the outcome of a message, such as loss or duplication.</summary>
-    internal delegate void FateHandler(int from, int to, in Envelope envelope, string what);
+    internal delegate void OutcomeHandler(int from, int to, in Envelope envelope, string outcome);
 
     private sealed class Link(int from, int to, Draw draw)
     {
@@ -341,7 +343,7 @@ public sealed partial class SimNetwork
 
         public bool IsCut => IsBlocked || Cuts > 0;
 
-        public int Slowness { get; private set; } = 1;
+        public int Slowdown { get; private set; } = 1;
 
         public Duration Delay { get; set; }
 
@@ -358,7 +360,7 @@ public sealed partial class SimNetwork
         public int BrokenConnection { get; private set; } = -1;
 
         // If set, the connection breaks with the next message.
-        public Action? BreaksWith { get; set; }
+        public Action? ArmedReset { get; set; }
 
         public long[] LastArrival { get; } = new long[3];
 
@@ -370,11 +372,11 @@ public sealed partial class SimNetwork
             Reconnect();
         }
 
-        public void SetSlowness(int times, Action? onEffect)
+        public void SetSlowdown(int factor, Action? onEffect)
         {
-            Slowness = times;
+            Slowdown = factor;
             SlowEffect.Set(onEffect);
-            if (times == 1)
+            if (factor == 1)
             {
                 Reconnect();
             }
@@ -393,13 +395,13 @@ public sealed partial class SimNetwork
             Array.Clear(LastArrival);
         }
 
-        public void Mend()
+        public void Heal()
         {
             CutEffect = BulkEffect = SlowEffect = BandwidthEffect = default;
-            BreaksWith = null;
+            ArmedReset = null;
             IsBlocked = IsBulkStalled = false;
             Cuts = 0;
-            Slowness = 1;
+            Slowdown = 1;
             Delay = Duration.Zero;
             BytesPerSecond = null;
             FreeAt = 0;
@@ -411,16 +413,16 @@ public sealed partial class SimNetwork
     internal int? Find(ServerAddress address) => _addresses.TryFind(address.Value ?? "", out int server) ? server : null;
 
     /// <summary>Redelivers a message; returns false if it cannot be delivered now.</summary>
-    internal bool TryRepeat(int from, int to, in Envelope envelope)
+    internal bool TryRedeliver(int from, int to, in Envelope envelope)
     {
-        if (IsBlocked(from, to) || !Hears(to) || !TryEncode(envelope, out byte[]? bytes))
+        if (IsBlocked(from, to) || !IsUp(to) || !TryEncode(envelope, out byte[]? bytes))
         {
             return false;
         }
 
         Link link = LinkOf(from, to);
         Message copy = new(from, to, envelope, bytes, link.Connection, FaultKind.LateCopy);
-        Launch(link, copy, _timeline.Now + Options.DelayMin.Nanos);
+        ScheduleDelivery(link, copy, _timeline.Now + Options.DelayMin.Nanos);
         return true;
     }
 }

@@ -20,7 +20,7 @@ public sealed partial class SimNetwork
     private readonly Draw _draw;
     private readonly FaultCounts _counts;
     private readonly int _servers;
-    private Port[] _ports;
+    private SimTransport[] _transports;
     private Link?[]?[] _links;
     private int[] _side;
     private readonly Lookup<string, int> _addresses = new(StringComparer.Ordinal);
@@ -31,15 +31,15 @@ public sealed partial class SimNetwork
     internal SimNetwork(Timeline timeline, ulong seed, IReadOnlyList<ServerAddress> addresses, FaultCounts counts)
     {
         _timeline = timeline;
-        _draw = Draw.Of(seed, Concern.Network);
+        _draw = Draw.Of(seed, RandomStream.Network);
         _counts = counts;
         _servers = addresses.Count;
-        _ports = new Port[addresses.Count];
+        _transports = new SimTransport[addresses.Count];
         _links = new Link?[addresses.Count][];
         _side = new int[addresses.Count];
         for (int i = 0; i < addresses.Count; i++)
         {
-            _ports[i] = new Port(this, i);
+            _transports[i] = new SimTransport(this, i);
             _addresses.Add(addresses[i].Value, i);
         }
     }
@@ -53,7 +53,7 @@ public sealed partial class SimNetwork
     public bool EncodesMessages { get; set; }
 
     /// <summary>Called when a server sends its stats, with the server's number.</summary>
-    internal Action<int>? Reporting { get; init; }
+    internal Action<int>? OnStatsSent { get; init; }
 
     /// <summary>
     /// Decides what happens to each message that is not lost anyway, given the numbers of the sender and the receiver. The
@@ -64,10 +64,10 @@ public sealed partial class SimNetwork
     public Func<int, int, Envelope, Verdict>? Rule { get; set; }
 
     /// <summary>Replaces what a server sends, as if it ran another release or had another state.</summary>
-    internal Func<int, Envelope, Envelope>? Alter { get; set; }
+    internal Func<int, Envelope, Envelope>? Rewrite { get; set; }
 
     /// <summary>Whether transports report that a host name has another DNS record to try. Otherwise each name has one.</summary>
-    internal bool HasMoreRecords { get; set; }
+    internal bool HasMoreDnsRecords { get; set; }
 
     /// <summary>The number of messages that were sent.</summary>
     public long Sent { get; private set; }
@@ -79,7 +79,7 @@ public sealed partial class SimNetwork
     public long CopiesDelivered { get; private set; }
 
     /// <summary>Returns the transport of a server.</summary>
-    public ITransport Transport(int server) => _ports[server];
+    public ITransport Transport(int server) => _transports[server];
 
     /// <summary>Partitions the network: the given servers on one side, all others on the other.</summary>
     public void Partition(params ReadOnlySpan<int> side) => Split(side, null);
@@ -89,7 +89,7 @@ public sealed partial class SimNetwork
     {
         foreach (int server in side)
         {
-            Simulation.Rule.RequireServer(server, _ports.Length, nameof(side));
+            Simulation.Rule.RequireServer(server, _transports.Length, nameof(side));
         }
 
         Join();
@@ -99,13 +99,13 @@ public sealed partial class SimNetwork
             _side[server] = 1;
         }
 
-        PlaceCopies();
+        AssignCloneSides();
     }
 
     private Link RequireLink(int from, int to)
     {
-        Simulation.Rule.RequireServer(from, _ports.Length, nameof(from));
-        Simulation.Rule.RequireServer(to, _ports.Length, nameof(to));
+        Simulation.Rule.RequireServer(from, _transports.Length, nameof(from));
+        Simulation.Rule.RequireServer(to, _transports.Length, nameof(to));
         return LinkOf(from, to);
     }
 
@@ -136,14 +136,14 @@ public sealed partial class SimNetwork
     /// <summary>Heals all partitions, blocked links and slowdowns. <see cref="Options"/> stay as they are.</summary>
     public void Heal()
     {
-        Heals++;
+        HealCount++;
         Join();
-        Slowness = 1;
+        Slowdown = 1;
         _slowEffect.Set(null);
         SetBurstLoss(0);
         foreach (Link link in Links)
         {
-            link.Mend();
+            link.Heal();
         }
     }
 
@@ -151,21 +151,21 @@ public sealed partial class SimNetwork
     public bool IsBlocked(int from, int to) => _side[from] != _side[to] || _links[from]?[to]?.IsCut == true;
 
     /// <summary>Returns whether messages between these servers take longer than usual.</summary>
-    internal bool IsSlow(int from, int to) => Slowness > 1 || _links[from]?[to] is { Slowness: > 1 } or { Delay.Nanos: > 0 };
+    internal bool IsSlow(int from, int to) => Slowdown > 1 || _links[from]?[to] is { Slowdown: > 1 } or { Delay.Nanos: > 0 };
 
     /// <summary>Dequeues a message that is due; returns false if it is lost on arrival.</summary>
     internal bool TryReceive(int slot, out int from, out Envelope envelope)
     {
-        Recorded?.Lands(slot);
+        Recorder?.BeginDelivery(slot);
         ref readonly Message message = ref _messages.At(slot);
         from = message.From;
-        bool arrives = Arrives(message, out envelope);
-        Recorded?.Landed(arrives && Hears(message.To));
+        bool arrives = TryDeliver(message, out envelope);
+        Recorder?.EndDelivery(arrives && IsUp(message.To));
         _messages.Free(slot);
         return arrives;
     }
 
-    private bool Arrives(in Message message, out Envelope envelope)
+    private bool TryDeliver(in Message message, out Envelope envelope)
     {
         Link link = LinkOf(message.From, message.To);
         link.InFlight--;
@@ -193,35 +193,35 @@ public sealed partial class SimNetwork
             CopiesDelivered++;
         }
 
-        NoteArrival(message);
+        RecordArrival(message);
         return true;
     }
 
     private bool Send(int from, in Envelope envelope)
     {
-        Offered?.Invoke(from, envelope);
-        if (!TryRoute(from, envelope, out int to, out bool isLeft))
+        OnSendAttempt?.Invoke(from, envelope);
+        if (!TryRoute(from, envelope, out int to, out bool isVacated))
         {
             return false;
         }
 
         if (envelope.Message.Kind == ServerMessageKind.StatsReply)
         {
-            Reporting?.Invoke(from);
+            OnStatsSent?.Invoke(from);
         }
 
         Link link = LinkOf(from, to);
         if (link.InFlight >= InFlightMax || link.FreeAt > _timeline.Now + _backlogMax.Nanos)
         {
-            Told?.Invoke(from, to, envelope, "is refused: too many messages are in flight");
+            OnOutcome?.Invoke(from, to, envelope, "is refused: too many messages are in flight");
             return false;
         }
 
         Sent++;
-        Watched?.Invoke(from, envelope);
+        OnSent?.Invoke(from, envelope);
         Draw draw = link.Draw.At(++link.Count);
         LinkOptions options = Options;
-        if (isLeft || IsLost(link, envelope, draw) || IsForbidden(link, envelope, out Duration late))
+        if (isVacated || IsLost(link, envelope, draw) || IsDroppedByRule(link, envelope, out Duration late))
         {
             // Real transports sometimes notice immediately that a peer cannot be reached, and report it.
             return !draw.PerMille(MessageKey.IsNoticed, 100);
@@ -235,13 +235,13 @@ public sealed partial class SimNetwork
         if (Fires(draw.PerMille(MessageKey.IsCorrupt, options.CorruptPerMille), FaultKind.CorruptFrame, link, envelope))
         {
             Corrupt(from, to, envelope, bytes, draw);
-            Told?.Invoke(from, to, envelope, "arrives corrupt: the connection ends");
+            OnOutcome?.Invoke(from, to, envelope, "arrives corrupt: the connection ends");
             return true;
         }
 
-        long now = Occupy(link, envelope, bytes);
-        int slowness = Math.Max(link.Slowness, Slowness);
-        Duration delay = ((options.DelayMin + draw.Around(MessageKey.Delay, options.DelayMean)) * slowness) + late + link.Delay;
+        long now = ReserveBandwidth(link, envelope, bytes);
+        int slowdown = Math.Max(link.Slowdown, Slowdown);
+        Duration delay = ((options.DelayMin + draw.Around(MessageKey.Delay, options.DelayMean)) * slowdown) + late + link.Delay;
         if (Fires(draw.PerMille(MessageKey.IsSlow, options.SlowPerMille), FaultKind.Delay, link, envelope))
         {
             delay += draw.Around(MessageKey.SlowDelay, options.SlowMean);
@@ -249,7 +249,7 @@ public sealed partial class SimNetwork
 
         long arrival = now + delay.Nanos;
         ref long last = ref link.LastArrival[(int)envelope.Lane];
-        NoteSlowness(link, arrival > last);
+        RecordSlowdown(link, arrival > last);
         if (!Affects(draw.PerMille(MessageKey.IsReordered, options.ReorderPerMille), FaultKind.Reorder, link, envelope))
         {
             arrival = last = Math.Max(arrival, last);
@@ -260,9 +260,9 @@ public sealed partial class SimNetwork
         }
 
         Message message = new(from, to, envelope, bytes, link.Connection);
-        Launch(link, message, arrival);
-        LaunchCopies(link, message, arrival, draw);
-        BreakIfDue(link);
+        ScheduleDelivery(link, message, arrival);
+        ScheduleDuplicates(link, message, arrival, draw);
+        ResetIfArmed(link);
         return true;
     }
 
@@ -287,28 +287,28 @@ public sealed partial class SimNetwork
         }
     }
 
-    private void Launch(Link link, in Message message, long arrival)
+    private void ScheduleDelivery(Link link, in Message message, long arrival)
     {
         link.InFlight++;
         int slot = _messages.Put(message);
-        Recorded?.Launched(slot, message.From, message.To, message.Envelope);
+        Recorder?.RecordSend(slot, message.From, message.To, message.Envelope);
         _timeline.Schedule(arrival, SimEventKind.Deliver, message.To, 0, slot);
     }
 
-    private void LaunchCopies(Link link, in Message message, long arrival, Draw draw)
+    private void ScheduleDuplicates(Link link, in Message message, long arrival, Draw draw)
     {
         bool isDuplicated = draw.PerMille(MessageKey.IsDuplicated, Options.DuplicatePerMille);
         if (Affects(isDuplicated, FaultKind.Duplicate, link, message.Envelope))
         {
             Duration later = draw.Around(MessageKey.DuplicateDelay, Options.SlowMean);
-            Launch(link, message with { Copy = FaultKind.Duplicate }, arrival + later.Nanos);
+            ScheduleDelivery(link, message with { Copy = FaultKind.Duplicate }, arrival + later.Nanos);
         }
 
         bool hasLateCopy = draw.PerMille(MessageKey.HasLateCopy, Options.LateCopyPerMille);
         if (Affects(hasLateCopy, FaultKind.LateCopy, link, message.Envelope))
         {
             Duration later = draw.Around(MessageKey.LateCopyDelay, Options.LateMean);
-            Launch(link, message with { Copy = FaultKind.LateCopy }, arrival + later.Nanos);
+            ScheduleDelivery(link, message with { Copy = FaultKind.LateCopy }, arrival + later.Nanos);
         }
     }
 
@@ -316,7 +316,7 @@ public sealed partial class SimNetwork
     private bool Fires(bool isDrawn, FaultKind kind, Link link, in Envelope envelope)
     {
         bool fires = Affects(isDrawn, kind, link, envelope);
-        if (fires && Hears(link.To))
+        if (fires && IsUp(link.To))
         {
             _counts.Fired(kind);
         }
@@ -326,7 +326,7 @@ public sealed partial class SimNetwork
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private bool Affects(bool isDrawn, FaultKind kind, Link link, in Envelope envelope) =>
-        isDrawn && Decided?.Invoke(kind, link.From, link.To, link.Count, envelope) != false;
+        isDrawn && FaultFilter?.Invoke(kind, link.From, link.To, link.Count, envelope) != false;
 
     // All links that were ever used.
     private IEnumerable<Link> Links => _links.SelectMany(row => row ?? []).OfType<Link>();
@@ -353,20 +353,20 @@ public sealed partial class SimNetwork
         public FaultKind? Copy { get; init; } = copy;
     }
 
-    private sealed class Port(SimNetwork network, int server) : ITransport
+    private sealed class SimTransport(SimNetwork network, int server) : ITransport
     {
         public bool TrySend(in Envelope envelope) =>
-            network.Alter is { } alter ? network.Send(server, alter(server, envelope)) : network.Send(server, envelope);
+            network.Rewrite is { } rewrite ? network.Send(server, rewrite(server, envelope)) : network.Send(server, envelope);
 
         public bool Reroute(ServerAddress address)
         {
-            network.Rerouted?.Invoke(server, address);
-            return network.HasMoreRecords;
+            network.OnReroute?.Invoke(server, address);
+            return network.HasMoreDnsRecords;
         }
     }
 
     // Vacated addresses, with the last server at each.
-    private readonly Lookup<string, int> _left = new(StringComparer.Ordinal);
+    private readonly Lookup<string, int> _vacated = new(StringComparer.Ordinal);
 
     /// <summary>
     /// Moves a server to another address. In-flight messages to the server are lost; those that it has sent still arrive.
@@ -374,10 +374,10 @@ public sealed partial class SimNetwork
     /// </summary>
     internal void Move(int server, ServerAddress from, ServerAddress to)
     {
-        if (_addresses.TryFind(from.Value, out int there) && there == server)
+        if (_addresses.TryFind(from.Value, out int occupant) && occupant == server)
         {
             _addresses.Remove(from.Value);
-            _left[from.Value] = server;
+            _vacated[from.Value] = server;
         }
 
         _addresses[to.Value] = server;
@@ -391,22 +391,22 @@ public sealed partial class SimNetwork
     }
 
     // Returns false if no server ever had the address.
-    private bool TryRoute(int from, in Envelope envelope, out int to, out bool isLeft)
+    private bool TryRoute(int from, in Envelope envelope, out int to, out bool isVacated)
     {
         string address = envelope.ToAddress.Value ?? "";
-        isLeft = false;
+        isVacated = false;
         if (_addresses.TryFind(address, out to))
         {
             return true;
         }
 
-        isLeft = _left.TryFind(address, out to);
-        if (isLeft)
+        isVacated = _vacated.TryFind(address, out to);
+        if (isVacated)
         {
-            Told?.Invoke(from, to, envelope, "is lost: its receiver has left that address");
+            OnOutcome?.Invoke(from, to, envelope, "is lost: its receiver has left that address");
         }
 
-        return isLeft;
+        return isVacated;
     }
 
     private ulong _splits;
@@ -414,15 +414,15 @@ public sealed partial class SimNetwork
     /// <summary>Connects one more server, which gets the next number.</summary>
     internal void Connect(ServerAddress address)
     {
-        int number = _ports.Length;
-        _ports = [.. _ports, new Port(this, number)];
+        int number = _transports.Length;
+        _transports = [.. _transports, new SimTransport(this, number)];
         _links = [.. _links, null];
         _side = [.. _side, 0];
         _addresses.Add(address.Value, number);
     }
 
     // Assigns each cloned server (a copy of a server's data) to a random side of the partition.
-    private void PlaceCopies()
+    private void AssignCloneSides()
     {
         _splits++;
         for (int copy = _servers; copy < _side.Length; copy++)
@@ -436,9 +436,9 @@ public sealed partial class SimNetwork
     private Link?[] RowOf(int from)
     {
         Link?[] row = _links[from] ?? [];
-        if (row.Length < _ports.Length)
+        if (row.Length < _transports.Length)
         {
-            Array.Resize(ref row, _ports.Length);
+            Array.Resize(ref row, _transports.Length);
             _links[from] = row;
         }
 

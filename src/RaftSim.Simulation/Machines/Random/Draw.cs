@@ -19,10 +19,10 @@ internal readonly record struct Draw(ulong Key)
     private const ulong StepBase = 1 << 16;
 
     // Up to this mean, about 9 minutes, the calculation fits into 64 bits.
-    private const long ShortMax = 1L << 39;
+    private const long Int64MeanMax = 1L << 39;
 
     /// <summary>Returns the root draw of one random stream of a world.</summary>
-    public static Draw Of(ulong seed, Concern concern) => new(Prng.Hash(Prng.Hash(seed, 0x5EED), (ulong)concern));
+    public static Draw Of(ulong seed, RandomStream stream) => new(Prng.Hash(Prng.Hash(seed, 0x5EED), (ulong)stream));
 
     /// <summary>Derives a child draw, such as for a server, a link, an incarnation or the n-th message.</summary>
     public Draw At(ulong part) => new(Prng.Hash(Key, StepBase + part));
@@ -62,7 +62,7 @@ internal readonly record struct Draw(ulong Key)
 
         // The value is (zeros + 1 - fraction/1024) halvings; a halving is worth mean * ln 2, and 710/1024 is about ln 2.
         long weight = (((zeros + 1L) * 1024) - fraction) * 710;
-        return new(mean.Nanos <= ShortMax ? (mean.Nanos * weight) >> 20 : (long)(((Int128)mean.Nanos * weight) >> 20));
+        return new(mean.Nanos <= Int64MeanMax ? (mean.Nanos * weight) >> 20 : (long)(((Int128)mean.Nanos * weight) >> 20));
     }
 
     /// <summary>Returns a sequential PRNG seeded with this key.</summary>

@@ -22,9 +22,9 @@ internal struct TraceHash
     public void Add(long value) => Add(unchecked((ulong)value));
 
     /// <summary>Returns a deterministic hash of some bytes, starting from a seed.</summary>
-    public static ulong Of(ReadOnlySpan<byte> bytes, ulong from)
+    public static ulong Of(ReadOnlySpan<byte> bytes, ulong seed)
     {
-        ulong hash = Prng.Hash(from, (ulong)bytes.Length);
+        ulong hash = Prng.Hash(seed, (ulong)bytes.Length);
         while (bytes.Length >= sizeof(ulong))
         {
             hash = Prng.Hash(hash, System.Buffers.Binary.BinaryPrimitives.ReadUInt64LittleEndian(bytes));

@@ -23,7 +23,8 @@ public enum RunMeasure : byte
 public readonly record struct Requirement(RunMeasure Measure, int Percent, Duration Limit)
 {
     /// <summary>Explains the format of a requirement.</summary>
-    internal const string Form = "must be commands, failovers or standstill, then p1 to p99 or max, then <= and a time above 0, "
+    internal const string FormatHelp =
+        "must be commands, failovers or standstill, then p1 to p99 or max, then <= and a time above 0, "
         + "such as 'commands p99 <= 200ms' or 'standstill max <= 5s'";
 
     /// <summary>
@@ -33,23 +34,23 @@ public readonly record struct Requirement(RunMeasure Measure, int Percent, Durat
     public static bool TryParse(string? text, out Requirement requirement, out string error)
     {
         requirement = default;
-        error = Form;
-        string[] words = (text ?? "").Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        if (words is not [string measure, string statistic, "<=", string limit]
-            || !TryReadMeasure(measure, out RunMeasure what)
+        error = FormatHelp;
+        string[] tokens = (text ?? "").Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        if (tokens is not [string measure, string statistic, "<=", string limit]
+            || !TryReadMeasure(measure, out RunMeasure parsedMeasure)
             || !TryReadPercent(statistic, out int percent)
-            || !Duration.TryParse(limit, out Duration most, out _) || most <= Duration.Zero)
+            || !Duration.TryParse(limit, out Duration maximum, out _) || maximum <= Duration.Zero)
         {
             return false;
         }
 
-        if (what == RunMeasure.Standstill && percent < 100)
+        if (parsedMeasure == RunMeasure.Standstill && percent < 100)
         {
             error = "standstill supports only max: 'standstill max <= TIME'";
             return false;
         }
 
-        requirement = new(what, percent, most);
+        requirement = new(parsedMeasure, percent, maximum);
         error = "";
         return true;
     }
@@ -61,25 +62,25 @@ public readonly record struct Requirement(RunMeasure Measure, int Percent, Durat
     public string? Breach(RunTimes times)
     {
         ArgumentNullException.ThrowIfNull(times);
-        Duration took = Measure switch
+        Duration measured = Measure switch
         {
             RunMeasure.Commands => times.Commands.Percentile(Percent),
             RunMeasure.Failovers => times.Failovers.Percentile(Percent),
             _ => times.Standstill,
         };
-        if (took > Limit)
+        if (measured > Limit)
         {
-            return $"{this} is required, but the result was {took.RoundedAgainst(Limit)}";
+            return $"{this} is required, but the result was {measured.RoundedAgainst(Limit)}";
         }
 
-        return HasMeasured(times)
+        return HasSamples(times)
             ? null
             : $"{this} is required, but "
                 + (Measure == RunMeasure.Commands ? "no command was acknowledged" : "there was no failover");
     }
 
     /// <summary>Returns whether there are any samples for the measure.</summary>
-    internal bool HasMeasured(RunTimes times) => Measure switch
+    internal bool HasSamples(RunTimes times) => Measure switch
     {
         RunMeasure.Commands => times.Commands.Count > 0,
         RunMeasure.Failovers => times.Failovers.Count > 0,

@@ -30,16 +30,16 @@ public sealed class RunTimes
         ArgumentNullException.ThrowIfNull(others);
         Commands.Add(others.Commands);
         Failovers.Add(others.Failovers);
-        StoodStill(others.Standstill);
+        RecordUnavailability(others.Standstill);
     }
 
     /// <summary>Returns a human-readable summary in two lines.</summary>
     public override string ToString() =>
-        $"commands: {Tell(Commands, " acknowledged")}\n"
-        + $"failovers: {Tell(Failovers, "")}; longest standstill {Standstill.Rounded()}";
+        $"commands: {Describe(Commands, " acknowledged")}\n"
+        + $"failovers: {Describe(Failovers, "")}; longest standstill {Standstill.Rounded()}";
 
-    private static string Tell(Spans spans, string what) =>
-        spans.Count == 0 ? "none" : string.Create(CultureInfo.InvariantCulture, $"{spans.Count}{what}, {spans}");
+    private static string Describe(Spans histogram, string suffix) =>
+        histogram.Count == 0 ? "none" : string.Create(CultureInfo.InvariantCulture, $"{histogram.Count}{suffix}, {histogram}");
 
-    internal void StoodStill(Duration span) => Standstill = span > Standstill ? span : Standstill;
+    internal void RecordUnavailability(Duration duration) => Standstill = duration > Standstill ? duration : Standstill;
 }

@@ -25,22 +25,23 @@ internal readonly record struct SimClock(long StartedAt, long Origin, int DriftP
     }
 
     /// <summary>Returns the earliest world time at which the clock reads <paramref name="time"/> or more.</summary>
-    public long WhenShows(MonoTime time)
+    public long WorldTimeOf(MonoTime time)
     {
         if (time == MonoTime.Never)
         {
             return long.MaxValue;
         }
 
-        long shown = time.Nanos - Origin;
+        long clockElapsed = time.Nanos - Origin;
         if (DriftPpm == 0)
         {
-            return Add(StartedAt, shown);
+            return Add(StartedAt, clockElapsed);
         }
 
-        long elapsed = shown is >= 0 and <= long.MaxValue / 16
-            ? (shown / (Million + DriftPpm) * Million) + (shown % (Million + DriftPpm) * Million / (Million + DriftPpm))
-            : (long)Int128.Min((Int128)shown * Million / (Million + DriftPpm), long.MaxValue);
+        long elapsed = clockElapsed is >= 0 and <= long.MaxValue / 16
+            ? (clockElapsed / (Million + DriftPpm) * Million)
+                + (clockElapsed % (Million + DriftPpm) * Million / (Million + DriftPpm))
+            : (long)Int128.Min((Int128)clockElapsed * Million / (Million + DriftPpm), long.MaxValue);
         long world = Add(StartedAt, elapsed);
         while (At(world) < time)
         {

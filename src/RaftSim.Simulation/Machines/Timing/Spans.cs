@@ -12,7 +12,7 @@ public sealed class Spans
 {
     // Below 2^7 ns each bucket holds a single value. Above that, each power of two has 64 buckets.
     private const int Bits = 6;
-    private const int BucketsOfPower = 1 << Bits;
+    private const int BucketsPerPower = 1 << Bits;
 
     private long[] _buckets = [];
 
@@ -29,7 +29,7 @@ public sealed class Spans
         int bucket = BucketOf(span.Nanos);
         if (bucket >= _buckets.Length)
         {
-            Array.Resize(ref _buckets, bucket + BucketsOfPower);
+            Array.Resize(ref _buckets, bucket + BucketsPerPower);
         }
 
         _buckets[bucket]++;
@@ -62,14 +62,14 @@ public sealed class Spans
     public Duration Percentile(int percent)
     {
         Rule.Require(percent is >= 1 and <= 100, nameof(percent), percent, "must be 1 to 100");
-        long wanted = (long)((((Int128)Count * percent) + 99) / 100);
-        long seen = 0;
+        long rank = (long)((((Int128)Count * percent) + 99) / 100);
+        long cumulative = 0;
         for (int i = 0; i < _buckets.Length; i++)
         {
-            seen += _buckets[i];
-            if (seen >= wanted && seen > 0)
+            cumulative += _buckets[i];
+            if (cumulative >= rank && cumulative > 0)
             {
-                return new Duration(Math.Min(EndOf(i), Max.Nanos));
+                return new Duration(Math.Min(UpperBoundOf(i), Max.Nanos));
             }
         }
 
@@ -102,7 +102,7 @@ public sealed class Spans
     /// </summary>
     internal static Spans? Of(SortedDictionary<int, long> buckets, Duration max)
     {
-        Spans spans = new() { Max = max };
+        Spans histogram = new() { Max = max };
         if (max < Duration.Zero || (buckets.Count == 0 && max > Duration.Zero))
         {
             return null;
@@ -110,17 +110,17 @@ public sealed class Spans
 
         foreach ((int bucket, long count) in buckets)
         {
-            if (bucket < 0 || bucket > BucketOf(max.Nanos) || count <= 0 || spans.Count + count < 0)
+            if (bucket < 0 || bucket > BucketOf(max.Nanos) || count <= 0 || histogram.Count + count < 0)
             {
                 return null;
             }
 
-            Array.Resize(ref spans._buckets, Math.Max(spans._buckets.Length, bucket + 1));
-            spans._buckets[bucket] = count;
-            spans.Count += count;
+            Array.Resize(ref histogram._buckets, Math.Max(histogram._buckets.Length, bucket + 1));
+            histogram._buckets[bucket] = count;
+            histogram.Count += count;
         }
 
-        return spans;
+        return histogram;
     }
 
     private static int BucketOf(long nanos)
@@ -130,7 +130,7 @@ public sealed class Spans
     }
 
     // Returns the longest duration that belongs to a bucket.
-    private static long EndOf(int bucket)
+    private static long UpperBoundOf(int bucket)
     {
         int power = Math.Max(0, (bucket >> Bits) - 1);
         long first = bucket - ((long)power << Bits);

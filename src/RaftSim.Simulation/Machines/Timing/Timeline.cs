@@ -42,7 +42,7 @@ internal enum SimEventKind : byte
     Job = 11,
 
     /// <summary>A timer of a client or of a server's host; the slot holds its action.</summary>
-    Caller = 12,
+    ClientTimer = 12,
 }
 
 /// <summary>A future event.</summary>
@@ -58,7 +58,7 @@ internal readonly record struct SimEvent(
 /// <summary>The virtual clock and the event queue.</summary>
 internal sealed class Timeline
 {
-    private readonly PriorityQueue<SimEvent, Due> _queue = new();
+    private readonly PriorityQueue<SimEvent, EventPriority> _queue = new();
     private ulong _sequence;
 
     /// <summary>Nanoseconds since the start of the world.</summary>
@@ -69,13 +69,13 @@ internal sealed class Timeline
         Add(new SimEvent(Math.Max(time, Now), ++_sequence, kind, server, incarnation, slot));
 
     /// <summary>Moves all events to a later time, except those of one kind.</summary>
-    public void Postpone(long span, SimEventKind except)
+    public void Postpone(long nanos, SimEventKind except)
     {
         SimEvent[] events = [.. _queue.UnorderedItems.Select(static item => item.Element)];
         _queue.Clear();
         foreach (SimEvent one in events)
         {
-            Add(one.Kind == except ? one : one with { Time = one.Time + span });
+            Add(one.Kind == except ? one : one with { Time = one.Time + nanos });
         }
     }
 
@@ -85,7 +85,7 @@ internal sealed class Timeline
     /// </summary>
     public bool TryAdvance(long limit, out SimEvent next)
     {
-        if (!_queue.TryPeek(out _, out Due due) || due.Time > limit)
+        if (!_queue.TryPeek(out _, out EventPriority priority) || priority.Time > limit)
         {
             Now = Math.Max(Now, limit);
             next = default;
@@ -100,8 +100,9 @@ internal sealed class Timeline
     private void Add(in SimEvent scheduled) => _queue.Enqueue(scheduled, new(scheduled.Time, scheduled.Sequence));
 
     // The order is total, so the run does not depend on how the queue breaks ties.
-    private readonly record struct Due(long Time, ulong Sequence) : IComparable<Due>
+    private readonly record struct EventPriority(long Time, ulong Sequence) : IComparable<EventPriority>
     {
-        public int CompareTo(Due other) => Time == other.Time ? Sequence.CompareTo(other.Sequence) : Time.CompareTo(other.Time);
+        public int CompareTo(EventPriority other) =>
+            Time == other.Time ? Sequence.CompareTo(other.Sequence) : Time.CompareTo(other.Time);
     }
 }

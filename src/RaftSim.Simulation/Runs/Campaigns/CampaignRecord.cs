@@ -67,9 +67,9 @@ public sealed class CampaignRecord
         {
             error = $"it was run by version {part.Program}, but the others by {Program}";
         }
-        else if (!string.Equals(Worlds, part.Worlds, StringComparison.Ordinal))
+        else if (!string.Equals(WorldFlags, part.WorldFlags, StringComparison.Ordinal))
         {
-            error = $"it was run with{part.Worlds}, but the others with{Worlds}";
+            error = $"it was run with{part.WorldFlags}, but the others with{WorldFlags}";
         }
 
         SeedSet seeds = new();
@@ -101,7 +101,7 @@ public sealed class CampaignRecord
     }
 
     /// <summary>Returns the record as JSON.</summary>
-    public string ToJson() => JsonSerializer.Serialize(CampaignBody.Of(this), Format()) + "\n";
+    public string ToJson() => JsonSerializer.Serialize(CampaignDto.Of(this), Format()) + "\n";
 
     /// <summary>
     /// Reads what <see cref="ToJson"/> has written. Returns false with a reason if the text is anything else.
@@ -110,7 +110,7 @@ public sealed class CampaignRecord
     {
         try
         {
-            record = JsonSerializer.Deserialize<CampaignBody>(json, Format())?.ToRecord()
+            record = JsonSerializer.Deserialize<CampaignDto>(json, Format())?.ToRecord()
                 ?? throw new FormatException("it is empty");
             error = "";
             return true;
@@ -132,7 +132,7 @@ public sealed class CampaignRecord
         RespectNullableAnnotations = true,
     };
 
-    private string Worlds =>
+    private string WorldFlags =>
         (Servers is { } servers ? $" --servers {servers}" : "") + (Zones is { } zones ? $" --zones {zones}" : "")
             + $" --duration {Duration} --faults {Faults}" + (HasVariables ? " --variables" : "");
 }

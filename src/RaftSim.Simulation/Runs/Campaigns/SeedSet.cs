@@ -33,22 +33,22 @@ public sealed class SeedSet
             return false;
         }
 
-        bool joinsNext = at < _ranges.Count && _ranges[at].First - 1 == last;
-        bool joinsPrevious = at > 0 && _ranges[at - 1].Last + 1 == first;
-        (ulong First, ulong Last) joined =
-            (joinsPrevious ? _ranges[at - 1].First : first, joinsNext ? _ranges[at].Last : last);
-        if (joinsNext)
+        bool mergesNext = at < _ranges.Count && _ranges[at].First - 1 == last;
+        bool mergesPrevious = at > 0 && _ranges[at - 1].Last + 1 == first;
+        (ulong First, ulong Last) merged =
+            (mergesPrevious ? _ranges[at - 1].First : first, mergesNext ? _ranges[at].Last : last);
+        if (mergesNext)
         {
             _ranges.RemoveAt(at);
         }
 
-        if (joinsPrevious)
+        if (mergesPrevious)
         {
-            _ranges[at - 1] = joined;
+            _ranges[at - 1] = merged;
         }
         else
         {
-            _ranges.Insert(at, joined);
+            _ranges.Insert(at, merged);
         }
 
         return true;
@@ -57,7 +57,7 @@ public sealed class SeedSet
     /// <summary>Returns the seeds that are not in another set.</summary>
     internal SeedSet Without(SeedSet other)
     {
-        SeedSet left = new();
+        SeedSet remaining = new();
         foreach ((ulong first, ulong last) in _ranges)
         {
             // UInt128, because the successor of the largest seed overflows ulong.
@@ -66,7 +66,7 @@ public sealed class SeedSet
             {
                 if (from > next)
                 {
-                    left.TryAdd((ulong)next, from - 1);
+                    remaining.TryAdd((ulong)next, from - 1);
                 }
 
                 next = (UInt128)to + 1;
@@ -74,11 +74,11 @@ public sealed class SeedSet
 
             if (next <= last)
             {
-                left.TryAdd((ulong)next, last);
+                remaining.TryAdd((ulong)next, last);
             }
         }
 
-        return left;
+        return remaining;
     }
 
     /// <summary>Returns the ranges in command-line syntax, such as <c>1..250, 501..750</c>.</summary>

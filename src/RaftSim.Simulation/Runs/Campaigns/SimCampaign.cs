@@ -11,7 +11,7 @@ namespace RaftSim.Simulation;
 public sealed class SimCampaign
 {
     private readonly SortedDictionary<string, ulong> _sometimes = new(StringComparer.Ordinal);
-    private readonly SortedDictionary<string, ulong> _judged = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, ulong> _coverage = new(StringComparer.Ordinal);
     private readonly SortedDictionary<ulong, CampaignFailure> _failures = [];
 
     /// <summary>The number of worlds.</summary>
@@ -44,7 +44,7 @@ public sealed class SimCampaign
     /// Per-checker coverage: the number of worlds in which each checker made a non-vacuous check; 0 for checkers that never
     /// did.
     /// </summary>
-    public IReadOnlyDictionary<string, ulong> Judged => _judged;
+    public IReadOnlyDictionary<string, ulong> Judged => _coverage;
 
     /// <summary>The sum of the trace hashes.</summary>
     public UInt128 TraceSum { get; private set; }
@@ -72,15 +72,16 @@ public sealed class SimCampaign
             _sometimes[name] = _sometimes.GetValueOrDefault(name) + 1;
         }
 
-        foreach ((string checker, bool hasJudged) in result.Judged)
+        foreach ((string checker, bool hasChecked) in result.Judged)
         {
-            _judged[checker] = _judged.GetValueOrDefault(checker) + (hasJudged ? 1UL : 0UL);
+            _coverage[checker] = _coverage.GetValueOrDefault(checker) + (hasChecked ? 1UL : 0UL);
         }
 
-        if (result.Violation is { } broken)
+        if (result.Violation is { } violation)
         {
             Failure = Failure is null || result.Seed < Failure.Seed ? result : Failure;
-            _failures[result.Seed] = new(result.Seed, broken.Checker, broken.Time, broken.Explanation, result.ReplayCommand);
+            _failures[result.Seed] =
+                new(result.Seed, violation.Checker, violation.Time, violation.Explanation, result.ReplayCommand);
         }
     }
 
@@ -97,7 +98,7 @@ public sealed class SimCampaign
         Reached = Reached.Union(other.Reached);
         TraceSum = unchecked(TraceSum + other.TraceSum);
         Sum(_sometimes, other._sometimes);
-        Sum(_judged, other._judged);
+        Sum(_coverage, other._coverage);
         Failure = Failure is null || other.Failure?.Seed < Failure.Seed ? other.Failure : Failure;
         foreach ((ulong seed, CampaignFailure failure) in other._failures)
         {
@@ -106,34 +107,34 @@ public sealed class SimCampaign
     }
 
     /// <summary>Adds the content of a file; throws <see cref="FormatException"/> if it is invalid.</summary>
-    internal void Add(CampaignBody body)
+    internal void Add(CampaignDto dto)
     {
-        Worlds += body.Worlds;
-        Unrecoverable += body.Unrecoverable;
-        Simulated += new Duration(body.SimulatedNanos);
-        Events += body.Events;
-        CampaignBody.Require(
-            UInt128.TryParse(body.TraceSum, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out UInt128 sum),
-            $"TraceSum \"{body.TraceSum}\" is not a hexadecimal number");
+        Worlds += dto.Worlds;
+        Unrecoverable += dto.Unrecoverable;
+        Simulated += new Duration(dto.SimulatedNanos);
+        Events += dto.Events;
+        CampaignDto.Require(
+            UInt128.TryParse(dto.TraceSum, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out UInt128 sum),
+            $"TraceSum \"{dto.TraceSum}\" is not a hexadecimal number");
         TraceSum = unchecked(TraceSum + sum);
-        Times.Commands.Add(body.Commands.ToSpans());
-        Times.Failovers.Add(body.Failovers.ToSpans());
-        Times.StoodStill(new Duration(body.StandstillNanos));
-        foreach ((string name, long count) in body.Struck)
+        Times.Commands.Add(dto.Commands.ToHistogram());
+        Times.Failovers.Add(dto.Failovers.ToHistogram());
+        Times.RecordUnavailability(new Duration(dto.StandstillNanos));
+        foreach ((string name, long count) in dto.Struck)
         {
-            CampaignBody.Require(FaultCounts.TryFind(name, out FaultKind kind), $"Struck: there is no fault \"{name}\"");
+            CampaignDto.Require(FaultCounts.TryFind(name, out FaultKind kind), $"Struck: there is no fault \"{name}\"");
             Faults.Add(kind, count);
         }
 
-        foreach (string name in body.Reached)
+        foreach (string name in dto.Reached)
         {
-            CampaignBody.Require(StatesReached.TryFind(name, out SimState state), $"Reached: there is no state \"{name}\"");
+            CampaignDto.Require(StatesReached.TryFind(name, out SimState state), $"Reached: there is no state \"{name}\"");
             Reached = Reached.With(state);
         }
 
-        Sum(_sometimes, body.Sometimes);
-        Sum(_judged, body.Judged);
-        foreach (FailureBody failure in body.Failures)
+        Sum(_sometimes, dto.Sometimes);
+        Sum(_coverage, dto.Judged);
+        foreach (FailureDto failure in dto.Failures)
         {
             _failures[failure.Seed] = failure.ToFailure();
         }

@@ -10,10 +10,10 @@ namespace RaftSim.Simulation.Crashes;
 /// </summary>
 public sealed class CrashEnumeration
 {
-    private static readonly SimDiskCrash[] _losses =
+    private static readonly SimDiskCrash[] _crashModes =
         [SimDiskCrash.LoseAll, SimDiskCrash.KeepAll, SimDiskCrash.PointInTime, SimDiskCrash.Each];
 
-    private readonly Func<SimWorld> _make;
+    private readonly Func<SimWorld> _createWorld;
     private readonly Action<SimWorld> _script;
     private readonly List<CrashPoint> _points = [];
     private readonly SortedDictionary<(int Server, long Number), string> _operations = [];
@@ -30,7 +30,7 @@ public sealed class CrashEnumeration
     {
         ArgumentNullException.ThrowIfNull(make);
         ArgumentNullException.ThrowIfNull(script);
-        _make = make;
+        _createWorld = make;
         _script = script;
         SimWorld world = make();
         world.Disks.DiskSteps = Add;
@@ -72,7 +72,7 @@ public sealed class CrashEnumeration
     /// <summary>Runs the script for one point; returns <see langword="null"/> if it passes.</summary>
     public CrashFailure? Run(CrashPoint point)
     {
-        SimWorld world = _make();
+        SimWorld world = _createWorld();
         try
         {
             world.CrashAt(point, Downtime);
@@ -117,7 +117,7 @@ public sealed class CrashEnumeration
 
     private void Add(DiskStep step, CrashMoment moment, bool canLose)
     {
-        foreach (SimDiskCrash loss in canLose ? _losses : _losses.AsSpan(0, 1))
+        foreach (SimDiskCrash loss in canLose ? _crashModes : _crashModes.AsSpan(0, 1))
         {
             _points.Add(new(step.Server, step.Number, moment, loss));
         }

@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Recording;
 /// <summary>Renders the HTML timeline: fills the template (the embedded resources under Page) with a record's data.</summary>
 internal static class PageWriter
 {
-    private const string Folder = "RaftSim.Simulation.Recording.Page.";
+    private const string ResourcePrefix = "RaftSim.Simulation.Recording.Page.";
 
     // The order matters: each file uses only those before it, and the last one starts the page.
     private static readonly string[] _scripts =
@@ -16,29 +16,29 @@ internal static class PageWriter
     ];
 
     /// <summary>Writes one self-contained page, with optional HTML above the timeline.</summary>
-    public static void Write(RunRecord record, TextWriter writer, string lead = "")
+    public static void Write(RunRecord record, TextWriter writer, string headerHtml = "")
     {
-        string frame = Read("timeline.html");
-        while (frame.IndexOf("{{", StringComparison.Ordinal) is int start and >= 0)
+        string template = Read("timeline.html");
+        while (template.IndexOf("{{", StringComparison.Ordinal) is int start and >= 0)
         {
-            int end = frame.IndexOf("}}", start, StringComparison.Ordinal);
-            writer.Write(frame.AsSpan(0, start));
-            Fill(frame[(start + 2)..end], record, writer, lead);
-            frame = frame[(end + 2)..];
+            int end = template.IndexOf("}}", start, StringComparison.Ordinal);
+            writer.Write(template.AsSpan(0, start));
+            Fill(template[(start + 2)..end], record, writer, headerHtml);
+            template = template[(end + 2)..];
         }
 
-        writer.Write(frame);
+        writer.Write(template);
     }
 
-    private static void Fill(string place, RunRecord record, TextWriter writer, string lead)
+    private static void Fill(string placeholder, RunRecord record, TextWriter writer, string headerHtml)
     {
-        switch (place)
+        switch (placeholder)
         {
             case "seed":
                 writer.Write(record.World.Seed.ToString(CultureInfo.InvariantCulture));
                 break;
             case "lead":
-                writer.Write(lead);
+                writer.Write(headerHtml);
                 break;
             case "style":
                 writer.Write(Read("timeline.css"));
@@ -54,13 +54,13 @@ internal static class PageWriter
 
                 break;
             default:
-                throw new InvariantException($"the page has no placeholder named {place}");
+                throw new InvariantException($"the page has no placeholder named {placeholder}");
         }
     }
 
     private static string Read(string file)
     {
-        using Stream stream = Assembly.GetExecutingAssembly().GetManifestResourceStream(Folder + file)
+        using Stream stream = Assembly.GetExecutingAssembly().GetManifestResourceStream(ResourcePrefix + file)
             ?? throw new InvariantException($"the page lacks {file}");
         using StreamReader reader = new(stream);
         return reader.ReadToEnd();

@@ -13,8 +13,8 @@ namespace RaftSim.Simulation.Recording;
 /// </summary>
 internal sealed class RecordWriter(RunRecord record, Utf8JsonWriter json)
 {
-    private readonly Lookup<string, int> _places = new(StringComparer.Ordinal);
-    private readonly List<string> _texts = [];
+    private readonly Lookup<string, int> _stringIndexes = new(StringComparer.Ordinal);
+    private readonly List<string> _strings = [];
 
     /// <summary>Writes a record. The default encoder escapes HTML, so a page can embed the result in a script element.</summary>
     public static void Write(RunRecord record, TextWriter writer)
@@ -32,7 +32,7 @@ internal sealed class RecordWriter(RunRecord record, Utf8JsonWriter json)
     private void Write()
     {
         json.WriteStartObject();
-        WriteHead(record.Result ?? record.World.Result);
+        WriteHeader(record.Result ?? record.World.Result);
         WriteKinds();
         WriteLanes();
         WriteCluster();
@@ -42,12 +42,12 @@ internal sealed class RecordWriter(RunRecord record, Utf8JsonWriter json)
 
         // The string table comes last, because the sections above fill it.
         json.WriteStartArray("texts");
-        _texts.ForEach(json.WriteStringValue);
+        _strings.ForEach(json.WriteStringValue);
         json.WriteEndArray();
         json.WriteEndObject();
     }
 
-    private void WriteHead(SimulationResult result)
+    private void WriteHeader(SimulationResult result)
     {
         json.WriteString("seed", string.Create(CultureInfo.InvariantCulture, $"{result.Seed}"));
         json.WriteNumber("servers", record.First.Length);
@@ -142,15 +142,15 @@ internal sealed class RecordWriter(RunRecord record, Utf8JsonWriter json)
 
     private void WriteCluster()
     {
-        ClusterChange[] changes = record.Cluster.Kept(record.KeptFrom.Nanos);
+        ClusterChange[] changes = record.Cluster.Retained(record.KeptFrom.Nanos);
         json.WriteStartObject("cluster");
         json.WriteDeltas("t", changes, change => change.Time);
         json.WriteColumn("s", changes, change => change.Leader);
         json.WriteColumn("healthy", changes, change => change.IsHealthy ? 1 : 0);
         json.WriteColumn("tolerance", changes, change => change.Tolerance);
-        json.WriteColumn("members", changes, change => PlaceOf(change.Members));
+        json.WriteColumn("members", changes, change => Intern(change.Members));
         json.WriteEndObject();
-        Tape<AppliedChange> applied = record.Cluster.Applied;
+        TimeSeries<AppliedChange> applied = record.Cluster.Applied;
         json.WriteStartObject("applied");
         json.WriteDeltas("t", applied, change => change.Time);
         json.WriteColumn("s", applied, change => change.Server);
@@ -160,15 +160,15 @@ internal sealed class RecordWriter(RunRecord record, Utf8JsonWriter json)
 
     private void WriteMessages()
     {
-        Tape<RecordedMessage> messages = record.Messages.Tape;
+        TimeSeries<RecordedMessage> messages = record.Messages.Items;
         json.WriteStartObject("messages");
         json.WriteDeltas("t", messages, message => message.Time);
         json.WriteColumn("d", messages, message => message.End - message.Time);
         json.WriteColumn("from", messages, message => message.From);
         json.WriteColumn("to", messages, message => message.To);
         json.WriteColumn("k", messages, message => message.Kind);
-        json.WriteColumn("fate", messages, message => (long)message.Fate);
-        json.WriteColumn("why", messages, message => PlaceOf(message.Why));
+        json.WriteColumn("fate", messages, message => (long)message.Outcome);
+        json.WriteColumn("why", messages, message => Intern(message.Reason));
         json.WriteColumn("term", messages, message => (long)message.Term.Value);
         json.WriteColumn("index", messages, message => (long)message.Index.Value);
         json.WriteColumn("logTerm", messages, message => (long)message.LogTerm.Value);
@@ -176,63 +176,63 @@ internal sealed class RecordWriter(RunRecord record, Utf8JsonWriter json)
         json.WriteColumn("hint", messages, message => (long)message.Hint.Value);
         json.WriteColumn("n", messages, message => message.Entries);
         json.WriteColumn("reject", messages, message => message.Reject ? 1 : 0);
-        json.WriteColumn("x", messages, message => PlaceOf(message.Text));
+        json.WriteColumn("x", messages, message => Intern(message.Text));
         json.WriteEndObject();
     }
 
     private void WriteFaults()
     {
-        int place = 0;
-        foreach (RecordedStrike strike in record.Strikes)
+        int index = 0;
+        foreach (RecordedFault fault in record.Faults)
         {
-            strike.Place = place++;
+            fault.Index = index++;
         }
 
         json.WriteStartObject("strikes");
-        json.WriteDeltas("t", record.Strikes, strike => strike.Time);
-        json.WriteColumn("d", record.Strikes, strike => strike.End - strike.Time);
-        json.WriteColumn("name", record.Strikes, strike => PlaceOf(FaultCounts.NameOf(strike.Decision.Fault)));
-        json.WriteColumn("no", record.Strikes, strike => (long)strike.Decision.Number);
+        json.WriteDeltas("t", record.Faults, fault => fault.Time);
+        json.WriteColumn("d", record.Faults, fault => fault.End - fault.Time);
+        json.WriteColumn("name", record.Faults, fault => Intern(FaultCounts.NameOf(fault.Decision.Fault)));
+        json.WriteColumn("no", record.Faults, fault => (long)fault.Decision.Number);
         json.WriteEndObject();
         json.WriteStartObject("notes");
-        json.WriteDeltas("t", record.Notes, note => note.Time);
-        json.WriteColumn("k", record.Notes, note => (long)note.Kind);
-        json.WriteColumn("s", record.Notes, note => note.Server);
-        json.WriteColumn("strike", record.Notes, note => note.Strike?.Place ?? -1);
-        json.WriteColumn("x", record.Notes, note => PlaceOf(note.Text));
+        json.WriteDeltas("t", record.Annotations, annotation => annotation.Time);
+        json.WriteColumn("k", record.Annotations, annotation => (long)annotation.Kind);
+        json.WriteColumn("s", record.Annotations, annotation => annotation.Server);
+        json.WriteColumn("strike", record.Annotations, annotation => annotation.Fault?.Index ?? -1);
+        json.WriteColumn("x", record.Annotations, annotation => Intern(annotation.Text));
         json.WriteEndObject();
     }
 
     private void WriteRequests()
     {
-        Tape<SimRequest> requests = record.Requests;
+        TimeSeries<SimRequest> requests = record.Requests;
         json.WriteStartObject("requests");
         json.WriteDeltas("t", requests, request => request.AskedAt.Nanos);
         json.WriteColumn("d", requests, request => request.AnsweredAt is { } at ? at.Nanos - request.AskedAt.Nanos : -1);
         json.WriteColumn("id", requests, request => (long)request.Id);
         json.WriteColumn("s", requests, request => request.Server);
-        json.WriteColumn("outcome", requests, request => (long)RequestWords.OutcomeOf(request));
+        json.WriteColumn("outcome", requests, request => (long)RequestSummary.OutcomeOf(request));
         json.WriteColumn("index", requests, request => request.Reply is CommandReply command ? (long)command.Index.Value : 0);
-        json.WriteColumn("x", requests, request => PlaceOf(Tracer.Gist(request.Request)));
-        json.WriteColumn("reply", requests, request => request.Reply is { } reply ? PlaceOf(RequestWords.Gist(reply)) : -1);
+        json.WriteColumn("x", requests, request => Intern(Tracer.Summarize(request.Request)));
+        json.WriteColumn("reply", requests, request => request.Reply is { } reply ? Intern(RequestSummary.Summarize(reply)) : -1);
         json.WriteEndObject();
     }
 
     // Returns a string's index in the deduplicated string table; -1 for the empty string.
-    private int PlaceOf(string text)
+    private int Intern(string text)
     {
         if (text.Length == 0)
         {
             return -1;
         }
 
-        if (!_places.TryFind(text, out int place))
+        if (!_stringIndexes.TryFind(text, out int index))
         {
-            place = _texts.Count;
-            _texts.Add(text);
-            _places.Add(text, place);
+            index = _strings.Count;
+            _strings.Add(text);
+            _stringIndexes.Add(text, index);
         }
 
-        return place;
+        return index;
     }
 }

@@ -15,10 +15,10 @@ internal enum LaneState : byte
     Down = 5,
 
     /// <summary>The server has not been provisioned yet.</summary>
-    Coming = 6,
+    NotProvisioned = 6,
 
     /// <summary>The server was permanently removed.</summary>
-    Gone = 7,
+    Removed = 7,
 }
 
 /// <summary>The state of a server from this time on.</summary>
@@ -52,12 +52,12 @@ internal sealed class RecordedPause(long time, int server)
 }
 
 /// <summary>A fault drawn from the seed, from its injection to its last consequence.</summary>
-internal sealed class RecordedStrike(Decision decision, long time)
+internal sealed class RecordedFault(Decision decision, long time)
 {
     // A request storm gets no annotation per request: the page shows the requests themselves.
-    private const int NotesMax = 60;
+    private const int AnnotationsMax = 60;
 
-    private int _notes;
+    private int _annotations;
 
     public Decision Decision { get; } = decision;
 
@@ -66,34 +66,34 @@ internal sealed class RecordedStrike(Decision decision, long time)
     public long End { get; private set; } = time;
 
     /// <summary>The fault's index in the JSON output.</summary>
-    public int Place { get; set; } = -1;
+    public int Index { get; set; } = -1;
 
     /// <summary>Counts one more annotation and extends the fault to now; false when the maximum is exceeded.</summary>
-    public bool Tells(long now)
+    public bool TryAnnotate(long now)
     {
         End = now;
-        return ++_notes <= NotesMax;
+        return ++_annotations <= AnnotationsMax;
     }
 }
 
 /// <summary>The source of an annotation. The page's scripts depend on the values.</summary>
-internal enum NoteKind : byte
+internal enum AnnotationKind : byte
 {
     /// <summary>A fault, or something else that happens to the whole world.</summary>
-    Said = 0,
+    World = 0,
 
     /// <summary>An event that a server reports to its operator.</summary>
-    Event = 1,
+    Server = 1,
 }
 
 /// <summary>An event that the page shows as text.</summary>
-internal sealed record RecordedNote(long Time, NoteKind Kind, string Text)
+internal sealed record Annotation(long Time, AnnotationKind Kind, string Text)
 {
     /// <summary>The number of the server that reports it; negative for none.</summary>
     public int Server { get; init; } = -1;
 
     /// <summary>The fault that caused it, if any.</summary>
-    public RecordedStrike? Strike { get; init; }
+    public RecordedFault? Fault { get; init; }
 }
 
 /// <summary>Maps self-assigned server IDs to server numbers.</summary>
@@ -101,7 +101,7 @@ internal sealed class ServerNumbers
 {
     private readonly Lookup<ServerId, int> _numbers = new();
 
-    public void See(ServerId id, int server) => _numbers[id] = server;
+    public void Register(ServerId id, int server) => _numbers[id] = server;
 
     /// <summary>Finds the number of the server with an id; negative if no server has it.</summary>
     public int NumberOf(ServerId id) => !id.IsNone && _numbers.TryFind(id, out int number) ? number : -1;

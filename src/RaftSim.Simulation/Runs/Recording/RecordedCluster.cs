@@ -32,15 +32,15 @@ internal sealed class RecordedCluster
     private ClusterChange _first = new(0, -1, false, -1, "");
     private Term _term;
 
-    public Tape<ClusterChange> Changes { get; } = new(change => change.Time);
+    public TimeSeries<ClusterChange> Changes { get; } = new(change => change.Time);
 
-    public Tape<AppliedChange> Applied { get; } = new(change => change.Time);
+    public TimeSeries<AppliedChange> Applied { get; } = new(change => change.Time);
 
     /// <summary>Returns the cluster state at the start of the retained window, followed by all retained changes.</summary>
-    public ClusterChange[] Kept(long from) => [_first with { Time = from }, .. Changes];
+    public ClusterChange[] Retained(long from) => [_first with { Time = from }, .. Changes];
 
     /// <summary>Records a server's step. Returns the approximate number of bytes that this adds to the page.</summary>
-    public int Stepped(long now, int server, in RaftStatus status, AutopilotState? state, ServerNumbers numbers)
+    public int RecordStep(long now, int server, in RaftStatus status, AutopilotState? state, ServerNumbers numbers)
     {
         int bytes = 0;
         if (!_applied.TryFind(server, out LogIndex applied) || applied != status.Applied)
@@ -52,7 +52,7 @@ internal sealed class RecordedCluster
 
         if (status.Role != RaftRole.Leader || status.Term < _term)
         {
-            return bytes + Stopped(now, server);
+            return bytes + RecordNotLeading(now, server);
         }
 
         _term = status.Term;
@@ -72,7 +72,8 @@ internal sealed class RecordedCluster
     }
 
     /// <summary>Records the loss of the leader, if this server was the leader. Returns the bytes added.</summary>
-    public int Stopped(long now, int server) => server == _last.Leader ? Add(new ClusterChange(now, -1, false, -1, "")) : 0;
+    public int RecordNotLeading(long now, int server) =>
+        server == _last.Leader ? Add(new ClusterChange(now, -1, false, -1, "")) : 0;
 
     /// <summary>Drops the changes before a time. Returns how many bytes that saves.</summary>
     public int DropBefore(long time)
@@ -112,9 +113,9 @@ internal sealed class RecordedCluster
         }
 
         StringBuilder text = new();
-        foreach ((int number, string standing) in members)
+        foreach ((int number, string flags) in members)
         {
-            text.Append(CultureInfo.InvariantCulture, $"{number}{standing}");
+            text.Append(CultureInfo.InvariantCulture, $"{number}{flags}");
         }
 
         return text.ToString();

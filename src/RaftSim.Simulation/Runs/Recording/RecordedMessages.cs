@@ -4,11 +4,11 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Recording;
 
 /// <summary>The outcome of a message. The page's scripts depend on the values.</summary>
-internal enum MessageFate : byte
+internal enum MessageOutcome : byte
 {
     Arrived = 0,
     Lost = 1,
-    UnderWay = 2,
+    InFlight = 2,
 }
 
 /// <summary>The fields of a message, or of a duplicate, that the page shows.</summary>
@@ -26,10 +26,10 @@ internal sealed class RecordedMessage
     /// <summary>When it arrived or was lost.</summary>
     public long End { get; set; }
 
-    public MessageFate Fate { get; set; }
+    public MessageOutcome Outcome { get; set; }
 
     /// <summary>Why it was lost, or that it is a duplicate.</summary>
-    public string Why { get; set; } = "";
+    public string Reason { get; set; } = "";
 
     public Term Term { get; init; }
 
@@ -54,12 +54,12 @@ internal sealed class RecordedMessages(RunRecord record)
 {
     private static readonly int _raftKinds = Enum.GetValues<RaftMessageKind>().Length;
 
-    private RecordedMessage?[] _underWay = new RecordedMessage?[64];
-    private RecordedMessage? _landing;
-    private bool _isLanding;
+    private RecordedMessage?[] _inFlight = new RecordedMessage?[64];
+    private RecordedMessage? _delivering;
+    private bool _isDelivering;
 
     /// <summary>The messages, ordered by send time.</summary>
-    public Tape<RecordedMessage> Tape { get; } = new(message => message.Time);
+    public TimeSeries<RecordedMessage> Items { get; } = new(message => message.Time);
 
     /// <summary>Returns the index of a message's kind in the combined list of Raft and server message kinds.</summary>
     public static int KindOf(in Envelope envelope) => envelope.Message.Kind == ServerMessageKind.Raft
@@ -67,51 +67,51 @@ internal sealed class RecordedMessages(RunRecord record)
         : _raftKinds + (int)envelope.Message.Kind - 1;
 
     /// <summary>Records that a message or a duplicate is in flight. It holds the slot until its delivery.</summary>
-    public void Launched(int slot, int from, int to, in Envelope envelope)
+    public void RecordSend(int slot, int from, int to, in Envelope envelope)
     {
-        if (slot >= _underWay.Length)
+        if (slot >= _inFlight.Length)
         {
-            Array.Resize(ref _underWay, Math.Max(slot + 1, _underWay.Length * 2));
+            Array.Resize(ref _inFlight, Math.Max(slot + 1, _inFlight.Length * 2));
         }
 
-        _underWay[slot] = Add(from, to, envelope, MessageFate.UnderWay);
+        _inFlight[slot] = Add(from, to, envelope, MessageOutcome.InFlight);
     }
 
     /// <summary>
-    /// Starts the delivery of a message, which may still be lost. Every outcome recorded until <see cref="Landed"/> applies to
-    /// this message.
+    /// Starts the delivery of a message, which may still be lost. Every outcome recorded until <see cref="EndDelivery"/> applies
+    /// to this message.
     /// </summary>
-    public void Lands(int slot)
+    public void BeginDelivery(int slot)
     {
-        _isLanding = true;
-        _landing = slot < _underWay.Length ? _underWay[slot] : null;
-        if (_landing is not null)
+        _isDelivering = true;
+        _delivering = slot < _inFlight.Length ? _inFlight[slot] : null;
+        if (_delivering is not null)
         {
-            _underWay[slot] = null;
-            _landing.End = record.Now;
+            _inFlight[slot] = null;
+            _delivering.End = record.Now;
         }
     }
 
     /// <summary>Ends the delivery, and records whether the message was received.</summary>
-    public void Landed(bool isHeard)
+    public void EndDelivery(bool isReceived)
     {
-        if (_landing is not null)
+        if (_delivering is not null)
         {
-            _landing.Fate = isHeard ? MessageFate.Arrived : MessageFate.Lost;
+            _delivering.Outcome = isReceived ? MessageOutcome.Arrived : MessageOutcome.Lost;
         }
 
-        _isLanding = false;
-        _landing = null;
+        _isDelivering = false;
+        _delivering = null;
     }
 
     /// <summary>Records the outcome of the message being delivered, or else of one that is lost on send.</summary>
-    public void Befell(int from, int to, in Envelope envelope, string what)
+    public void RecordOutcome(int from, int to, in Envelope envelope, string reason)
     {
-        RecordedMessage? befallen = _isLanding ? _landing : Add(from, to, envelope, MessageFate.Lost);
-        befallen?.Why = what;
+        RecordedMessage? message = _isDelivering ? _delivering : Add(from, to, envelope, MessageOutcome.Lost);
+        message?.Reason = reason;
     }
 
-    private RecordedMessage Add(int from, int to, in Envelope envelope, MessageFate fate)
+    private RecordedMessage Add(int from, int to, in Envelope envelope, MessageOutcome outcome)
     {
         ref readonly RaftMessage raft = ref envelope.Message.Raft;
         RecordedMessage message = new()
@@ -121,7 +121,7 @@ internal sealed class RecordedMessages(RunRecord record)
             From = from,
             To = to,
             Kind = KindOf(envelope),
-            Fate = fate,
+            Outcome = outcome,
             Term = raft.Term,
             Index = raft.Index,
             LogTerm = raft.LogTerm,
@@ -129,18 +129,18 @@ internal sealed class RecordedMessages(RunRecord record)
             Hint = raft.Hint,
             Entries = raft.Entries.Length,
             Reject = raft.Reject,
-            Text = Gist(envelope.Message.Body),
+            Text = Summarize(envelope.Message.Body),
         };
-        Tape.Add(message);
-        record.SpendMessage();
+        Items.Add(message);
+        record.AddMessageSize();
         return message;
     }
 
-    private static string Gist(object? body) => body switch
+    private static string Summarize(object? body) => body switch
     {
-        ForwardedRequest forwarded => $"request of term {forwarded.Term} {Tracer.Gist(forwarded.Request)}",
-        ForwardedReply reply => $"reply of term {reply.Term}: {RequestWords.Gist(reply.Reply)}",
-        SnapshotRequest asked => $"chunk {asked.Chunk} of the snapshot to {asked.Last.Index}@{asked.Last.Term}",
+        ForwardedRequest forwarded => $"request of term {forwarded.Term} {Tracer.Summarize(forwarded.Request)}",
+        ForwardedReply reply => $"reply of term {reply.Term}: {RequestSummary.Summarize(reply.Reply)}",
+        SnapshotRequest request => $"chunk {request.Chunk} of the snapshot to {request.Last.Index}@{request.Last.Term}",
         SnapshotChunk { Bytes.Length: 0 } => "that snapshot does not exist",
         SnapshotChunk chunk => $"chunk {chunk.Number} of {chunk.Chunks}, {chunk.Bytes.Length} bytes",
         Announcement announcement => announcement.WantsAnswer ? "requests a response" : "",

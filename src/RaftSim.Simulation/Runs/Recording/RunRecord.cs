@@ -18,11 +18,11 @@ public sealed class RunRecord
     // The approximate size of each item in the page. Message strings mostly repeat, and each is stored once.
     private const int MessageBytes = 50;
     private const int ChangeBytes = 44;
-    private const int NoteBytes = 24;
+    private const int AnnotationBytes = 24;
     private const int RequestBytes = 44;
 
     // Whenever the record exceeds its size limit, the oldest 1/DropDivisor of it is dropped.
-    private const int PartLeftOut = 8;
+    private const int DropDivisor = 8;
 
     private readonly long _bytesMax;
     private SimWorld? _world;
@@ -52,18 +52,18 @@ public sealed class RunRecord
 
     internal RecordedMessages Messages { get; }
 
-    internal Tape<LaneChange> Changes { get; } = new(change => change.Time);
+    internal TimeSeries<LaneChange> Changes { get; } = new(change => change.Time);
 
-    internal Tape<RecordedPause> Pauses { get; } = new(pause => pause.Until);
+    internal TimeSeries<RecordedPause> Pauses { get; } = new(pause => pause.Until);
 
-    internal Tape<RecordedStrike> Strikes { get; } = new(strike => strike.End);
+    internal TimeSeries<RecordedFault> Faults { get; } = new(fault => fault.End);
 
-    internal Tape<RecordedNote> Notes { get; } = new(note => note.Time);
+    internal TimeSeries<Annotation> Annotations { get; } = new(annotation => annotation.Time);
 
     /// <summary>The server IDs observed so far, with their server numbers.</summary>
     internal ServerNumbers Numbers { get; } = new();
 
-    internal Tape<SimRequest> Requests { get; } = new(request => request.AskedAt.Nanos);
+    internal TimeSeries<SimRequest> Requests { get; } = new(request => request.AskedAt.Nanos);
 
     internal RecordedCluster Cluster { get; } = new();
 
@@ -106,46 +106,46 @@ public sealed class RunRecord
         }
 
         _world = world;
-        First = [.. Enumerable.Range(0, world.PlaceCount).Select(Stand)];
+        First = [.. Enumerable.Range(0, world.SlotCount).Select(CurrentState)];
         KeptFrom = new Duration(Now);
     }
 
-    internal void Changed(in ServerObservation seen)
+    internal void RecordChange(in ServerObservation observation)
     {
-        Numbers.See(seen.Now.Self, seen.Server);
-        Add(Lane(seen.Server, seen.Now));
+        Numbers.Register(observation.Now.Self, observation.Server);
+        Add(Lane(observation.Server, observation.Now));
     }
 
     /// <summary>
     /// Records a step of a running server. This captures the cluster-level changes that the server's lane omits.
     /// </summary>
-    internal void Stepped(SimServer server)
+    internal void RecordStep(SimServer server)
     {
         if (server.Node is { Raft.Status: var status, AutopilotState: var state })
         {
-            Spend(Cluster.Stepped(Now, server.Number, status, state, Numbers));
+            AddSize(Cluster.RecordStep(Now, server.Number, status, state, Numbers));
         }
     }
 
     /// <summary>Adds a lane for a cloned server (a copy of a server's data) to the initial lanes.</summary>
-    internal void Joined(int copy) => First = [.. First, new LaneChange(KeptFrom.Nanos, copy, LaneState.Coming)];
+    internal void AddClone(int copy) => First = [.. First, new LaneChange(KeptFrom.Nanos, copy, LaneState.NotProvisioned)];
 
     /// <summary>Records that a server starts, stops, or is permanently removed.</summary>
-    internal void Became(int server, LaneState state)
+    internal void RecordState(int server, LaneState state)
     {
-        Resumed(server);
+        EndPauses(server);
         Add(new LaneChange(Now, server, state));
-        Spend(Cluster.Stopped(Now, server));
+        AddSize(Cluster.RecordNotLeading(Now, server));
     }
 
-    internal void Paused(int server, long until)
+    internal void RecordPause(int server, long until)
     {
         Pauses.Add(new RecordedPause(Now, server) { Until = until });
-        Spend(NoteBytes);
+        AddSize(AnnotationBytes);
     }
 
     /// <summary>Ends a server's active pauses early, because the server stops or fault injection ends.</summary>
-    internal void Resumed(int server)
+    internal void EndPauses(int server)
     {
         foreach (RecordedPause pause in Pauses)
         {
@@ -157,19 +157,19 @@ public sealed class RunRecord
     }
 
     /// <summary>Records a decision of the seed that is about to take effect.</summary>
-    internal void Begins(Decision decision)
+    internal void RecordDecision(Decision decision)
     {
         if (decision.Kind is DecisionKind.Strike or DecisionKind.Blow)
         {
-            Strikes.Add(new RecordedStrike(decision, Now));
-            Spend(NoteBytes);
+            Faults.Add(new RecordedFault(decision, Now));
+            AddSize(AnnotationBytes);
         }
     }
 
     /// <summary>
     /// Records an event that happens to the world; <paramref name="cause"/> is the decision that led to it, if any.
     /// </summary>
-    internal void Said(string what, Decision? cause)
+    internal void RecordWorldEvent(string description, Decision? cause)
     {
         if (cause is { Kind: DecisionKind.Request })
         {
@@ -177,43 +177,43 @@ public sealed class RunRecord
             return;
         }
 
-        RecordedStrike? strike = cause is { } decision ? Strikes.LastOrNull(one => one.Decision == decision) : null;
-        if (strike?.Tells(Now) != false)
+        RecordedFault? fault = cause is { } decision ? Faults.LastOrNull(one => one.Decision == decision) : null;
+        if (fault?.TryAnnotate(Now) != false)
         {
-            Add(new RecordedNote(Now, NoteKind.Said, what) { Strike = strike });
+            Add(new Annotation(Now, AnnotationKind.World, description) { Fault = fault });
         }
     }
 
-    internal void Raised(int server, in ServerEvent raised) =>
-        Add(new RecordedNote(Now, NoteKind.Event, $"{raised.Kind}: {raised.Text}") { Server = server });
+    internal void RecordServerEvent(int server, in ServerEvent raised) =>
+        Add(new Annotation(Now, AnnotationKind.Server, $"{raised.Kind}: {raised.Text}") { Server = server });
 
-    internal void Asked(SimRequest request)
+    internal void RecordRequest(SimRequest request)
     {
         Requests.Add(request);
-        Spend(RequestBytes);
+        AddSize(RequestBytes);
     }
 
-    internal void Settled() => SettledAt ??= Now;
+    internal void RecordSettled() => SettledAt ??= Now;
 
     /// <summary>Counts the size of a message that was recorded.</summary>
-    internal void SpendMessage() => Spend(MessageBytes);
+    internal void AddMessageSize() => AddSize(MessageBytes);
 
-    private LaneChange Stand(int server)
+    private LaneChange CurrentState(int server)
     {
-        SimServer standing = World.At(server);
-        LaneState down = standing.Presence switch
+        SimServer simServer = World.At(server);
+        LaneState down = simServer.Presence switch
         {
-            Presence.Coming => LaneState.Coming,
-            Presence.Gone => LaneState.Gone,
+            Presence.NotYetAdded => LaneState.NotProvisioned,
+            Presence.Removed => LaneState.Removed,
             _ => LaneState.Down,
         };
-        if (!standing.IsUp)
+        if (!simServer.IsUp)
         {
             return new LaneChange(Now, server, down);
         }
 
-        return standing.IsObserved
-            ? Lane(server, standing.Status)
+        return simServer.IsObserved
+            ? Lane(server, simServer.Status)
             : new LaneChange(Now, server, LaneState.Starting);
     }
 
@@ -231,43 +231,43 @@ public sealed class RunRecord
     private void Add(in LaneChange change)
     {
         Changes.Add(change);
-        Spend(ChangeBytes);
+        AddSize(ChangeBytes);
     }
 
-    private void Add(RecordedNote note)
+    private void Add(Annotation annotation)
     {
-        Notes.Add(note);
-        Spend(NoteBytes + note.Text.Length);
+        Annotations.Add(annotation);
+        AddSize(AnnotationBytes + annotation.Text.Length);
     }
 
-    private void Spend(int bytes)
+    private void AddSize(int bytes)
     {
         _bytes += bytes;
         if (_bytes > _bytesMax)
         {
-            LeaveOut();
+            DropOldest();
         }
     }
 
     // Picks a cutoff time from the oldest part of the messages or lane changes, whichever are more, and drops all earlier
     // items.
-    private void LeaveOut()
+    private void DropOldest()
     {
-        long time = Messages.Tape.Count > Changes.Count
-            ? Messages.Tape.TimeAt(Messages.Tape.Count / PartLeftOut)
-            : Changes.TimeAt(Changes.Count / PartLeftOut);
+        long time = Messages.Items.Count > Changes.Count
+            ? Messages.Items.TimeAt(Messages.Items.Count / DropDivisor)
+            : Changes.TimeAt(Changes.Count / DropDivisor);
         time = Math.Max(time, KeptFrom.Nanos + 1);
         KeptFrom = new Duration(time);
-        Messages.Tape.DropBefore(time, _ => _bytes -= MessageBytes);
+        Messages.Items.DropBefore(time, _ => _bytes -= MessageBytes);
         Changes.DropBefore(time, change =>
         {
             First[change.Server] = change;
             _bytes -= ChangeBytes;
         });
         _bytes -= Cluster.DropBefore(time);
-        Notes.DropBefore(time, note => _bytes -= NoteBytes + note.Text.Length);
-        Pauses.DropBefore(time, _ => _bytes -= NoteBytes);
-        Strikes.DropBefore(time, _ => _bytes -= NoteBytes);
+        Annotations.DropBefore(time, annotation => _bytes -= AnnotationBytes + annotation.Text.Length);
+        Pauses.DropBefore(time, _ => _bytes -= AnnotationBytes);
+        Faults.DropBefore(time, _ => _bytes -= AnnotationBytes);
         Requests.DropBefore(time, _ => _bytes -= RequestBytes);
     }
 }

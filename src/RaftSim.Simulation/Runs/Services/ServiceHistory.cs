@@ -29,9 +29,9 @@ internal sealed class ServiceHistory(
         SimCommand command = at < 0 ? Add(~at, observation) : _commands[at];
         foreach (ServiceInvariant invariant in invariants)
         {
-            if (BreachOf(invariant, observation.Server, command, isFirst: at < 0) is { } breach)
+            if (ViolationOf(invariant, observation.Server, command, isFirst: at < 0) is { } violation)
             {
-                throw new ViolationException(invariant.Name, breach);
+                throw new ViolationException(invariant.Name, violation);
             }
         }
     }
@@ -53,11 +53,11 @@ internal sealed class ServiceHistory(
     }
 
     // An invariant may use the assertions of a test framework.
-    private string? BreachOf(ServiceInvariant invariant, int server, SimCommand command, bool isFirst)
+    private string? ViolationOf(ServiceInvariant invariant, int server, SimCommand command, bool isFirst)
     {
         try
         {
-            return invariant.Breach(server, world.StateMachine(server), command, isFirst);
+            return invariant.FindViolation(server, world.StateMachine(server), command, isFirst);
         }
         catch (Exception exception) when (exception is not ViolationException)
         {

@@ -10,14 +10,14 @@ internal abstract class ServiceInvariant(string name)
     public string Name => name;
 
     /// <summary>Whether the invariant was evaluated at least once.</summary>
-    public bool HasJudged { get; protected set; }
+    public bool HasChecked { get; protected set; }
 
     /// <summary>Checks a command that a server has just applied. Returns a description of the violation, or null.</summary>
     /// <param name="server">The number of the server.</param>
     /// <param name="machine">Its state machine.</param>
     /// <param name="command">The command.</param>
     /// <param name="isFirst">Whether no server has applied it before.</param>
-    public abstract string? Breach(int server, IStateMachine machine, SimCommand command, bool isFirst);
+    public abstract string? FindViolation(int server, IStateMachine machine, SimCommand command, bool isFirst);
 }
 
 /// <summary>An invariant on the state of every server after every command.</summary>
@@ -25,10 +25,10 @@ internal abstract class ServiceInvariant(string name)
 internal sealed class StateInvariant<TMachine>(string name, Func<TMachine, AppliedEntry, bool> holds) : ServiceInvariant(name)
 {
     /// <inheritdoc/>
-    public override string? Breach(int server, IStateMachine machine, SimCommand command, bool isFirst)
+    public override string? FindViolation(int server, IStateMachine machine, SimCommand command, bool isFirst)
     {
-        HasJudged |= machine is TMachine;
-        return machine is TMachine own && !holds(own, command.Entry)
+        HasChecked |= machine is TMachine;
+        return machine is TMachine typed && !holds(typed, command.Entry)
             ? $"it does not hold on server {server} after {command}"
             : null;
     }
@@ -41,7 +41,7 @@ internal sealed class OrderInvariant(string name, Func<SimCommand, string?> keyO
     private readonly SortedDictionary<string, SimCommand> _last = new(StringComparer.Ordinal);
 
     /// <inheritdoc/>
-    public override string? Breach(int server, IStateMachine machine, SimCommand command, bool isFirst)
+    public override string? FindViolation(int server, IStateMachine machine, SimCommand command, bool isFirst)
     {
         if (!isFirst || keyOf(command) is not { } key)
         {
@@ -50,7 +50,7 @@ internal sealed class OrderInvariant(string name, Func<SimCommand, string?> keyO
 
         SimCommand? earlier = _last.GetValueOrDefault(key);
         _last[key] = command;
-        HasJudged |= earlier is not null;
+        HasChecked |= earlier is not null;
         return earlier is null || holds(earlier, command) ? null : $"it does not hold for {earlier} and then {command}";
     }
 }

@@ -11,31 +11,31 @@ internal static class ServiceReport
     /// <summary>Returns the exception for a failed run.</summary>
     /// <param name="result">The result of the run.</param>
     /// <param name="commands">The commands that it applied.</param>
-    /// <param name="left">The shrunk run; null if its seed did not fail again.</param>
-    public static SimulationFailedException Of(SimulationResult result, IReadOnlyList<SimCommand> commands, ShrunkRun? left)
+    /// <param name="shrunk">The shrunk run; null if its seed did not fail again.</param>
+    public static SimulationFailedException Of(SimulationResult result, IReadOnlyList<SimCommand> commands, ShrunkRun? shrunk)
     {
         List<string> lines =
         [
             $"seed {result.Seed}: {result.Verdict}",
             $"replay: Run(seeds: 1, firstSeed: {result.Seed})",
-            .. left is null
+            .. shrunk is null
                 ? ["not shrunk: the seed did not fail again, so the run depends on a clock, random numbers or shared state"]
-                : Remains(left),
+                : DescribeShrunk(shrunk),
             .. Section("commands", [.. Describe(commands)]),
             .. result.Violation!.Explanation.ReplaceLineEndings("\n").Split('\n', 2).Skip(1),
         ];
         return new SimulationFailedException(string.Join('\n', lines), result);
     }
 
-    private static string[] Remains(ShrunkRun left) =>
+    private static string[] DescribeShrunk(ShrunkRun shrunk) =>
     [
-        $"shrunk from {left.Before} faults and requests to {left.Decisions.Count} in {left.Runs} runs",
+        $"shrunk from {shrunk.Before} faults and requests to {shrunk.Decisions.Count} in {shrunk.Runs} runs",
         "traits of the world that it needs: "
-            + string.Join(", ", ScenarioParser.NamesOf(SwarmTraits.All & ~left.Scenario.Calm).DefaultIfEmpty("none")),
+            + string.Join(", ", ScenarioParser.NamesOf(SwarmTraits.All & ~shrunk.Scenario.Calm).DefaultIfEmpty("none")),
         .. Section(
             "faults",
             [
-                .. left.Decisions.Where(static entry => entry.Decision.Kind != DecisionKind.Request)
+                .. shrunk.Decisions.Where(static entry => entry.Decision.Kind != DecisionKind.Request)
                     .Select(static entry => $"at {entry.At.Rounded()} {FaultCounts.NameOf(entry.Decision.Fault)}: {entry.Words}"),
             ]),
     ];

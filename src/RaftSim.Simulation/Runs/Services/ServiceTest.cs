@@ -77,7 +77,7 @@ public sealed class ServiceTest<TMachine>
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(seeds, 1);
         SimCampaign campaign = new();
-        SortedSet<string> idle = new(_invariants.Select(static create => create().Name), StringComparer.Ordinal);
+        SortedSet<string> vacuous = new(_invariants.Select(static create => create().Name), StringComparer.Ordinal);
         for (ulong i = 0; i < (ulong)seeds; i++)
         {
             // Zones are invisible to a state machine, so worlds have zones only if explicitly named faults need them.
@@ -85,27 +85,27 @@ public sealed class ServiceTest<TMachine>
             {
                 Seed = firstSeed + i, IsSwarm = true, Faults = Faults, Duration = Duration, Zones = Faults.IsSwarm ? 0 : null,
             };
-            (SimulationResult result, ServiceHistory history) = Play(scenario);
+            (SimulationResult result, ServiceHistory history) = RunScenario(scenario);
             if (result.Violation is not null)
             {
-                throw Explain(scenario, result, history);
+                throw BuildFailure(scenario, result, history);
             }
 
             campaign.Add(result);
-            idle.ExceptWith(history.Invariants.Where(static one => one.HasJudged).Select(static one => one.Name));
+            vacuous.ExceptWith(history.Invariants.Where(static one => one.HasChecked).Select(static one => one.Name));
         }
 
-        return idle.Count == 0
+        return vacuous.Count == 0
             ? campaign
-            : throw new SimulationFailedException($"{string.Join(", ", idle)}: there was nothing to check in any world; "
+            : throw new SimulationFailedException($"{string.Join(", ", vacuous)}: there was nothing to check in any world; "
                 + "check the invariant's key and the commands of the workload, or run more seeds");
     }
 
     private ServiceTest<TMachine> With(Func<ServiceInvariant> invariant)
     {
-        ServiceTest<TMachine> more = (ServiceTest<TMachine>)MemberwiseClone();
-        more._invariants = [.. _invariants, invariant];
-        return more;
+        ServiceTest<TMachine> copy = (ServiceTest<TMachine>)MemberwiseClone();
+        copy._invariants = [.. _invariants, invariant];
+        return copy;
     }
 
     private SimOptions Prepare(SimOptions drawn)
@@ -116,21 +116,21 @@ public sealed class ServiceTest<TMachine>
         {
             Profile = Profile.Service,
             Configure = (number, server) =>
-                options.Configure(number, server) with { Accepted = (request, command) => requests[command] = request },
+                options.Configure(number, server) with { OnRequestAccepted = (request, command) => requests[command] = request },
             CheckersOf = world => [new ServiceHistory(world, requests, [.. _invariants.Select(static create => create())])],
         };
     }
 
-    private (SimulationResult Result, ServiceHistory History) Play(SimScenario scenario)
+    private (SimulationResult Result, ServiceHistory History) RunScenario(SimScenario scenario)
     {
         SimWorld world = scenario.World(adjust: Prepare);
-        return (world.Course.RunAndClose(scenario.Duration), world.Checkers.Find<ServiceHistory>()!);
+        return (world.Runner.RunAndClose(scenario.Duration), world.Checkers.Find<ServiceHistory>()!);
     }
 
     // A state machine that is not deterministic may pass when its run is repeated.
-    private SimulationFailedException Explain(SimScenario scenario, SimulationResult result, ServiceHistory history) =>
-        new Shrinker(scenario, Prepare).Shrink() is { } left
-        && Play(left.Scenario) is ({ Violation: not null } least, var applied)
-            ? ServiceReport.Of(least, applied.Commands, left)
-            : ServiceReport.Of(result, history.Commands, left: null);
+    private SimulationFailedException BuildFailure(SimScenario scenario, SimulationResult result, ServiceHistory history) =>
+        new Shrinker(scenario, Prepare).Shrink() is { } shrunk
+        && RunScenario(shrunk.Scenario) is ({ Violation: not null } minimal, var applied)
+            ? ServiceReport.Of(minimal, applied.Commands, shrunk)
+            : ServiceReport.Of(result, history.Commands, shrunk: null);
 }

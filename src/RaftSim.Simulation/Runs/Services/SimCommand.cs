@@ -34,6 +34,7 @@ public sealed class SimCommand
     public int Restores { get; internal init; }
 
     /// <summary>Returns the command with its result, its index and its times.</summary>
-    public override string ToString() => $"{Readable.Of(Entry.Payload.Span)} -> {Readable.Of(Answer.Span)} (index {Entry.Index}, "
+    public override string ToString() =>
+        $"{ByteFormatter.Of(Entry.Payload.Span)} -> {ByteFormatter.Of(Answer.Span)} (index {Entry.Index}, "
         + $"sent at {Duration.FromTimeSpan(AskedAt).Rounded()}, applied at {Duration.FromTimeSpan(AppliedAt).Rounded()})";
 }

@@ -19,22 +19,22 @@ public readonly record struct ShrinkProgress(int Runs, int Decisions, Duration D
 public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>? adjust = null)
 {
     // If there are more decisions than this, they are removed only in chunks.
-    private const int Many = 40;
-    private const int Few = 6;
-    private const int ThinTries = 36;
+    private const int ChunksMax = 40;
+    private const int SubsampleMin = 6;
+    private const int SubsampleTries = 36;
 
     // Removing decisions may delay the failure a little.
     private static readonly Duration _slack = Duration.Seconds(2);
 
     // Without one of these repair steps, a cluster may legitimately miss an expectation.
-    private static readonly string[] _repairs =
+    private static readonly string[] _repairVerbs =
         ["restart", "heal", "remove-dead", "mend-link", "free-bulk", "free-disk", "autopilot"];
 
     private string _checker = "";
     private ShrunkRun? _best;
     private ShrunkRun? _last;
     private int _runs;
-    private int _size;
+    private int _initialCount;
 
     /// <summary>The maximum number of runs. At least 1; default 1000.</summary>
     public int RunsMax { get; init; } = 1_000;
@@ -59,7 +59,7 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
 
         _checker = violation.Checker;
         _best = _last = all;
-        _size = all.Decisions.Count;
+        _initialCount = all.Decisions.Count;
         if (TryBegin())
         {
             TryWithout(_ => true);
@@ -67,28 +67,28 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
             int before;
             do
             {
-                before = Left;
+                before = RemainingCount;
                 Shorten();
                 DropSteps();
-                Calm();
+                SimplifyTraits();
                 Reduce(DecisionKind.Strike);
-                SplitAmbushes();
+                SplitTriggeredFaults();
                 Reduce(DecisionKind.Blow);
-                Thin(decision => decision.Kind == DecisionKind.Message);
+                Subsample(decision => decision.Kind == DecisionKind.Message);
                 Reduce(DecisionKind.Message);
-                Thin(decision => decision.Kind == DecisionKind.Request);
+                Subsample(decision => decision.Kind == DecisionKind.Request);
                 Reduce(DecisionKind.Request);
-                Thin(_ => true);
+                Subsample(_ => true);
             }
-            while (Left < before && !IsOver);
+            while (RemainingCount < before && !ShouldStop);
         }
 
         return Finish();
     }
 
-    private int Left => _best!.Decisions.Count + _best.Scenario.Steps.Count;
+    private int RemainingCount => _best!.Decisions.Count + _best.Scenario.Steps.Count;
 
-    private bool IsOver => _runs >= RunsMax || IsCancelled?.Invoke() == true;
+    private bool ShouldStop => _runs >= RunsMax || IsCancelled?.Invoke() == true;
 
     // Keeps only the decisions that took effect. Whether a write must succeed can be checked only if all clients send their
     // requests, so a second attempt keeps every request.
@@ -114,7 +114,7 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
         {
             SimScenario without = _best.Scenario with { Steps = [.. _best.Scenario.Steps.Where(other => other != step)] };
             if (without.Steps.Count < _best.Scenario.Steps.Count && step.Verb is not ("expect" or "add")
-                && !(isExpectation && _repairs.Contains(step.Verb, StringComparer.Ordinal))
+                && !(isExpectation && _repairVerbs.Contains(step.Verb, StringComparer.Ordinal))
                 && SimScenario.TryParse(without.ToString(), out _, out _))
             {
                 Try(without, isExpectation ? _best.Result.Violation!.Explanation : null);
@@ -123,7 +123,7 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
     }
 
     // Disables the world's swarm traits: all together if possible, otherwise one by one.
-    private void Calm()
+    private void SimplifyTraits()
     {
         if (!_best!.Scenario.IsSwarm || _best.Scenario.Calm == SwarmTraits.All
             || Try(_best.Scenario with { Calm = SwarmTraits.All }))
@@ -142,14 +142,14 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
 
     // Keeps only an eighth, a quarter or half of the decisions, chosen at random. A timing-dependent failure may also occur in
     // another interleaving, with far fewer decisions.
-    private void Thin(Func<Decision, bool> of)
+    private void Subsample(Func<Decision, bool> filter)
     {
         int tries = 0;
-        while (tries < ThinTries && Kept.Count(of) > Few)
+        while (tries < SubsampleTries && Kept.Count(filter) > SubsampleMin)
         {
-            int share = 8 >> (tries++ * 3 / ThinTries);
-            Draw draw = Draw.Of(scenario.Seed, Concern.Shrinking).At(_runs);
-            if (TryWithout(decision => of(decision) && KeyOf(draw, decision).Below(Draw.OnlyValue, share) > 0))
+            int divisor = 8 >> (tries++ * 3 / SubsampleTries);
+            Draw draw = Draw.Of(scenario.Seed, RandomStream.Shrinking).At(_runs);
+            if (TryWithout(decision => filter(decision) && KeyOf(draw, decision).Below(Draw.OnlyValue, divisor) > 0))
             {
                 tries = 0;
             }
@@ -163,13 +163,13 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
     // number of runs.
     private void Reduce(DecisionKind kind)
     {
-        int least = Math.Max(1, Of(kind).Length / Many);
-        for (int size = Math.Max(1, Of(kind).Length / 2); size >= least; size /= 2)
+        int smallest = Math.Max(1, DecisionsOf(kind).Length / ChunksMax);
+        for (int size = Math.Max(1, DecisionsOf(kind).Length / 2); size >= smallest; size /= 2)
         {
             int at = 0;
-            while (at < Of(kind).Length && !IsOver)
+            while (at < DecisionsOf(kind).Length && !ShouldStop)
             {
-                Decision[] all = Of(kind);
+                Decision[] all = DecisionsOf(kind);
                 SortedSet<Decision> chunk = [.. all[at..Math.Min(at + size, all.Length)]];
                 at += TryWithout(chunk.Contains) ? 0 : size;
             }
@@ -177,16 +177,16 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
     }
 
     // Replaces an event-triggered fault with its individual injections, each at a fixed time and independent of the trigger.
-    private void SplitAmbushes()
+    private void SplitTriggeredFaults()
     {
-        foreach (Decision ambush in Of(DecisionKind.Strike).Where(decision => decision.Fault == FaultKind.Ambush))
+        foreach (Decision triggered in DecisionsOf(DecisionKind.Strike).Where(decision => decision.Fault == FaultKind.Ambush))
         {
-            IEnumerable<Decision> blows = _best!.Parts.Where(part => part.Number == ambush.Number);
-            TryOnly([.. _best.Scenario.Only!.Where(decision => decision != ambush), .. blows]);
+            IEnumerable<Decision> injections = _best!.TriggeredInjections.Where(part => part.Number == triggered.Number);
+            TryOnly([.. _best.Scenario.Only!.Where(decision => decision != triggered), .. injections]);
         }
     }
 
-    private Decision[] Of(DecisionKind kind) => [.. Kept.Where(decision => decision.Kind == kind)];
+    private Decision[] DecisionsOf(DecisionKind kind) => [.. Kept.Where(decision => decision.Kind == kind)];
 
     // Shortens the fault injection phase. A run that fails after that phase may also fail with a shorter one. A run that fails
     // earlier needs nothing here, because Try already truncates it after the failure.
@@ -199,9 +199,9 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
         }
 
         Duration last = _best.Decisions.Select(entry => entry.At).DefaultIfEmpty(Duration.Zero).Max();
-        foreach (Duration more in (Duration[])[Duration.Milliseconds(1), Duration.Seconds(1), Duration.Seconds(5), end / 2])
+        foreach (Duration margin in (Duration[])[Duration.Milliseconds(1), Duration.Seconds(1), Duration.Seconds(5), end / 2])
         {
-            if (last + more < end && Try(_best.Scenario.Cut(last + more)))
+            if (last + margin < end && Try(_best.Scenario.Truncate(last + margin)))
             {
                 return;
             }
@@ -212,31 +212,31 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
     // returns the last run that failed, as it was.
     private ShrunkRun Finish()
     {
-        SimScenario least = _best!.Scenario;
+        SimScenario smallest = _best!.Scenario;
         Duration failed = _best.Result.Violation!.Time;
         ShrunkRun last = Run(
-            failed < least.Duration && least.Only is not null ? least.Cut(failed) : least);
-        return (Fails(last) ? last : _last!) with { Runs = _runs, Before = _size, IsCut = IsOver };
+            failed < smallest.Duration && smallest.Only is not null ? smallest.Truncate(failed) : smallest);
+        return (Fails(last) ? last : _last!) with { Runs = _runs, Before = _initialCount, IsCut = ShouldStop };
     }
 
-    private bool TryWithout(Func<Decision, bool> isGone)
+    private bool TryWithout(Func<Decision, bool> isRemoved)
     {
-        Decision[] left = [.. Kept.Where(decision => !isGone(decision))];
-        if (left.Length == _best!.Decisions.Count)
+        Decision[] remaining = [.. Kept.Where(decision => !isRemoved(decision))];
+        if (remaining.Length == _best!.Decisions.Count)
         {
             return false;
         }
 
-        bool asksAll = _best.Scenario.Only!.Contains(Decision.EveryRequest)
-            && left.Count(decision => decision.Kind == DecisionKind.Request) == Of(DecisionKind.Request).Length;
-        return TryOnly(asksAll ? [.. left, Decision.EveryRequest] : left);
+        bool keepsAllRequests = _best.Scenario.Only!.Contains(Decision.EveryRequest)
+            && remaining.Count(decision => decision.Kind == DecisionKind.Request) == DecisionsOf(DecisionKind.Request).Length;
+        return TryOnly(keepsAllRequests ? [.. remaining, Decision.EveryRequest] : remaining);
     }
 
     private bool TryOnly(Decision[] only) => Try(_best!.Scenario with { Only = only });
 
     private bool Try(SimScenario candidate, string? explanation = null)
     {
-        if (IsOver)
+        if (ShouldStop)
         {
             return false;
         }
@@ -248,14 +248,14 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
         }
 
         // Decisions that had not taken effect by the time of the failure did not matter.
-        Duration enough = run.Result.Violation!.Time + _slack;
+        Duration cutoff = run.Result.Violation!.Time + _slack;
         _last = run;
         _best = run with
         {
-            Scenario = (enough < candidate.Duration ? candidate.Cut(enough) : candidate) with
+            Scenario = (cutoff < candidate.Duration ? candidate.Truncate(cutoff) : candidate) with
             {
                 Only = candidate.Only!.Contains(Decision.EveryRequest)
-                    ? [.. run.Strikes, Decision.EveryRequest]
+                    ? [.. run.FaultDecisions, Decision.EveryRequest]
                     : [.. run.Decisions.Select(entry => entry.Decision)],
             },
         };
@@ -271,6 +271,6 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
         SimulationResult result = tried.Run(decisions: log, adjust: adjust);
         _runs++;
         Progress?.Invoke(new ShrinkProgress(_runs, _best?.Decisions.Count ?? log.Entries.Count, tried.Duration));
-        return new ShrunkRun(tried, result, log.Entries, adjust) { Parts = log.Parts };
+        return new ShrunkRun(tried, result, log.Entries, adjust) { TriggeredInjections = log.TriggeredInjections };
     }
 }

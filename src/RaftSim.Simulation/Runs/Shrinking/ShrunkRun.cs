@@ -41,14 +41,14 @@ public sealed record ShrunkRun
     public bool IsCut { get; internal init; }
 
     /// <summary>The individual injections of the event-triggered faults that were not split.</summary>
-    internal IReadOnlyList<Decision> Parts { get; init; } = [];
+    internal IReadOnlyList<Decision> TriggeredInjections { get; init; } = [];
 
     /// <summary>The remaining fault injections and message faults.</summary>
-    internal IEnumerable<Decision> Strikes =>
+    internal IEnumerable<Decision> FaultDecisions =>
         Decisions.Select(entry => entry.Decision).Where(decision => decision.Kind != DecisionKind.Request);
 
     /// <summary>Returns a scenario that <see cref="SimScenario.Parse"/> reads.</summary>
-    public string ToScenario() => $"# {Failure}\n{Scenario.Write(Explain)}";
+    public string ToScenario() => $"# {Failure}\n{Scenario.Format(Explain)}";
 
     /// <summary>
     /// Returns a file with a test that fails until the defect is fixed. If the options were adjusted, the file does not
@@ -68,10 +68,10 @@ public sealed record ShrunkRun
             /// <summary>A failing run, reduced to the decisions that matter.</summary>
             public sealed class Seed{{Scenario.Seed}}Tests
             {
-                // Regression test for: {{Short}}.
+                // Regression test for: {{Summary}}.
                 [Fact]
                 public void Seed_{{Scenario.Seed}}_has_no_violation() =>
-                    {{Code()}}
+                    {{ToCode()}}
                         .RequireSuccess();
             }
 
@@ -89,7 +89,7 @@ public sealed record ShrunkRun
         ArgumentNullException.ThrowIfNull(writer);
         SimWorld world = Scenario.World(writer, adjust: _adjust);
         world.Record = page is null ? null : new RunRecord();
-        world.Course.RunAndClose(Scenario.Duration);
+        world.Runner.RunAndClose(Scenario.Duration);
         if (page is not null)
         {
             world.Record!.WriteHtml(page);
@@ -116,9 +116,9 @@ public sealed record ShrunkRun
     }
 
     private string Failure =>
-        Result.Violation is { } violation ? $"{Short}: {violation.Explanation.ReplaceLineEndings(" ")}" : Short;
+        Result.Violation is { } violation ? $"{Summary}: {violation.Explanation.ReplaceLineEndings(" ")}" : Summary;
 
-    private string Short => Result.Violation is { } violation
+    private string Summary => Result.Violation is { } violation
         ? $"{violation.Checker} after {violation.Time.Rounded()}"
         : "no violations";
 
@@ -128,8 +128,9 @@ public sealed record ShrunkRun
         {
             if (entry.Decision == decision)
             {
-                string words = entry.Words.Length == 0 ? "no reported effect" : entry.Words.ReplaceLineEndings(" ");
-                return decision.Kind is DecisionKind.Strike or DecisionKind.Blow ? words : $"at {entry.At.Rounded()} {words}";
+                string description = entry.Words.Length == 0 ? "no reported effect" : entry.Words.ReplaceLineEndings(" ");
+                return decision.Kind is DecisionKind.Strike or DecisionKind.Blow
+                    ? description : $"at {entry.At.Rounded()} {description}";
             }
         }
 
@@ -139,35 +140,35 @@ public sealed record ShrunkRun
     private IEnumerable<string> Traits =>
         Scenario.Calm.ToString().Split(", ").Select(trait => $"SwarmTraits.{trait}");
 
-    private string Code()
+    private string ToCode()
     {
         if (Scenario.IsScript || _adjust is not null)
         {
             string lines = ToScenario().TrimEnd('\n').ReplaceLineEndings($"\n{new string(' ', 12)}");
-            return $"SimScenario.Parse(\"\"\"\n            {lines}\n            \"\"\")\n            {Start}";
+            return $"SimScenario.Parse(\"\"\"\n            {lines}\n            \"\"\")\n            {RunCall}";
         }
 
         return string.Create(
-            CultureInfo.InvariantCulture, $"{World()}\n            .Run(new Duration({Scenario.Duration.Nanos}))");
+            CultureInfo.InvariantCulture, $"{WorldCode()}\n            .Run(new Duration({Scenario.Duration.Nanos}))");
     }
 
-    private string Start => _adjust is null
+    private string RunCall => _adjust is null
         ? ".Run()"
         : "// The run had custom options: pass the same ones that the Shrinker received.\n            "
             + ".Run(adjust: TheOptionsOfTheRun)";
 
-    private string World()
+    private string WorldCode()
     {
         CultureInfo culture = CultureInfo.InvariantCulture;
         string plan = Scenario.Faults.IsSwarm
             ? "FaultPlan.All"
             : $"FaultPlan.Of({string.Join(", ", Scenario.Faults.Kinds.Select(kind => $"FaultKind.{kind}"))})";
-        string calm = Scenario.Calm == SwarmTraits.None
+        string disabledTraits = Scenario.Calm == SwarmTraits.None
             ? ""
             : $",\n            {string.Join("\n            | ", Traits)}";
         string zones = Scenario.Zones is int count ? string.Create(culture, $", zones: {count}") : "";
         string world = Scenario.IsSwarm
-            ? string.Create(culture, $"SimWorld.Swarm({Scenario.Seed}, {Scenario.ServerCount}, {plan}{calm}{zones})")
+            ? string.Create(culture, $"SimWorld.Swarm({Scenario.Seed}, {Scenario.ServerCount}, {plan}{disabledTraits}{zones})")
             : string.Create(culture, $"new SimWorld({Scenario.Seed}, {Scenario.ServerCount}).WithFaults({plan})");
         if (Scenario.RequestGap is not null || !Scenario.IsSwarm)
         {
@@ -180,24 +181,24 @@ public sealed record ShrunkRun
             world += string.Create(culture, $"\n            .WithPlanned(new Duration({planned.Nanos}))");
         }
 
-        return Scenario.Only is null ? world : $"{world}\n            .WithOnly({Decided()})";
+        return Scenario.Only is null ? world : $"{world}\n            .WithOnly({DecisionsCode()})";
     }
 
-    private string Decided()
+    private string DecisionsCode()
     {
         IReadOnlyList<Decision> only = Scenario.Only!;
         StringBuilder text = new(only.Count == 0 ? "[]" : "");
         for (int i = 0; i < only.Count; i++)
         {
             text.Append("\n                // ").Append(Explain(only[i]))
-                .Append("\n                ").Append(Code(only[i]))
+                .Append("\n                ").Append(ToCode(only[i]))
                 .Append(i + 1 < only.Count ? "," : "");
         }
 
         return text.ToString();
     }
 
-    private static string Code(Decision decision)
+    private static string ToCode(Decision decision)
     {
         CultureInfo culture = CultureInfo.InvariantCulture;
         return decision.Kind switch

@@ -42,9 +42,9 @@ public readonly record struct StatesReached(UInt128 Bits, UInt128 More = default
     /// <summary>Finds the state with a name; returns false if there is no such state.</summary>
     internal static bool TryFind(string name, out SimState found)
     {
-        int place = Array.IndexOf(_names, name);
-        found = (SimState)Math.Max(place, 0);
-        return place >= 0;
+        int index = Array.IndexOf(_names, name);
+        found = (SimState)Math.Max(index, 0);
+        return index >= 0;
     }
 
     /// <summary>Returns whether a state is in the set.</summary>
@@ -65,9 +65,9 @@ public readonly record struct StatesReached(UInt128 Bits, UInt128 More = default
     public IReadOnlyList<SimState> OwedBy(ulong worlds, FaultPlan faults, Duration duration)
     {
         ArgumentNullException.ThrowIfNull(faults);
-        bool isOwed = worlds >= WorldsMin && duration >= Duration.Seconds(60)
+        bool isExpected = worlds >= WorldsMin && duration >= Duration.Seconds(60)
             && faults.IsSwarm && faults.Kinds.Count == FaultPlan.All.Kinds.Count;
-        return isOwed ? Missing : [];
+        return isExpected ? Missing : [];
     }
 
     /// <summary>Returns the number of states reached and of all states, in human-readable form.</summary>

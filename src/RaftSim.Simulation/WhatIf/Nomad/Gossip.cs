@@ -9,43 +9,43 @@ namespace RaftSim.Simulation.Nomad;
 /// </summary>
 internal sealed class Gossip
 {
-    private const int Listeners = 4;
-    private const int RepeatsPerDigit = 4;
+    private const int Fanout = 4;
+    private const int RetransmitMult = 4;
 
-    private static readonly Duration _spreadInterval = Duration.Milliseconds(500);
-    private static readonly Duration _exchangeInterval = Duration.Seconds(60);
+    private static readonly Duration _gossipInterval = Duration.Milliseconds(500);
+    private static readonly Duration _pushPullInterval = Duration.Seconds(60);
     private static readonly Duration _reconnectInterval = Duration.Seconds(30);
 
     private readonly AgentProcess _process;
-    private readonly Wires _wires;
+    private readonly NomadNetwork _network;
     private readonly List<Broadcast> _broadcasts = [];
 
     /// <summary>Creates the gossip of a server that knows only itself.</summary>
     /// <param name="process">The server's process.</param>
-    /// <param name="wires">The network.</param>
+    /// <param name="network">The network.</param>
     /// <param name="servers">The number of servers.</param>
     /// <param name="tags">The server's id, version and zone.</param>
     /// <param name="changed">Called when a server has joined, failed or left.</param>
-    public Gossip(AgentProcess process, Wires wires, int servers, AutopilotServer tags, Action<int> changed)
+    public Gossip(AgentProcess process, NomadNetwork network, int servers, AutopilotServer tags, Action<int> changed)
     {
-        (_process, _wires) = (process, wires);
-        Members = new(process, servers, tags, Spread, changed);
+        (_process, _network) = (process, network);
+        Members = new(process, servers, tags, QueueBroadcast, changed);
     }
 
     /// <summary>The server's view of the membership.</summary>
     public MemberList Members { get; }
 
-    private Agenda Agenda => _process.Agenda;
+    private EventScheduler Scheduler => _process.Scheduler;
 
     /// <summary>Starts in steady state, as a long-running server that knows these members.</summary>
-    public void Resume(IEnumerable<Rumour> known)
+    public void Resume(IEnumerable<GossipUpdate> known)
     {
-        foreach (Rumour rumour in known)
+        foreach (GossipUpdate update in known)
         {
-            Members.Assume(rumour);
+            Members.SetKnown(update);
         }
 
-        Begin(Agenda.Below, isMidway: true);
+        Begin(Scheduler.Below, isWarmStart: true);
     }
 
     /// <summary>
@@ -53,39 +53,39 @@ internal sealed class Gossip
     /// responded; its own address counts as a response. Concurrently it tries its previously known members, in random order,
     /// until one responds.
     /// </summary>
-    /// <param name="listed">
+    /// <param name="retryJoin">
     /// Returns the servers of <c>retry_join</c>, with <see cref="JoinList.Silent"/> for an unresponsive address.
     /// </param>
     /// <param name="retryInterval">The delay between rounds of join attempts.</param>
-    /// <param name="remembered">The servers that were alive when it last ran.</param>
-    public void Join(Func<int[]> listed, Duration retryInterval, int[] remembered)
+    /// <param name="previousPeers">The servers that were alive when it last ran.</param>
+    public void Join(Func<int[]> retryJoin, Duration retryInterval, int[] previousPeers)
     {
-        Spread(Members.Of(_process.Number)!);
-        Begin(interval => interval + Agenda.Below(interval), isMidway: false);
-        TryListed(listed(), hasJoined: false);
-        TryRemembered(Agenda.Pick(remembered, remembered.Length));
+        QueueBroadcast(Members.Of(_process.Number)!);
+        Begin(interval => interval + Scheduler.Below(interval), isWarmStart: false);
+        TryRetryJoin(retryJoin(), hasJoined: false);
+        TryPreviousPeers(Scheduler.Pick(previousPeers, previousPeers.Length));
 
-        void TryListed(int[] left, bool hasJoined)
+        void TryRetryJoin(int[] remaining, bool hasJoined)
         {
-            switch (left)
+            switch (remaining)
             {
                 case [] when !hasJoined:
-                    _process.After(retryInterval, () => TryListed(listed(), hasJoined: false));
+                    _process.After(retryInterval, () => TryRetryJoin(retryJoin(), hasJoined: false));
                     break;
                 case [JoinList.Silent, .. var rest]:
-                    _process.After(Wires.DialTimeout, () => TryListed(rest, hasJoined));
+                    _process.After(NomadNetwork.DialTimeout, () => TryRetryJoin(rest, hasJoined));
                     break;
                 case [int next, .. var rest]:
-                    Exchange(next, hasResponded => TryListed(rest, hasJoined || hasResponded));
+                    PushPull(next, hasResponded => TryRetryJoin(rest, hasJoined || hasResponded));
                     break;
             }
         }
 
-        void TryRemembered(int[] left)
+        void TryPreviousPeers(int[] remaining)
         {
-            if (left is [int next, .. var rest])
+            if (remaining is [int next, .. var rest])
             {
-                Exchange(next, hasResponded => TryRemembered(hasResponded ? [] : rest));
+                PushPull(next, hasResponded => TryPreviousPeers(hasResponded ? [] : rest));
             }
         }
     }
@@ -95,9 +95,9 @@ internal sealed class Gossip
     {
         Announce(Members.AnnounceLeaving, () => Announce(() => Members.Declare(_process.Number, GossipStatus.Left), sent));
 
-        void Announce(Action spread, Action then)
+        void Announce(Action publish, Action then)
         {
-            spread();
+            publish();
             if (Members.Others(GossipStatus.Suspect).Any())
             {
                 _broadcasts[^1].Sent = then;
@@ -109,44 +109,45 @@ internal sealed class Gossip
         }
     }
 
-    private void Begin(Func<Duration, Duration> firstOf, bool isMidway)
+    private void Begin(Func<Duration, Duration> initialDelay, bool isWarmStart)
     {
-        new Prober(_process, Members, _wires).Begin(Agenda.Now + firstOf(Prober.Interval), isMidway);
-        Every(_spreadInterval, Pass);
-        Every(_exchangeInterval, () => Array.ForEach(Agenda.Pick(Members.Others(GossipStatus.Alive), 1), one => Exchange(one)));
-        _process.After(isMidway ? firstOf(_reconnectInterval) : _reconnectInterval, Reconnect);
+        new Prober(_process, Members, _network).Begin(Scheduler.Now + initialDelay(Prober.Interval), isWarmStart);
+        Every(_gossipInterval, SendBroadcasts);
+        Every(_pushPullInterval,
+            () => Array.ForEach(Scheduler.Pick(Members.Others(GossipStatus.Alive), 1), one => PushPull(one)));
+        _process.After(isWarmStart ? initialDelay(_reconnectInterval) : _reconnectInterval, Reconnect);
 
-        void Every(Duration interval, Action action) => _process.Tick(Agenda.Now + firstOf(interval), interval, () =>
+        void Every(Duration interval, Action action) => _process.Tick(Scheduler.Now + initialDelay(interval), interval, () =>
         {
             action();
             return true;
         });
     }
 
-    private void Spread(Rumour rumour)
+    private void QueueBroadcast(GossipUpdate update)
     {
-        _broadcasts.RemoveAll(old => old.Rumour.About == rumour.About && old.Sent is null);
-        _broadcasts.Add(new(rumour));
+        _broadcasts.RemoveAll(old => old.Update.Subject == update.Subject && old.Sent is null);
+        _broadcasts.Add(new(update));
     }
 
-    private void Pass()
+    private void SendBroadcasts()
     {
         if (_broadcasts.Count == 0)
         {
             return;
         }
 
-        int repeats = RepeatsPerDigit * Members.Recent.Count().ToString(CultureInfo.InvariantCulture).Length;
-        int[] listeners = Agenda.Pick(Members.Others(GossipStatus.Failed), Listeners);
+        int transmitLimit = RetransmitMult * Members.Recent.Count().ToString(CultureInfo.InvariantCulture).Length;
+        int[] targets = Scheduler.Pick(Members.Others(GossipStatus.Failed), Fanout);
         foreach (Broadcast broadcast in _broadcasts.ToArray())
         {
-            foreach (int listener in listeners.Take(repeats - broadcast.Repeats))
+            foreach (int target in targets.Take(transmitLimit - broadcast.Transmits))
             {
-                broadcast.Repeats++;
-                _wires.Send(_process.Number, listener, agent => agent.Gossip.Members.Hear(broadcast.Rumour));
+                broadcast.Transmits++;
+                _network.Send(_process.Number, target, agent => agent.Gossip.Members.Handle(broadcast.Update));
             }
 
-            if (broadcast.Repeats >= repeats)
+            if (broadcast.Transmits >= transmitLimit)
             {
                 _broadcasts.Remove(broadcast);
                 broadcast.Sent?.Invoke();
@@ -158,45 +159,45 @@ internal sealed class Gossip
     // ends, so attempts are a minute apart while packets are dropped.
     private void Reconnect()
     {
-        int[] failed = [.. Members.All.Where(static one => one.Status == GossipStatus.Failed).Select(static one => one.About)];
+        int[] failed = [.. Members.All.Where(static one => one.Status == GossipStatus.Failed).Select(static one => one.Subject)];
         int alive = Members.All.Count(static one => one.Status <= GossipStatus.Suspect);
-        if (Agenda.Below(Math.Max(1, alive)) < failed.Length)
+        if (Scheduler.Below(Math.Max(1, alive)) < failed.Length)
         {
-            Exchange(failed[Agenda.Below(failed.Length)], _ => Later());
+            PushPull(failed[Scheduler.Below(failed.Length)], _ => Reschedule());
         }
         else
         {
-            Later();
+            Reschedule();
         }
 
-        void Later() => _process.After(_reconnectInterval, Reconnect);
+        void Reschedule() => _process.After(_reconnectInterval, Reconnect);
     }
 
-    private void Exchange(int other, Action<bool>? ended = null) => _wires.Dial(_process, other, agent =>
+    private void PushPull(int other, Action<bool>? ended = null) => _network.Dial(_process, other, agent =>
     {
-        Rumour[] theirs = agent.Gossip.Members.Shared;
-        agent.Gossip.Merge(Members.Shared);
+        GossipUpdate[] remoteState = agent.Gossip.Members.PushPullState;
+        agent.Gossip.Merge(Members.PushPullState);
         return () =>
         {
-            Merge(theirs);
+            Merge(remoteState);
             ended?.Invoke(true);
         };
     }, () => ended?.Invoke(false));
 
     // A failure reported by another server only makes the member suspect. That includes autopilot's forced leave of a failed
     // server.
-    private void Merge(Rumour[] list) => Array.ForEach(list, rumour => Members.Hear(
-        rumour.Status is GossipStatus.Suspect or GossipStatus.Failed
-            || (rumour is { Status: GossipStatus.Left, IsLeaving: false }
-                && Members.Of(rumour.About)?.Status < GossipStatus.Failed)
-            ? rumour with { Status = GossipStatus.Suspect, From = _process.Number }
-            : rumour));
+    private void Merge(GossipUpdate[] list) => Array.ForEach(list, update => Members.Handle(
+        update.Status is GossipStatus.Suspect or GossipStatus.Failed
+            || (update is { Status: GossipStatus.Left, IsLeaving: false }
+                && Members.Of(update.Subject)?.Status < GossipStatus.Failed)
+            ? update with { Status = GossipStatus.Suspect, From = _process.Number }
+            : update));
 
-    private sealed class Broadcast(Rumour rumour)
+    private sealed class Broadcast(GossipUpdate update)
     {
-        public Rumour Rumour => rumour;
+        public GossipUpdate Update => update;
 
-        public int Repeats { get; set; }
+        public int Transmits { get; set; }
 
         public Action? Sent { get; set; }
     }

@@ -8,12 +8,12 @@ namespace RaftSim.Simulation.Nomad;
 /// </summary>
 internal sealed class MemberList
 {
-    private const int DoubtMax = 7;
+    private const int HealthScoreMax = 7;
 
-    private static readonly Duration _rememberDead = Duration.Seconds(60);
+    private static readonly Duration _deadRetention = Duration.Seconds(60);
 
     private readonly AgentProcess _process;
-    private readonly Action<Rumour> _spread;
+    private readonly Action<GossipUpdate> _broadcast;
     private readonly Action<int> _changed;
     private readonly Member?[] _members;
 
@@ -21,51 +21,52 @@ internal sealed class MemberList
     /// <param name="process">The server's process.</param>
     /// <param name="servers">The number of servers.</param>
     /// <param name="tags">Its id, version and zone.</param>
-    /// <param name="spread">Rebroadcasts an update that was new.</param>
+    /// <param name="broadcast">Rebroadcasts an update that was new.</param>
     /// <param name="changed">Called when a server has joined, failed or left, but not for new tags.</param>
-    public MemberList(AgentProcess process, int servers, AutopilotServer tags, Action<Rumour> spread, Action<int> changed)
+    public MemberList(
+        AgentProcess process, int servers, AutopilotServer tags, Action<GossipUpdate> broadcast, Action<int> changed)
     {
-        (_process, _spread, _changed) = (process, spread, changed);
+        (_process, _broadcast, _changed) = (process, broadcast, changed);
         _members = new Member?[servers];
-        Assume(new(process.Number, GossipStatus.Alive, 1, tags, process.Number));
+        SetKnown(new(process.Number, GossipStatus.Alive, 1, tags, process.Number));
     }
 
     /// <summary>
     /// Memberlist's local health score, from 0 (healthy) to 7. This server's probes take that many intervals longer.
     /// </summary>
-    public int Doubt { get; set => field = Math.Clamp(value, 0, DoubtMax); }
+    public int HealthScore { get; set => field = Math.Clamp(value, 0, HealthScoreMax); }
 
     /// <summary>All known members, including this server.</summary>
-    public IEnumerable<Rumour> All => _members.OfType<Member>().Select(static member => member.Latest);
+    public IEnumerable<GossipUpdate> All => _members.OfType<Member>().Select(static member => member.Latest);
 
     /// <summary>The members that have not been reaped as long dead.</summary>
-    public IEnumerable<Rumour> Recent =>
-        _members.OfType<Member>().Where(static member => !member.IsForgotten).Select(static member => member.Latest);
+    public IEnumerable<GossipUpdate> Recent =>
+        _members.OfType<Member>().Where(static member => !member.IsReaped).Select(static member => member.Latest);
 
     /// <summary>
     /// The state sent in a push/pull sync. It includes all members that left: a server that was forced to leave must learn
     /// that, however late.
     /// </summary>
-    public Rumour[] Shared => [.. Recent.Union(All.Where(static one => one.Status == GossipStatus.Left))];
+    public GossipUpdate[] PushPullState => [.. Recent.Union(All.Where(static one => one.Status == GossipStatus.Left))];
 
     /// <summary>Returns the latest known state of a member; null if it is unknown.</summary>
-    public Rumour? Of(int server) => _members[server]?.Latest;
+    public GossipUpdate? Of(int server) => _members[server]?.Latest;
 
     /// <summary>Returns the other recent servers whose status is at most the given one.</summary>
-    public IEnumerable<int> Others(GossipStatus most) =>
-        Recent.Where(one => one.Status <= most && one.About != _process.Number).Select(static one => one.About);
+    public IEnumerable<int> Others(GossipStatus maxStatus) =>
+        Recent.Where(one => one.Status <= maxStatus && one.Subject != _process.Number).Select(static one => one.Subject);
 
     /// <summary>Stores an update as long known, without broadcasting it.</summary>
-    public void Assume(Rumour rumour) =>
-        _members[rumour.About] = new(rumour, _process.Agenda.Now) { IsForgotten = rumour.Status >= GossipStatus.Failed };
+    public void SetKnown(GossipUpdate update) =>
+        _members[update.Subject] = new(update, _process.Scheduler.Now) { IsReaped = update.Status >= GossipStatus.Failed };
 
     /// <summary>Reaps servers that have been dead for a minute. They stay in the list that autopilot reads.</summary>
-    public void ForgetDead()
+    public void ReapDead()
     {
         foreach (Member member in _members.OfType<Member>())
         {
-            member.IsForgotten = member.Latest.Status >= GossipStatus.Failed && (member.IsForgotten
-                || _process.Agenda.Now - member.Since > _rememberDead);
+            member.IsReaped = member.Latest.Status >= GossipStatus.Failed && (member.IsReaped
+                || _process.Scheduler.Now - member.Since > _deadRetention);
         }
     }
 
@@ -74,90 +75,90 @@ internal sealed class MemberList
     {
         if (Of(server) is { } known)
         {
-            Hear(known with { Status = status, From = _process.Number }, isOwn: true);
+            Handle(known with { Status = status, From = _process.Number }, isLocal: true);
         }
     }
 
     /// <summary>Announces that this server will leave.</summary>
     public void AnnounceLeaving()
     {
-        Rumour own = Of(_process.Number)!;
-        Hear(own with { Incarnation = own.Incarnation + 1, IsLeaving = true }, isOwn: true);
+        GossipUpdate self = Of(_process.Number)!;
+        Handle(self with { Incarnation = self.Incarnation + 1, IsLeaving = true }, isLocal: true);
     }
 
     /// <summary>Handles an update from another server.</summary>
-    public void Hear(Rumour rumour) => Hear(rumour, isOwn: false);
+    public void Handle(GossipUpdate update) => Handle(update, isLocal: false);
 
-    private void Hear(Rumour rumour, bool isOwn)
+    private void Handle(GossipUpdate update, bool isLocal)
     {
-        Member? known = _members[rumour.About];
-        if (rumour.About == _process.Number && !isOwn)
+        Member? known = _members[update.Subject];
+        if (update.Subject == _process.Number && !isLocal)
         {
-            Refute(known!.Latest, rumour);
+            Refute(known!.Latest, update);
         }
-        else if (IsNews(known, rumour))
+        else if (IsNewer(known, update))
         {
-            Believe(known, rumour);
+            Apply(known, update);
         }
-        else if (rumour.Status == GossipStatus.Suspect && rumour.Incarnation >= known?.Latest.Incarnation
-            && known.Suspicion?.Confirm(rumour.From) == true)
+        else if (update.Status == GossipStatus.Suspect && update.Incarnation >= known?.Latest.Incarnation
+            && known.Suspicion?.Confirm(update.From) == true)
         {
-            _spread(rumour);
-            Await(known);
+            _broadcast(update);
+            StartSuspicionTimer(known);
         }
     }
 
     // Only the server itself can revive its entry, with a higher incarnation, unless the failed entry was reaped.
-    private static bool IsNews(Member? known, Rumour rumour) => rumour.Status == GossipStatus.Alive
-        ? known is null or { IsForgotten: true, Latest.Status: GossipStatus.Failed }
-            || rumour.Incarnation > known.Latest.Incarnation
-        : known is not null && rumour.Incarnation >= known.Latest.Incarnation && rumour.Status > known.Latest.Status;
+    private static bool IsNewer(Member? known, GossipUpdate update) => update.Status == GossipStatus.Alive
+        ? known is null or { IsReaped: true, Latest.Status: GossipStatus.Failed }
+            || update.Incarnation > known.Latest.Incarnation
+        : known is not null && update.Incarnation >= known.Latest.Incarnation && update.Status > known.Latest.Status;
 
-    private void Believe(Member? known, Rumour rumour)
+    private void Apply(Member? known, GossipUpdate update)
     {
-        Member member = _members[rumour.About] = new(rumour, _process.Agenda.Now)
+        Member member = _members[update.Subject] = new(update, _process.Scheduler.Now)
         {
-            IsForgotten = known is { IsForgotten: true } && rumour.Status != GossipStatus.Alive,
+            IsReaped = known is { IsReaped: true } && update.Status != GossipStatus.Alive,
         };
-        _spread(rumour);
-        if (rumour.Status == GossipStatus.Suspect)
+        _broadcast(update);
+        if (update.Status == GossipStatus.Suspect)
         {
-            member.Suspicion = new(rumour.From, _process.Agenda.Now, Recent.Count());
-            Await(member);
+            member.Suspicion = new(update.From, _process.Scheduler.Now, Recent.Count());
+            StartSuspicionTimer(member);
         }
-        else if (rumour.Status != GossipStatus.Alive || known?.Latest.Status is not <= GossipStatus.Suspect)
+        else if (update.Status != GossipStatus.Alive || known?.Latest.Status is not <= GossipStatus.Suspect)
         {
-            _changed(rumour.About);
+            _changed(update.Subject);
         }
     }
 
-    private void Await(Member suspect) => _process.After(suspect.Suspicion!.End - _process.Agenda.Now, () =>
+    private void StartSuspicionTimer(Member suspect) => _process.After(suspect.Suspicion!.Deadline - _process.Scheduler.Now, () =>
     {
-        if (_members[suspect.Latest.About] == suspect)
+        if (_members[suspect.Latest.Subject] == suspect)
         {
-            Declare(suspect.Latest.About, GossipStatus.Failed);
+            Declare(suspect.Latest.Subject, GossipStatus.Failed);
         }
     });
 
-    private void Refute(Rumour own, Rumour rumour)
+    private void Refute(GossipUpdate self, GossipUpdate update)
     {
-        bool isWrong = rumour.Status != GossipStatus.Alive || rumour.Incarnation > own.Incarnation || rumour.Tags != own.Tags;
-        if (own.Status == GossipStatus.Alive && rumour.Incarnation >= own.Incarnation && isWrong)
+        bool isWrong = update.Status != GossipStatus.Alive || update.Incarnation > self.Incarnation || update.Tags != self.Tags;
+        if (self.Status == GossipStatus.Alive && update.Incarnation >= self.Incarnation && isWrong)
         {
-            Doubt++;
-            Assume(own with { Incarnation = rumour.Incarnation + 1 });
-            _spread(Of(own.About)!);
+            HealthScore++;
+            SetKnown(self with { Incarnation = update.Incarnation + 1 });
+            _broadcast(Of(self.Subject)!);
         }
     }
 
-    private sealed class Member(Rumour latest, Duration since)
+    private sealed class Member(GossipUpdate latest, Duration since)
     {
-        public Rumour Latest => latest;
+        public GossipUpdate Latest => latest;
 
         public Duration Since => since;
 
         public Suspicion? Suspicion { get; set; }
 
-        public bool IsForgotten { get; set; }
+        public bool IsReaped { get; set; }
     }
 }

@@ -15,20 +15,20 @@ internal sealed class NomadAgent
     private static readonly Duration _retryInterval = Duration.Seconds(30);
     private static readonly Duration _startMax = Duration.Seconds(1);
     private static readonly Duration _leaveDelay = Duration.Seconds(1);
-    private static readonly Duration _removalCheck = Duration.Milliseconds(50);
+    private static readonly Duration _pollInterval = Duration.Milliseconds(50);
     private static readonly Duration _leaveTimeout = Duration.Seconds(5);
 
     private readonly NomadDisk _disk;
-    private readonly NomadSite _site;
-    private NomadPast? _past;
+    private readonly NomadContext _site;
+    private NomadInitialState? _initial;
     private NomadAutopilot? _autopilot;
 
     /// <summary>Creates a server, which does nothing before <see cref="Start"/> or <see cref="Resume"/>.</summary>
-    public NomadAgent(AgentProcess process, NomadDisk disk, AutopilotServer tags, NomadSite site)
+    public NomadAgent(AgentProcess process, NomadDisk disk, AutopilotServer tags, NomadContext site)
     {
         (Process, _disk, _site) = (process, disk, site);
-        Elections = new(process, disk, site.Wires, site.Timeouts, ChangeRole);
-        Gossip = new(process, site.Wires, site.Servers, tags, Reconcile);
+        Elections = new(process, disk, site.Network, site.Timeouts, ChangeRole);
+        Gossip = new(process, site.Network, site.Servers, tags, Reconcile);
     }
 
     /// <summary>The process.</summary>
@@ -41,24 +41,24 @@ internal sealed class NomadAgent
     public Gossip Gossip { get; }
 
     /// <summary>Its leadership session; null if it is not the leader.</summary>
-    public NomadReign? Reign { get; private set; }
+    public NomadLeadership? Leadership { get; private set; }
 
     /// <summary>Whether it leads and serves requests. That begins a little after the election.</summary>
     public bool IsReady { get; private set; }
 
     /// <summary>Whether it has received SIGTERM.</summary>
-    public bool IsEnding { get; private set; }
+    public bool IsTerminating { get; private set; }
 
     /// <summary>The health that it reports as a leader.</summary>
     public AutopilotState? Health => _autopilot?.State;
 
     /// <summary>Starts a new process, which begins to join within a second.</summary>
-    /// <param name="listed">Returns the servers of <c>retry_join</c>.</param>
-    public void Start(Func<int[]> listed)
+    /// <param name="retryJoin">Returns the servers of <c>retry_join</c>.</param>
+    public void Start(Func<int[]> retryJoin)
     {
-        Elections.Follow(_disk.Term);
+        Elections.BecomeFollower(_disk.Term);
         Duration retryInterval = _site.Cluster.Timing.RetryInterval ?? _retryInterval;
-        Process.After(Process.Agenda.Below(_startMax), () => Gossip.Join(listed, retryInterval, _disk.Peers));
+        Process.After(Process.Scheduler.Below(_startMax), () => Gossip.Join(retryJoin, retryInterval, _disk.Peers));
     }
 
     /// <summary>Ends the process.</summary>
@@ -72,14 +72,14 @@ internal sealed class NomadAgent
     }
 
     /// <summary>Starts in steady state, as a long-running server.</summary>
-    public void Resume(NomadPast past)
+    public void Resume(NomadInitialState initial)
     {
-        Elections.Follow(_disk.Term);
-        Gossip.Resume(past.Members);
-        if (past.Leader == Process.Number)
+        Elections.BecomeFollower(_disk.Term);
+        Gossip.Resume(initial.Members);
+        if (initial.Leader == Process.Number)
         {
-            _past = past;
-            Elections.Lead();
+            _initial = initial;
+            Elections.BecomeLeader();
         }
     }
 
@@ -90,14 +90,14 @@ internal sealed class NomadAgent
     /// </summary>
     public void Terminate(Action ended)
     {
-        bool leaves = _site.Cluster.Timing.LeaveOnTerminate == true && !IsEnding;
+        bool leaves = _site.Cluster.Timing.LeaveOnTerminate == true && !IsTerminating;
         if (!leaves && !Process.IsPaused)
         {
             ended();
             return;
         }
 
-        IsEnding = true;
+        IsTerminating = true;
         Process.After(Duration.Zero, leaves ? () => Leave(ended) : ended);
     }
 
@@ -108,13 +108,13 @@ internal sealed class NomadAgent
         {
             case RemoveServerRequest remove:
                 // Gossip is not involved. If it still lists the server as alive, the leader admits it again within a minute.
-                Reign!.Remove(server => server.Address == new ServerAddress(remove.Address!));
+                Leadership!.Remove(server => server.Address == new ServerAddress(remove.Address!));
                 break;
             case TransferLeadershipRequest transfer:
-                Reign!.Transfer(new(transfer.Address!));
+                Leadership!.Transfer(new(transfer.Address!));
                 break;
             default:
-                Reign!.Write((request as SetAutopilotConfigRequest)?.Config);
+                Leadership!.Write((request as SetAutopilotConfigRequest)?.Config);
                 break;
         }
     }
@@ -122,76 +122,78 @@ internal sealed class NomadAgent
     // A leader first removes itself, unless it is the only voter. Only a follower waits for its removal in the end.
     private void Leave(Action ended)
     {
-        bool led = Reign is not null;
-        NomadReign? removing = _disk.Tip.Votes.VoterCount > 1 ? Reign : null;
+        bool wasLeader = Leadership is not null;
+        NomadLeadership? removing = _disk.Tip.RaftConfig.VoterCount > 1 ? Leadership : null;
         Process.After(_leaveTimeout, ended);
         removing?.Remove(server => server.Id == _disk.Id);
-        When(() => removing is null or { IsOver: true }, () => Gossip.Leave(() => Process.After(_leaveDelay, AwaitRemoval)));
+        PollUntil(
+            () => removing is null or { HasEnded: true }, () => Gossip.Leave(() => Process.After(_leaveDelay, AwaitRemoval)));
 
-        void AwaitRemoval() => When(() => led || !_disk.Tip.Votes.Contains(_disk.Id), ended);
+        void AwaitRemoval() => PollUntil(() => wasLeader || !_disk.Tip.RaftConfig.Contains(_disk.Id), ended);
     }
 
-    private void When(Func<bool> isDue, Action action)
+    private void PollUntil(Func<bool> condition, Action action)
     {
-        if (isDue())
+        if (condition())
         {
             action();
         }
         else
         {
-            Process.After(_removalCheck, () => When(isDue, action));
+            Process.After(_pollInterval, () => PollUntil(condition, action));
         }
     }
 
     private void ChangeRole()
     {
-        Reign?.End();
-        (Reign, _autopilot, IsReady) = (null, null, false);
-        if (!Elections.Leads)
+        Leadership?.End();
+        (Leadership, _autopilot, IsReady) = (null, null, false);
+        if (!Elections.IsLeader)
         {
             return;
         }
 
-        _site.Commits.Elected(_disk.Term, _disk.Tip);
-        Reign = new(Process, _disk, _site.Wires, _site.Timeouts, Elections, Committed);
-        Reign.Begin();
+        _site.Commits.RecordElection(_disk.Term, _disk.Tip);
+        Leadership = new(Process, _disk, _site.Network, _site.Timeouts, Elections, OnCommitted);
+        Leadership.Begin();
     }
 
-    private void Committed()
+    private void OnCommitted()
     {
-        NomadReign reign = Reign!;
+        NomadLeadership leadership = Leadership!;
         if (IsReady)
         {
-            _site.Commits.Note(_disk.Term, reign.Commit);
+            _site.Commits.RecordCommit(_disk.Term, leadership.Commit);
         }
         else if (_autopilot is null)
         {
-            _autopilot = new(Process, reign, Gossip.Members, _site);
-            if (_past is { } past && _disk.Term == past.Term)
+            _autopilot = new(Process, leadership, Gossip.Members, _site);
+            if (_initial is { } initial && _disk.Term == initial.Term)
             {
-                _autopilot.Resume(past);
-                Establish(reign, past.NextRound + (NomadAutopilot.RoundInterval * Process.Agenda.Below(RoundsPerReconcile)));
+                _autopilot.Resume(initial);
+                EstablishLeadership(
+                    leadership, initial.NextRound + (NomadAutopilot.RoundInterval * Process.Scheduler.Below(RoundsPerReconcile)));
             }
             else
             {
-                _autopilot.Start(() => Establish(reign, Process.Agenda.Now + _reconcileInterval));
+                _autopilot.Start(() => EstablishLeadership(leadership, Process.Scheduler.Now + _reconcileInterval));
             }
         }
     }
 
-    private void Establish(NomadReign reign, Duration nextReconcile)
+    private void EstablishLeadership(NomadLeadership leadership, Duration nextReconcile)
     {
         IsReady = true;
-        _site.Commits.Note(_disk.Term, reign.Commit);
+        _site.Commits.RecordCommit(_disk.Term, leadership.Commit);
         ReconcileAll();
-        Process.Tick(nextReconcile, _reconcileInterval, () => !reign.IsOver && ReconcileAll());
+        Process.Tick(nextReconcile, _reconcileInterval, () => !leadership.HasEnded && ReconcileAll());
     }
 
     private bool ReconcileAll()
     {
-        foreach (Rumour member in Gossip.Members.All)
+        foreach (GossipUpdate member in Gossip.Members.All)
         {
-            Reconcile(member.About);
+            Reconcile(member.Subject);
         }
 
         return true;
@@ -199,7 +201,7 @@ internal sealed class NomadAgent
 
     private void Reconcile(int server)
     {
-        Rumour member = Gossip.Members.Of(server)!;
+        GossipUpdate member = Gossip.Members.Of(server)!;
         if (!IsReady)
         {
             return;
@@ -207,11 +209,11 @@ internal sealed class NomadAgent
 
         if (member.Status == GossipStatus.Left)
         {
-            Reign!.Remove(one => one.Address == member.Tags.Address);
+            Leadership!.Remove(one => one.Address == member.Tags.Address);
         }
         else if (member.Status != GossipStatus.Failed && !member.IsLeaving && server != Process.Number)
         {
-            Reign!.Admit(member.Tags.Id, member.Tags.Address);
+            Leadership!.Admit(member.Tags.Id, member.Tags.Address);
         }
     }
 }

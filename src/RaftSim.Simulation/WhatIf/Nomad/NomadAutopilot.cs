@@ -10,10 +10,10 @@ namespace RaftSim.Simulation.Nomad;
 /// Servers are promoted and removed every 10 s. Source: the behaviour of raft-autopilot 0.1.6.
 /// </summary>
 /// <param name="process">The leader's process.</param>
-/// <param name="reign">Its Raft leader state.</param>
+/// <param name="leadership">Its Raft leader state.</param>
 /// <param name="members">Its member list.</param>
-/// <param name="site">The state shared by all servers.</param>
-internal sealed class NomadAutopilot(AgentProcess process, NomadReign reign, MemberList members, NomadSite site)
+/// <param name="context">The state shared by all servers.</param>
+internal sealed class NomadAutopilot(AgentProcess process, NomadLeadership leadership, MemberList members, NomadContext context)
 {
     private static readonly Duration _statsTimeout = Duration.Seconds(1);
 
@@ -30,79 +30,79 @@ internal sealed class NomadAutopilot(AgentProcess process, NomadReign reign, Mem
     /// <summary>The latest health; null before the first check.</summary>
     public AutopilotState? State { get; private set; }
 
-    private Duration Now => process.Agenda.Now;
+    private Duration Now => process.Scheduler.Now;
 
     /// <summary>
     /// Starts after an election, and invokes the callback once running. If a server does not respond, the first health check
     /// delays the callback by a second and is discarded.
     /// </summary>
-    public void Start(Action started) => Check(needsAll: true, () =>
+    public void Start(Action started) => CheckHealth(needsAll: true, () =>
     {
         Schedule(Now + HealthInterval, Now + RoundInterval);
         started();
     });
 
     /// <summary>Starts as the autopilot of a long-established leader.</summary>
-    public void Resume(NomadPast past)
+    public void Resume(NomadInitialState initial)
     {
-        _firstStateTime = past.LeadsSince;
-        _firstSeen = new(past.FirstSeen);
-        Schedule(Now + new Duration((past.NextRound - Now).Nanos % HealthInterval.Nanos), past.NextRound);
+        _firstStateTime = initial.LeaderSince;
+        _firstSeen = new(initial.FirstSeen);
+        Schedule(Now + new Duration((initial.NextRound - Now).Nanos % HealthInterval.Nanos), initial.NextRound);
     }
 
     private void Schedule(Duration firstCheck, Duration firstRound)
     {
-        process.Tick(firstCheck, HealthInterval, () => WhileLeading(() => Check(needsAll: false, null)));
-        process.Tick(firstRound, RoundInterval, () => WhileLeading(Act));
+        process.Tick(firstCheck, HealthInterval, () => WhileLeading(() => CheckHealth(needsAll: false, null)));
+        process.Tick(firstRound, RoundInterval, () => WhileLeading(Reconcile));
     }
 
     private bool WhileLeading(Action action)
     {
-        if (!reign.IsOver)
+        if (!leadership.HasEnded)
         {
             action();
         }
 
-        return !reign.IsOver;
+        return !leadership.HasEnded;
     }
 
-    private AutopilotInputs Gather() =>
-        NomadSite.InputsOf(process.Number, reign.Tip, members.All, new(Now.Nanos), _firstStateTime);
+    private AutopilotInputs GatherInputs() =>
+        NomadContext.InputsOf(process.Number, leadership.Tip, members.All, new(Now.Nanos), _firstStateTime);
 
-    private void Check(bool needsAll, Action? done)
+    private void CheckHealth(bool needsAll, Action? done)
     {
-        AutopilotInputs inputs = Gather();
-        Rumour[] asked = [.. members.All.Where(static one => one.Status != GossipStatus.Left)];
+        AutopilotInputs inputs = GatherInputs();
+        GossipUpdate[] queried = [.. members.All.Where(static one => one.Status != GossipStatus.Left)];
         List<KeyValuePair<ServerId, ServerStats>> fetched = [];
-        bool isOver = false;
-        foreach (Rumour server in asked)
+        bool isDone = false;
+        foreach (GossipUpdate server in queried)
         {
-            site.Wires.Call(process, server.About, agent =>
+            context.Network.Call(process, server.Subject, agent =>
             {
                 // The first request after a server's restart fails on the old connection.
-                if (process.Connections.Remove(server.About, out AgentProcess? old) && old != agent.Process)
+                if (process.Connections.Remove(server.Subject, out AgentProcess? old) && old != agent.Process)
                 {
                     return static () => { };
                 }
 
-                process.Connections.Add(server.About, agent.Process);
+                process.Connections.Add(server.Subject, agent.Process);
                 ServerStats stats = agent.Elections.Stats;
                 return () =>
                 {
                     fetched.Add(new(server.Tags.Id, stats));
-                    End(fetched.Count == asked.Length);
+                    Finish(fetched.Count == queried.Length);
                 };
-            }, () => process.Connections.Remove(server.About));
+            }, () => process.Connections.Remove(server.Subject));
         }
 
-        process.After(_statsTimeout, () => End(true));
+        process.After(_statsTimeout, () => Finish(true));
 
-        void End(bool isDue)
+        void Finish(bool isComplete)
         {
-            if (isDue && !isOver && !reign.IsOver)
+            if (isComplete && !isDone && !leadership.HasEnded)
             {
-                isOver = true;
-                if (!needsAll || fetched.Count == asked.Length)
+                isDone = true;
+                if (!needsAll || fetched.Count == queried.Length)
                 {
                     Publish(inputs with { FetchedStats = [.. fetched] });
                 }
@@ -114,7 +114,7 @@ internal sealed class NomadAutopilot(AgentProcess process, NomadReign reign, Mem
 
     private void Publish(AutopilotInputs inputs)
     {
-        AutopilotState state = AutopilotEngine.ComputeState(inputs, State, site.Promoter).State!;
+        AutopilotState state = AutopilotEngine.ComputeState(inputs, State, context.Promoter).State!;
         SortedDictionary<ServerId, WallTime> firstSeen = [];
         foreach (AutopilotServerState server in state.Servers)
         {
@@ -122,8 +122,8 @@ internal sealed class NomadAutopilot(AgentProcess process, NomadReign reign, Mem
             firstSeen[id] = _firstSeen.GetValueOrDefault(id, inputs.Now);
             if (!server.Health.Healthy && State?.Find(id) is not { Health.Healthy: false })
             {
-                string why = AutopilotEngine.ExplainHealth(inputs, server);
-                site.Raise(new(ServerEventKind.HealthChanged, $"{server.Server.Name} is unhealthy: {why}", id));
+                string reason = AutopilotEngine.ExplainHealth(inputs, server);
+                context.Raise(new(ServerEventKind.HealthChanged, $"{server.Server.Name} is unhealthy: {reason}", id));
             }
         }
 
@@ -134,52 +134,53 @@ internal sealed class NomadAutopilot(AgentProcess process, NomadReign reign, Mem
         };
     }
 
-    private void Act()
+    private void Reconcile()
     {
-        Carry(AutopilotEngine.Reconcile(Gather(), State, site.Promoter));
-        Carry(AutopilotEngine.PruneDeadServers(Gather(), State, site.Promoter));
+        Execute(AutopilotEngine.Reconcile(GatherInputs(), State, context.Promoter));
+        Execute(AutopilotEngine.PruneDeadServers(GatherInputs(), State, context.Promoter));
     }
 
-    private void Carry(ReconcilePlan plan)
+    private void Execute(ReconcilePlan plan)
     {
         foreach (AutopilotRefusal refusal in plan.Refusals)
         {
             // A server unknown to gossip has no name, so the reason contains its id.
-            string text = reign.Tip.Votes.TryFind(refusal.Server, out ConfiguredServer kept)
-                ? refusal.Reason.Replace(kept.Id.Value, $"s{NomadAddresses.NumberAt(kept.Address)}", StringComparison.Ordinal)
+            string message = leadership.Tip.RaftConfig.TryFind(refusal.Server, out ConfiguredServer configured)
+                ? refusal.Reason.Replace(
+                    configured.Id.Value, $"s{NomadAddresses.NumberAt(configured.Address)}", StringComparison.Ordinal)
                 : refusal.Reason;
-            site.Raise(new(ServerEventKind.Autopilot, text, refusal.Server) { Code = refusal.Code });
+            context.Raise(new(ServerEventKind.Autopilot, message, refusal.Server) { Code = refusal.Code });
         }
 
         foreach (AutopilotAction action in plan.Actions)
         {
-            if (reign.Tip.Votes.TryFind(action.Server, out ConfiguredServer server))
+            if (leadership.Tip.RaftConfig.TryFind(action.Server, out ConfiguredServer server))
             {
-                EventCode code = new(Carry(action.Kind, server), EventPhase.Issued, action.ReasonCode);
-                site.Raise(new(ServerEventKind.Autopilot, action.Reason, server.Id) { Code = code });
+                EventCode code = new(Execute(action.Kind, server), EventPhase.Issued, action.ReasonCode);
+                context.Raise(new(ServerEventKind.Autopilot, action.Reason, server.Id) { Code = code });
             }
         }
     }
 
-    private EventAction Carry(AutopilotActionKind kind, ConfiguredServer server)
+    private EventAction Execute(AutopilotActionKind kind, ConfiguredServer server)
     {
         switch (kind)
         {
             case AutopilotActionKind.Promote:
-                reign.SetSuffrage(server.Id, Suffrage.Voter);
+                leadership.SetSuffrage(server.Id, Suffrage.Voter);
                 return EventAction.Promote;
             case AutopilotActionKind.Demote:
-                reign.SetSuffrage(server.Id, Suffrage.NonVoter);
+                leadership.SetSuffrage(server.Id, Suffrage.NonVoter);
                 return EventAction.Demote;
             case AutopilotActionKind.RemoveStale:
-                reign.Remove(member => member.Id == server.Id);
+                leadership.Remove(member => member.Id == server.Id);
                 return EventAction.RemoveStale;
             case AutopilotActionKind.RemoveFailed:
                 // The leader removes it when gossip reports that it has left.
                 members.Declare(NomadAddresses.NumberAt(server.Address), GossipStatus.Left);
                 return EventAction.RemoveFailed;
             default:
-                reign.Transfer(server.Address);
+                leadership.Transfer(server.Address);
                 return EventAction.TransferLeadership;
         }
     }

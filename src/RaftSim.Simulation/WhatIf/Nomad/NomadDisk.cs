@@ -9,10 +9,10 @@ namespace RaftSim.Simulation.Nomad;
 /// </summary>
 /// <param name="Term">The term of the entry.</param>
 /// <param name="Index">Its index.</param>
-/// <param name="Votes">The latest configuration.</param>
-/// <param name="VotesIndex">The index of that configuration.</param>
+/// <param name="RaftConfig">The latest configuration.</param>
+/// <param name="ConfigIndex">The index of that configuration.</param>
 /// <param name="Settings">The autopilot settings.</param>
-internal sealed record LogTip(Term Term, LogIndex Index, Configuration Votes, LogIndex VotesIndex, AutopilotConfig Settings)
+internal sealed record LogTip(Term Term, LogIndex Index, Configuration RaftConfig, LogIndex ConfigIndex, AutopilotConfig Settings)
 {
     /// <summary>The log of a new server.</summary>
     public static LogTip Empty { get; } = new(default, default, Configuration.Empty, default, AutopilotConfig.Default);

@@ -10,10 +10,11 @@ namespace RaftSim.Simulation.Nomad;
 /// </summary>
 /// <param name="process">The server's process.</param>
 /// <param name="disk">Its disk.</param>
-/// <param name="wires">The network.</param>
+/// <param name="network">The network.</param>
 /// <param name="timeouts">Raft's timeouts.</param>
 /// <param name="changed">Called when the server gains or loses leadership.</param>
-internal sealed class NomadElections(AgentProcess process, NomadDisk disk, Wires wires, NomadTimeouts timeouts, Action changed)
+internal sealed class NomadElections(
+    AgentProcess process, NomadDisk disk, NomadNetwork network, NomadTimeouts timeouts, Action changed)
 {
     private int? _leader;
     private Duration? _lastContact;
@@ -23,22 +24,22 @@ internal sealed class NomadElections(AgentProcess process, NomadDisk disk, Wires
     private int _round;
 
     /// <summary>Whether the server is the leader.</summary>
-    public bool Leads => _leader == process.Number;
+    public bool IsLeader => _leader == process.Number;
 
     /// <summary>The stats that the server reports to autopilot.</summary>
-    public ServerStats Stats => new(Leads ? Duration.Zero : Now - _lastContact ?? new(-1), disk.Tip.Term, disk.Tip.Index);
+    public ServerStats Stats => new(IsLeader ? Duration.Zero : Now - _lastContact ?? new(-1), disk.Tip.Term, disk.Tip.Index);
 
-    private Duration Now => process.Agenda.Now;
+    private Duration Now => process.Scheduler.Now;
 
     /// <summary>Becomes a follower without a leader, in the given term if that is later.</summary>
-    public void Follow(Term term)
+    public void BecomeFollower(Term term)
     {
-        bool led = Leads;
+        bool wasLeader = IsLeader;
         disk.Term = term > disk.Term ? term : disk.Term;
         _leader = null;
         _isCandidate = false;
-        WatchLeader(++_round);
-        if (led)
+        ScheduleElectionTimer(++_round);
+        if (wasLeader)
         {
             _lastContact = Now;
             changed();
@@ -46,7 +47,7 @@ internal sealed class NomadElections(AgentProcess process, NomadDisk disk, Wires
     }
 
     /// <summary>Becomes the leader of the current term.</summary>
-    public void Lead()
+    public void BecomeLeader()
     {
         _round++;
         _leader = process.Number;
@@ -62,9 +63,9 @@ internal sealed class NomadElections(AgentProcess process, NomadDisk disk, Wires
             return disk.Term;
         }
 
-        if (term > disk.Term || _isCandidate || Leads)
+        if (term > disk.Term || _isCandidate || IsLeader)
         {
-            Follow(term);
+            BecomeFollower(term);
         }
 
         _leader = leader;
@@ -80,115 +81,115 @@ internal sealed class NomadElections(AgentProcess process, NomadDisk disk, Wires
     /// <summary>Starts an election. It begins with a pre-vote, except in a leadership transfer.</summary>
     public void Campaign(bool isTransfer)
     {
-        if (!Leads)
+        if (!IsLeader)
         {
-            Canvass(new Ballot(process.Number, disk.Id, disk.Tip, !isTransfer, isTransfer));
+            RequestVotes(new VoteRequest(process.Number, disk.Id, disk.Tip, !isTransfer, isTransfer));
         }
     }
 
-    private void WatchLeader(int round) => process.After(process.Agenda.Timeout(timeouts.Election), () =>
+    private void ScheduleElectionTimer(int round) => process.After(process.Scheduler.Timeout(timeouts.Election), () =>
     {
         if (round != _round)
         {
             return;
         }
 
-        bool isHeard = Now - _lastContact < timeouts.Election;
-        _leader = isHeard ? _leader : null;
-        if (!isHeard && disk.Tip.Votes.IsVoter(disk.Id))
+        bool hasContact = Now - _lastContact < timeouts.Election;
+        _leader = hasContact ? _leader : null;
+        if (!hasContact && disk.Tip.RaftConfig.IsVoter(disk.Id))
         {
             Campaign(isTransfer: false);
         }
         else
         {
-            WatchLeader(round);
+            ScheduleElectionTimer(round);
         }
     });
 
-    private void Canvass(Ballot ballot)
+    private void RequestVotes(VoteRequest request)
     {
         int round = ++_round;
         int votes = 0;
         Term term = disk.Term.Next;
         _leader = null;
         _isCandidate = true;
-        if (!ballot.IsPreVote)
+        if (!request.IsPreVote)
         {
             disk.Term = term;
             disk.Vote = (term, process.Number);
         }
 
-        process.After(process.Agenda.Timeout(timeouts.Election), () => InRound(() => Campaign(isTransfer: false)));
-        foreach (ConfiguredServer voter in ballot.Tip.Votes.Servers)
+        process.After(process.Scheduler.Timeout(timeouts.Election), () => InRound(() => Campaign(isTransfer: false)));
+        foreach (ConfiguredServer voter in request.Tip.RaftConfig.Servers)
         {
             if (voter.Suffrage == Suffrage.Voter && voter.Id != disk.Id)
             {
-                wires.Call(process, NomadAddresses.NumberAt(voter.Address), agent =>
+                network.Call(process, NomadAddresses.NumberAt(voter.Address), agent =>
                 {
-                    (Term theirs, bool isGranted) = agent.Elections.Answer(ballot, term);
-                    return () => InRound(() => Count(theirs, isGranted));
+                    (Term peerTerm, bool isGranted) = agent.Elections.HandleVoteRequest(request, term);
+                    return () => InRound(() => CountVote(peerTerm, isGranted));
                 });
             }
         }
 
-        Count(term, ballot.Tip.Votes.IsVoter(disk.Id));
+        CountVote(term, request.Tip.RaftConfig.IsVoter(disk.Id));
 
         void InRound(Action action) => (round == _round ? action : null)?.Invoke();
 
-        void Count(Term theirs, bool isGranted)
+        void CountVote(Term peerTerm, bool isGranted)
         {
-            if (theirs > term)
+            if (peerTerm > term)
             {
-                Follow(theirs);
+                BecomeFollower(peerTerm);
             }
-            else if (isGranted && ++votes == ballot.Tip.Votes.Quorum)
+            else if (isGranted && ++votes == request.Tip.RaftConfig.Quorum)
             {
-                Won(ballot);
+                OnElectionWon(request);
             }
         }
     }
 
-    private void Won(Ballot ballot)
+    private void OnElectionWon(VoteRequest request)
     {
-        if (ballot.IsPreVote)
+        if (request.IsPreVote)
         {
-            Canvass(ballot with { IsPreVote = false });
+            RequestVotes(request with { IsPreVote = false });
         }
         else
         {
-            Lead();
+            BecomeLeader();
         }
     }
 
-    private (Term Term, bool IsGranted) Answer(Ballot ballot, Term term)
+    private (Term Term, bool IsGranted) HandleVoteRequest(VoteRequest request, Term term)
     {
-        Configuration votes = disk.Tip.Votes;
-        bool isStranger = votes.Servers.Length > 0 && !votes.Contains(ballot.Id);
-        bool hasLeader = _leader is int leader && leader != ballot.From && !ballot.IsTransfer;
-        if (isStranger || hasLeader || term < disk.Term)
+        Configuration votes = disk.Tip.RaftConfig;
+        bool isUnknown = votes.Servers.Length > 0 && !votes.Contains(request.Id);
+        bool hasLeader = _leader is int leader && leader != request.From && !request.IsTransfer;
+        if (isUnknown || hasLeader || term < disk.Term)
         {
             return (disk.Term, false);
         }
 
-        bool isFit = (votes.Servers.Length == 0 || votes.IsVoter(ballot.Id)) && !disk.Tip.IsAheadOf(ballot.Tip);
-        if (ballot.IsPreVote)
+        bool isEligible = (votes.Servers.Length == 0 || votes.IsVoter(request.Id)) && !disk.Tip.IsAheadOf(request.Tip);
+        if (request.IsPreVote)
         {
-            return (term, isFit);
+            return (term, isEligible);
         }
 
         if (term > disk.Term)
         {
-            Follow(term);
+            BecomeFollower(term);
         }
 
-        if (isFit && disk.Vote.Term != term)
+        if (isEligible && disk.Vote.Term != term)
         {
-            disk.Vote = (term, ballot.From);
+            disk.Vote = (term, request.From);
             _lastContact = Now;
         }
 
-        return (term, disk.Vote == (term, ballot.From));
+        return (term, disk.Vote == (term, request.From));
     }
 
-    private sealed record Ballot(int From, ServerId Id, LogTip Tip, bool IsPreVote, bool IsTransfer);
+    private sealed record VoteRequest(int From, ServerId Id, LogTip Tip, bool IsPreVote, bool IsTransfer);
 }

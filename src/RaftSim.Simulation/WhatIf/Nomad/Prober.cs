@@ -6,10 +6,10 @@ namespace RaftSim.Simulation.Nomad;
 /// </summary>
 /// <param name="process">The server's process.</param>
 /// <param name="members">Its member list.</param>
-/// <param name="wires">The network.</param>
-internal sealed class Prober(AgentProcess process, MemberList members, Wires wires)
+/// <param name="network">The network.</param>
+internal sealed class Prober(AgentProcess process, MemberList members, NomadNetwork network)
 {
-    private const int Helpers = 3;
+    private const int IndirectProbes = 3;
 
     private static readonly Duration _directTimeout = Duration.Seconds(3);
 
@@ -22,11 +22,12 @@ internal sealed class Prober(AgentProcess process, MemberList members, Wires wir
 
     /// <summary>Starts to probe.</summary>
     /// <param name="first">The time of the first probe.</param>
-    /// <param name="isMidway">Whether to start at a random position in a round, like a long-running server.</param>
-    public void Begin(Duration first, bool isMidway)
+    /// <param name="isMidRound">Whether to start at a random position in a round, like a long-running server.</param>
+    public void Begin(Duration first, bool isMidRound)
     {
         int[] others = [.. members.Others(GossipStatus.Suspect)];
-        _round = new(process.Agenda.Pick(others, isMidway && others.Length > 0 ? process.Agenda.Below(others.Length) : 0));
+        _round =
+            new(process.Scheduler.Pick(others, isMidRound && others.Length > 0 ? process.Scheduler.Below(others.Length) : 0));
         process.Tick(first, Interval, () =>
         {
             _isDue = true;
@@ -43,12 +44,12 @@ internal sealed class Prober(AgentProcess process, MemberList members, Wires wir
         }
 
         _isDue = false;
-        int? target = TakeLiving();
+        int? target = NextLiveTarget();
         if (target is null)
         {
-            members.ForgetDead();
-            _round = new(process.Agenda.Pick(members.Others(GossipStatus.Suspect), int.MaxValue));
-            target = TakeLiving();
+            members.ReapDead();
+            _round = new(process.Scheduler.Pick(members.Others(GossipStatus.Suspect), int.MaxValue));
+            target = NextLiveTarget();
         }
 
         if (target is int server)
@@ -57,7 +58,7 @@ internal sealed class Prober(AgentProcess process, MemberList members, Wires wir
         }
     }
 
-    private int? TakeLiving()
+    private int? NextLiveTarget()
     {
         while (_round.TryDequeue(out int server))
         {
@@ -72,52 +73,53 @@ internal sealed class Prober(AgentProcess process, MemberList members, Wires wir
 
     // A relay's nack arrives after 6 s, too late for a probe with the normal timeout. Every failed probe therefore worsens this
     // server's local health score (Lifeguard), so it detects a second dead server more slowly.
-    private void Probe(Rumour target)
+    private void Probe(GossipUpdate target)
     {
         int self = process.Number;
-        Rumour accusation = target with { Status = GossipStatus.Suspect, From = self };
-        bool isOver = false;
-        int silentHelpers = 0;
-        int[] helpers = [];
+        GossipUpdate suspicion = target with { Status = GossipStatus.Suspect, From = self };
+        bool isDone = false;
+        int missedNacks = 0;
+        int[] relays = [];
         _isBusy = true;
-        Ping(self, target.Status == GossipStatus.Suspect ? accusation : null, () => End(-1));
+        Ping(self, target.Status == GossipStatus.Suspect ? suspicion : null, () => Finish(-1));
         process.After(_directTimeout, () =>
         {
-            helpers = isOver ? [] : process.Agenda.Pick(members.Others(GossipStatus.Alive).Except([target.About]), Helpers);
-            silentHelpers = helpers.Length;
-            Array.ForEach(helpers, helper => wires.Send(self, helper, agent =>
+            relays =
+                isDone ? [] : process.Scheduler.Pick(members.Others(GossipStatus.Alive).Except([target.Subject]), IndirectProbes);
+            missedNacks = relays.Length;
+            Array.ForEach(relays, relay => network.Send(self, relay, agent =>
             {
-                Ping(helper, null, () => wires.Send(helper, self, _ => End(-1)));
-                agent.Process.After(_directTimeout, () => wires.Send(helper, self, _ => silentHelpers--));
+                Ping(relay, null, () => network.Send(relay, self, _ => Finish(-1)));
+                agent.Process.After(_directTimeout, () => network.Send(relay, self, _ => missedNacks--));
             }));
-            Ping(self, null, () => End(-1));
+            Ping(self, null, () => Finish(-1));
         });
-        process.After(Interval * (members.Doubt + 1), () =>
+        process.After(Interval * (members.HealthScore + 1), () =>
         {
-            if (!isOver)
+            if (!isDone)
             {
-                members.Hear(accusation);
-                End(helpers.Length > 0 ? silentHelpers : 1);
+                members.Handle(suspicion);
+                Finish(relays.Length > 0 ? missedNacks : 1);
             }
         });
 
-        void Ping(int from, Rumour? rumour, Action answered) => wires.Send(from, target.About, agent =>
+        void Ping(int from, GossipUpdate? update, Action acked) => network.Send(from, target.Subject, agent =>
         {
-            if (rumour is not null)
+            if (update is not null)
             {
-                agent.Gossip.Members.Hear(rumour);
+                agent.Gossip.Members.Handle(update);
             }
 
-            wires.Send(target.About, from, _ => answered());
+            network.Send(target.Subject, from, _ => acked());
         });
 
-        void End(int doubt)
+        void Finish(int healthDelta)
         {
-            if (!isOver && process.IsRunning)
+            if (!isDone && process.IsRunning)
             {
-                isOver = true;
+                isDone = true;
                 _isBusy = false;
-                members.Doubt += doubt;
+                members.HealthScore += healthDelta;
                 Next();
             }
         }

@@ -8,22 +8,22 @@ namespace RaftSim.Simulation.Nomad;
 /// six times that and shrinks to the minimum as four other servers confirm the suspicion. Source: Dadgar et al., "Lifeguard",
 /// 2018, with memberlist's WAN settings.
 /// </summary>
-/// <param name="accuser">The server that first reported the suspicion.</param>
+/// <param name="reporter">The server that first reported the suspicion.</param>
 /// <param name="since">When it began.</param>
 /// <param name="members">The number of servers that gossip knows.</param>
-internal sealed class Suspicion(int accuser, Duration since, int members)
+internal sealed class Suspicion(int reporter, Duration since, int members)
 {
     private const int ConfirmationsMax = 4;
-    private const int LongestTimes = 6;
+    private const int MaxTimeoutMultiplier = 6;
 
-    private readonly List<int> _accusers = [accuser];
-    private readonly int _wanted = members - 2 < ConfirmationsMax ? 0 : ConfirmationsMax;
-    private readonly Duration _shortest = Duration.Seconds(30) * MilliLog10(Math.Max(10, members)) / 1000;
+    private readonly List<int> _reporters = [reporter];
+    private readonly int _expectedConfirmations = members - 2 < ConfirmationsMax ? 0 : ConfirmationsMax;
+    private readonly Duration _minTimeout = Duration.Seconds(30) * MilliLog10(Math.Max(10, members)) / 1000;
 
     /// <summary>When the server counts as failed.</summary>
-    public Duration End => since + _shortest + (_wanted == 0
+    public Duration Deadline => since + _minTimeout + (_expectedConfirmations == 0
         ? Duration.Zero
-        : _shortest * (LongestTimes - 1) * PerMilleLeft[_accusers.Count - 1] / 1000);
+        : _minTimeout * (MaxTimeoutMultiplier - 1) * PerMilleLeft[_reporters.Count - 1] / 1000);
 
     // 1 - ln(confirmations + 1) / ln(5).
     private static ReadOnlySpan<int> PerMilleLeft => [1000, 569, 317, 139, 0];
@@ -31,10 +31,10 @@ internal sealed class Suspicion(int accuser, Duration since, int members)
     /// <summary>Records a confirmation. Returns whether that shortened the timeout.</summary>
     public bool Confirm(int from)
     {
-        bool isNew = _accusers.Count <= _wanted && !_accusers.Contains(from);
+        bool isNew = _reporters.Count <= _expectedConfirmations && !_reporters.Contains(from);
         if (isNew)
         {
-            _accusers.Add(from);
+            _reporters.Add(from);
         }
 
         return isNew;

@@ -16,20 +16,20 @@ internal enum Product : byte
 /// <summary>The names of products.</summary>
 internal static class Products
 {
-    private static readonly string[] _words = ["raftsim", "nomad", "nomad-enterprise"];
+    private static readonly string[] _keywords = ["raftsim", "nomad", "nomad-enterprise"];
     private static readonly string[] _titles = ["RaftSim", "Nomad", "Nomad Enterprise"];
 
     /// <summary>The keywords of all products in the scenario language.</summary>
-    public static IReadOnlyList<string> Words => _words;
+    public static IReadOnlyList<string> Keywords => _keywords;
 
     /// <summary>The product's keyword in the scenario language.</summary>
-    public static string Word(this Product product) => _words[(int)product];
+    public static string Keyword(this Product product) => _keywords[(int)product];
 
     /// <summary>The display name.</summary>
     public static string Title(this Product product) => _titles[(int)product];
 
     /// <summary>Finds a product by keyword or display name, ignoring case; null for an unknown name.</summary>
     public static Product? Find(string text) =>
-        Array.FindIndex(_words, word => string.Equals(word, text.Replace(' ', '-'), StringComparison.OrdinalIgnoreCase))
-            is >= 0 and int place ? (Product)place : null;
+        Array.FindIndex(_keywords, word => string.Equals(word, text.Replace(' ', '-'), StringComparison.OrdinalIgnoreCase))
+            is >= 0 and int index ? (Product)index : null;
 }

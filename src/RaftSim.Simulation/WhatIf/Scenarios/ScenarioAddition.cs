@@ -6,26 +6,26 @@ namespace RaftSim.Simulation.Scenarios;
 /// <summary>Parses <c>add N [version V] [zone ZONE]</c>: servers that join during a run.</summary>
 internal static class ScenarioAddition
 {
-    private const string Form = "add N [version V] [zone ZONE]";
+    private const string Syntax = "add N [version V] [zone ZONE]";
 
     /// <summary>The number of servers that the line adds.</summary>
     public static int CountOf(string[] words) => int.Parse(words[1], CultureInfo.InvariantCulture);
 
     /// <summary>Adds the servers to the cluster, numbered after the existing ones.</summary>
     /// <param name="words">The words of the line, starting with its verb.</param>
-    /// <param name="founders">The number of servers at the start of the run.</param>
+    /// <param name="initialCount">The number of servers at the start of the run.</param>
     /// <param name="cluster">The cluster.</param>
-    public static Problem? TryRead(string[] words, int founders, ref ScenarioCluster cluster)
+    public static LineError? TryRead(string[] words, int initialCount, ref ScenarioCluster cluster)
     {
-        int first = founders + cluster.Added;
-        bool isRight = int.TryParse(
+        int first = initialCount + cluster.Added;
+        bool isValid = int.TryParse(
             words.Length > 1 ? words[1] : "", NumberStyles.None, CultureInfo.InvariantCulture, out int count);
-        if (!isRight || count < 1 || count > SimWorld.ServersMax - first)
+        if (!isValid || count < 1 || count > SimWorld.ServersMax - first)
         {
-            return new($"{Form}: N must be a whole number from 1 to {SimWorld.ServersMax - first}", words[^1]);
+            return new($"{Syntax}: N must be a whole number from 1 to {SimWorld.ServersMax - first}", words[^1]);
         }
 
-        ScenarioServer added = cluster.Newcomer(first, founders);
+        ScenarioServer added = cluster.JoiningServer(first, initialCount);
         for (int i = 2; i < words.Length; i += 2)
         {
             string value = i + 1 < words.Length ? words[i + 1] : "";
@@ -35,19 +35,19 @@ internal static class ScenarioAddition
                     added = added with { Version = value };
                     break;
                 case "version":
-                    return new($"{Form}: V must be a version, such as 1.9.0", value.Length > 0 ? value : words[i]);
+                    return new($"{Syntax}: V must be a version, such as 1.9.0", value.Length > 0 ? value : words[i]);
                 case "zone" when value.Length > 0:
                     added = added with { Zone = value };
                     break;
                 default:
-                    return new(Form, words[i], ["version", "zone"]);
+                    return new(Syntax, words[i], ["version", "zone"]);
             }
         }
 
         cluster = cluster with { Added = cluster.Added + count };
         for (int server = first; added != new ScenarioServer() && server < first + count; server++)
         {
-            string name = cluster.Newcomer(server, founders).Name;
+            string name = cluster.JoiningServer(server, initialCount).Name;
             cluster = cluster.With(server, _ => added with { Name = name });
         }
 

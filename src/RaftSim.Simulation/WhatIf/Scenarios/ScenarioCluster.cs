@@ -11,7 +11,7 @@ namespace RaftSim.Simulation.Scenarios;
 internal sealed record ScenarioCluster
 {
     /// <summary>A cluster with default servers and settings.</summary>
-    public static ScenarioCluster Plain { get; } = new();
+    public static ScenarioCluster Default { get; } = new();
 
     /// <summary>The product that the servers run.</summary>
     public Product Product { get; init; }
@@ -38,21 +38,21 @@ internal sealed record ScenarioCluster
     /// The names of the explicitly specified settings. Zones and upgrade versions of servers enable the settings that they need,
     /// unless those are specified explicitly.
     /// </summary>
-    public IReadOnlyList<string> Named { get; init; } = [];
+    public IReadOnlyList<string> ExplicitSettings { get; init; } = [];
 
     /// <summary>Whether the scenario describes neither servers nor settings.</summary>
-    public bool IsPlain => Servers.Count == 0 && Zones == 0 && Added == 0 && Settings is null
+    public bool IsDefault => Servers.Count == 0 && Zones == 0 && Added == 0 && Settings is null
         && Timing == ScenarioTiming.Default;
 
     /// <summary>
     /// Whether the scenario lists the non-voters. If so, every other server is a voter unless it is a read replica.
     /// </summary>
-    public bool ListsVotes => Servers.Any(static server => server.Waiting is not null);
+    public bool ListsNonVoters => Servers.Any(static server => server.Waiting is not null);
 
     /// <summary>
     /// Whether the scenario describes the cluster's state at one point in time. Autopilot changes nothing before that time.
     /// </summary>
-    public bool IsSnapshot => Leader is not null || ListsVotes || Servers.Any(static server => server.HasJustDied);
+    public bool IsSnapshot => Leader is not null || ListsNonVoters || Servers.Any(static server => server.HasJustFailed);
 
     /// <summary>The settings that the first leader writes.</summary>
     public AutopilotConfig Config
@@ -73,9 +73,9 @@ internal sealed record ScenarioCluster
     }
 
     /// <summary>A version that is newer than that of every initial server.</summary>
-    public string NewerThan(int founders)
+    public string NewerThan(int initialCount)
     {
-        int newest = Enumerable.Range(0, founders).Max(server => MajorOf(At(server).Version));
+        int newest = Enumerable.Range(0, initialCount).Max(server => MajorOf(At(server).Version));
         return string.Create(CultureInfo.InvariantCulture, $"{newest + 1}.0.0");
     }
 
@@ -98,9 +98,9 @@ internal sealed record ScenarioCluster
     /// Returns the description of a server that is added without one. It gets the most common versions among the initial servers.
     /// If these have names, it gets the next unused name in their pattern.
     /// </summary>
-    public ScenarioServer Newcomer(int server, int founders)
+    public ScenarioServer JoiningServer(int server, int initialCount)
     {
-        ScenarioServer[] first = [.. Enumerable.Range(0, founders).Select(At)];
+        ScenarioServer[] first = [.. Enumerable.Range(0, initialCount).Select(At)];
         return new()
         {
             Name = Array.Exists(first, static one => one.Name.Length > 0) ? NameAfter(server) : "",
@@ -117,37 +117,37 @@ internal sealed record ScenarioCluster
         // In names such as node-3.dc1, the sequence number precedes the common suffix.
         string name = NameOf(server - 1);
         int dot = name.IndexOf('.', StringComparison.Ordinal);
-        string ending = dot > 0 && NameOf(0).EndsWith(name[dot..], StringComparison.Ordinal) ? name[dot..] : "";
-        string last = name[..^ending.Length];
+        string suffix = dot > 0 && NameOf(0).EndsWith(name[dot..], StringComparison.Ordinal) ? name[dot..] : "";
+        string last = name[..^suffix.Length];
         string stem = last.TrimEnd("0123456789".ToCharArray());
         string format = new('0', last.Length - stem.Length);
         if (!int.TryParse(last.AsSpan(stem.Length), NumberStyles.None, CultureInfo.InvariantCulture, out int number))
         {
-            (stem, format, number, ending) = ("s", "0", server - 1, "");
+            (stem, format, number, suffix) = ("s", "0", server - 1, "");
         }
 
         string[] taken = [.. Enumerable.Range(0, server).Select(NameOf)];
         return Enumerable.Range(1, server + 1)
-            .Select(step => stem + ((long)number + step).ToString(format, CultureInfo.InvariantCulture) + ending)
+            .Select(step => stem + ((long)number + step).ToString(format, CultureInfo.InvariantCulture) + suffix)
             .First(next => !taken.Contains(next, StringComparer.OrdinalIgnoreCase));
     }
 
     /// <summary>Returns the zone of a server. Servers that are added later start with the first zone again.</summary>
-    public string ZoneOf(int server, int founders)
+    public string ZoneOf(int server, int initialCount)
     {
-        int place = server < founders ? server : server - founders;
-        string spread = Zones == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $"z{place % Zones}");
-        return At(server).Zone is { Length: > 0 } zone ? zone : spread;
+        int index = server < initialCount ? server : server - initialCount;
+        string defaultZone = Zones == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $"z{index % Zones}");
+        return At(server).Zone is { Length: > 0 } zone ? zone : defaultZone;
     }
 
     /// <summary>Returns the options of a world with this number of servers, including those that are added later.</summary>
-    public SimOptions Options(int servers) => IsPlain
+    public SimOptions Options(int servers) => IsDefault
         ? new()
         : new()
         {
-            Configure = (server, options) => Enlist(server, servers - Added, Configure(server, servers - Added, options)),
+            Configure = (server, options) => AssignPeers(server, servers - Added, Configure(server, servers - Added, options)),
             Newcomers = Added,
-            NewcomersJoin = Added > 0 || ListsVotes,
+            NewcomersJoin = Added > 0 || ListsNonVoters,
         };
 
     private static int MajorOf(string version)
@@ -161,35 +161,35 @@ internal sealed record ScenarioCluster
 
     private bool IsNamed(int server, string name) => string.Equals(NameOf(server), name, StringComparison.Ordinal);
 
-    private bool IsNamed(string setting) => Named.Contains(setting, StringComparer.Ordinal);
+    private bool IsNamed(string setting) => ExplicitSettings.Contains(setting, StringComparer.Ordinal);
 
-    private ServerOptions Configure(int server, int founders, ServerOptions options) => Timing.ApplyTo(options) with
+    private ServerOptions Configure(int server, int initialCount, ServerOptions options) => Timing.ApplyTo(options) with
     {
         Version = At(server).Version is { Length: > 0 } version ? version : options.Version,
-        Meta = TagsOf(server, founders) is { Count: > 0 } tags ? tags : options.Meta,
+        Meta = TagsOf(server, initialCount) is { Count: > 0 } tags ? tags : options.Meta,
         InitialAutopilot = Config,
     };
 
     // The voters form the cluster, and the non-voters join it.
-    private ServerOptions Enlist(int server, int founders, ServerOptions options)
+    private ServerOptions AssignPeers(int server, int initialCount, ServerOptions options)
     {
-        if (!ListsVotes || server >= founders)
+        if (!ListsNonVoters || server >= initialCount)
         {
             return options;
         }
 
-        ListedPeer[] voters = [.. options.Peers.Where((_, peer) => At(peer).Votes)];
-        return At(server).Votes
+        ListedPeer[] voters = [.. options.Peers.Where((_, peer) => At(peer).IsVoter)];
+        return At(server).IsVoter
             ? options with { Peers = voters }
             : options with { Peers = [options.Peers[server]], Join = [.. voters.Select(static voter => voter.Address)] };
     }
 
     /// <summary>Returns the tags from which autopilot reads a server's zone, upgrade version and non-voter flag.</summary>
-    public IReadOnlyDictionary<string, string> TagsOf(int server, int founders)
+    public IReadOnlyDictionary<string, string> TagsOf(int server, int initialCount)
     {
         ScenarioServer one = At(server);
         SortedDictionary<string, string> tags = new(StringComparer.Ordinal);
-        AddTag(ServerTraits.ZoneTag, ZoneOf(server, founders));
+        AddTag(ServerTraits.ZoneTag, ZoneOf(server, initialCount));
         AddTag(ServerTraits.VersionTag, one.UpgradeVersion);
         AddTag(ServerTraits.NonVoterTag, one.IsReplica ? "1" : "");
         return new ReadOnlyDictionary<string, string>(tags);
@@ -207,7 +207,7 @@ internal sealed record ScenarioCluster
     /// Returns the lines that describe the cluster. Servers that are added later are described by the lines that add
     /// them.
     /// </summary>
-    public IEnumerable<string> Write(int founders)
+    public IEnumerable<string> Format(int initialCount)
     {
         if (Zones > 0)
         {
@@ -216,31 +216,31 @@ internal sealed record ScenarioCluster
 
         if (Product != Product.RaftSim)
         {
-            yield return $"product {Product.Word()}";
+            yield return $"product {Product.Keyword()}";
         }
 
-        if (Timing.Write(Product) is { Length: > 0 } timing)
+        if (Timing.Format(Product) is { Length: > 0 } timing)
         {
             yield return $"timing {timing}";
         }
 
         // Numbers are valid until the lines below assign names.
-        string[] names = ListedNames(founders) ?? [.. Enumerable.Range(0, founders).Select(Plain.NameOf)];
-        foreach ((int number, ScenarioServer server) in Servers.Take(founders).Index())
+        string[] names = ListedNames(initialCount) ?? [.. Enumerable.Range(0, initialCount).Select(Default.NameOf)];
+        foreach ((int number, ScenarioServer server) in Servers.Take(initialCount).Index())
         {
-            string who = names[number];
-            (bool IsSo, string Line)[] traits =
+            string name = names[number];
+            (bool Applies, string Line)[] traits =
             [
-                (server.Zone.Length > 0, $"zone {server.Zone} {who}"),
-                (server.Version.Length > 0, $"version {server.Version} {who}"),
-                (server.UpgradeVersion.Length > 0, $"upgrade-version {server.UpgradeVersion} {who}"),
-                (server.IsReplica, $"replica {who}"),
-                (server.IsDown, $"down {who}"),
-                (server.HasJustDied, $"just-died {who}"),
-                (server.Waiting == Duration.Zero, $"waiting {who}"),
-                (server.Waiting > Duration.Zero, $"waiting {who} healthy {server.Waiting}"),
+                (server.Zone.Length > 0, $"zone {server.Zone} {name}"),
+                (server.Version.Length > 0, $"version {server.Version} {name}"),
+                (server.UpgradeVersion.Length > 0, $"upgrade-version {server.UpgradeVersion} {name}"),
+                (server.IsReplica, $"replica {name}"),
+                (server.IsDown, $"down {name}"),
+                (server.HasJustFailed, $"just-died {name}"),
+                (server.Waiting == Duration.Zero, $"waiting {name}"),
+                (server.Waiting > Duration.Zero, $"waiting {name} healthy {server.Waiting}"),
             ];
-            foreach ((_, string line) in traits.Where(static trait => trait.IsSo))
+            foreach ((_, string line) in traits.Where(static trait => trait.Applies))
             {
                 yield return line;
             }
@@ -251,23 +251,23 @@ internal sealed record ScenarioCluster
             yield return $"leads {names[leader]}";
         }
 
-        foreach (int number in Enumerable.Range(0, founders).Where(number => !IsNamed(number, names[number])))
+        foreach (int number in Enumerable.Range(0, initialCount).Where(number => !IsNamed(number, names[number])))
         {
             yield return $"name {NameOf(number)} {names[number]}";
         }
 
         if (Settings is not null)
         {
-            yield return $"autopilot {ScenarioSettings.Write(Config)}";
+            yield return $"autopilot {ScenarioSettings.Format(Config)}";
         }
     }
 
     /// <summary>The names for the line <c>servers NAME...</c>; null if there are none, or that line cannot give them.</summary>
-    public string[]? ListedNames(int founders)
+    public string[]? ListedNames(int initialCount)
     {
-        string[] names = [.. Enumerable.Range(0, founders).Select(NameOf)];
-        bool canList = founders > 1 && names.Distinct(StringComparer.OrdinalIgnoreCase).Count() == founders
+        string[] names = [.. Enumerable.Range(0, initialCount).Select(NameOf)];
+        bool canList = initialCount > 1 && names.Distinct(StringComparer.OrdinalIgnoreCase).Count() == initialCount
             && !Array.Exists(names, static name => name.All(char.IsAsciiDigit));
-        return canList && Servers.Take(founders).Any(static server => server.Name.Length > 0) ? names : null;
+        return canList && Servers.Take(initialCount).Any(static server => server.Name.Length > 0) ? names : null;
     }
 }

@@ -6,12 +6,12 @@ using RaftSim.Simulation.Stories;
 namespace RaftSim.Simulation.Scenarios;
 
 /// <summary>A condition on the state of a cluster, which a scenario expects or forbids.</summary>
-/// <param name="who">Resolves server names.</param>
-internal sealed class ScenarioCondition(ScenarioWho who)
+/// <param name="resolver">Resolves server names.</param>
+internal sealed class ScenarioCondition(ServerResolver resolver)
 {
     private const string Below = "below";
 
-    private static readonly string[] _forms =
+    private static readonly string[] _usages =
     [
         "leader", "leader WHO", "no-leader", "healthy", "unhealthy", "tolerance N, that is, at least N", "tolerance below N",
         "committed N, that is, at least N entries", "voters N", "voters below N", "servers N", "vote WHO...", "no-vote WHO...",
@@ -19,16 +19,16 @@ internal sealed class ScenarioCondition(ScenarioWho who)
     ];
 
     private static readonly string[] _names =
-        [.. _forms.Select(static form => form.Split(' ', ',')[0]).Distinct(StringComparer.Ordinal)];
+        [.. _usages.Select(static usage => usage.Split(' ', ',')[0]).Distinct(StringComparer.Ordinal)];
 
     /// <summary>The words with which a condition can start.</summary>
     public static ReadOnlySpan<string> Names => _names;
 
     /// <summary>Evaluates the condition. Returns null if it holds, and otherwise the actual state.</summary>
-    public Func<Stage, string?> WhyNot { get; private set; } = _ => null;
+    public Func<SimBackend, string?> UnmetReason { get; private set; } = _ => null;
 
     /// <summary>Parses a condition.</summary>
-    public Problem? TryRead(string[] words)
+    public LineError? TryRead(string[] words)
     {
         words = words is ["no", "leader"] ? ["no-leader"] : words;
         int count = 0;
@@ -37,91 +37,94 @@ internal sealed class ScenarioCondition(ScenarioWho who)
             && int.TryParse(last, NumberStyles.None, CultureInfo.InvariantCulture, out count);
         switch (words)
         {
-            case [ScenarioWho.Leader]:
-                return As(stage => stage.Leader is null ? "there is no leader" : null);
-            case [ScenarioWho.Leader, string word]:
-                return who.TryFind(word, out Func<Stage, int> find)
-                    ?? As(stage => stage.Leader == find(stage) ? null : WhoLeads(stage) ?? "no server is the leader");
+            case [ServerResolver.Leader]:
+                return Define(backend => backend.Leader is null ? "there is no leader" : null);
+            case [ServerResolver.Leader, string word]:
+                return resolver.TryFind(word, out Func<SimBackend, int> find)
+                    ?? Define(
+                        backend => backend.Leader == find(backend) ? null : DescribeLeader(backend) ?? "no server is the leader");
             case ["no-leader"]:
-                return As(WhoLeads);
+                return Define(DescribeLeader);
             case ["healthy"]:
-                return ByState((stage, state) => state.Healthy ? null : Unhealthy(stage, state));
+                return ByState((backend, state) => state.Healthy ? null : DescribeUnhealthy(backend, state));
             case ["unhealthy"]:
-                return As(stage => stage.Health is { Healthy: true } ? "every server is healthy" : null);
+                return Define(backend => backend.Health is { Healthy: true } ? "every server is healthy" : null);
             case ["tolerance", _] when isCount:
                 return ByState((_, state) => state.FailureTolerance >= count ? null : $"it is {state.FailureTolerance}");
             case ["tolerance", Below, _] when isCount:
-                return As(stage => stage.Health is { } state && state.FailureTolerance >= count
+                return Define(backend => backend.Health is { } state && state.FailureTolerance >= count
                     ? $"it is {state.FailureTolerance}"
                     : null);
             case ["committed", _] when isCount:
-                return As(stage => stage.Committed.Value >= (ulong)count ? null : $"{stage.Committed} are committed");
+                return Define(backend => backend.Committed.Value >= (ulong)count ? null : $"{backend.Committed} are committed");
             case ["voters", _] when isCount:
-                return ByVotes((_, votes) => votes.VoterCount == count ? null : $"there are {votes.VoterCount}");
+                return ByConfig((_, config) => config.VoterCount == count ? null : $"there are {config.VoterCount}");
             case ["voters", Below, _] when isCount:
-                return ByVotes((_, votes) => votes.VoterCount < count ? null : $"there are {votes.VoterCount}");
+                return ByConfig((_, config) => config.VoterCount < count ? null : $"there are {config.VoterCount}");
             case ["servers", _] when isCount:
-                return ByVotes((_, votes) => votes.Servers.Length == count ? null : $"there are {votes.Servers.Length}");
+                return ByConfig((_, config) => config.Servers.Length == count ? null : $"there are {config.Servers.Length}");
             case ["version", string version] when UpgradeVersion.Parse(version).IsValid:
-                return ByState((stage, state) => OtherVersions(stage, state, version));
+                return ByState((backend, state) => DescribeOtherVersion(backend, state, version));
             case ["vote" or "no-vote" or "removed", _, ..]:
-                return Standing(words);
+                return ReadSuffrage(words);
             default:
-                return new($"the conditions are: {string.Join("; ", _forms)}",
+                return new($"the conditions are: {string.Join("; ", _usages)}",
                     words.Length > 0 && !_names.Contains(words[0], StringComparer.Ordinal) ? words[0] : last, _names);
         }
     }
 
-    private Problem? Standing(string[] words) => who.TryFindAll(words.AsSpan(1), out Func<Stage, int[]> find)
-        ?? ByVotes((stage, votes) =>
+    private LineError? ReadSuffrage(string[] words) => resolver.TryFindAll(words.AsSpan(1), out Func<SimBackend, int[]> find)
+        ?? ByConfig((backend, config) =>
         {
-            int[] others = [.. find(stage).Where(server => !Stands(words[0], votes, stage.IdOf(server)))];
-            string isSo = words[0] switch { "vote" => "no vote", "no-vote" => "a vote", _ => "not been removed" };
-            return others.Length == 0
+            int[] mismatches = [.. find(backend).Where(server => !HasSuffrage(words[0], config, backend.IdOf(server)))];
+            string actual = words[0] switch { "vote" => "no vote", "no-vote" => "a vote", _ => "not been removed" };
+            return mismatches.Length == 0
                 ? null
-                : $"{StoryText.Join([.. others.Select(stage.NameOf)])} {(others.Length > 1 ? "have" : "has")} {isSo}";
+                : $"{ReportText.Join([.. mismatches.Select(backend.NameOf)])} "
+                    + $"{(mismatches.Length > 1 ? "have" : "has")} {actual}";
         });
 
-    private static bool Stands(string word, Configuration votes, ServerId server) => word switch
+    private static bool HasSuffrage(string word, Configuration config, ServerId server) => word switch
     {
-        "vote" => votes.IsVoter(server),
-        "no-vote" => !votes.IsVoter(server),
-        _ => !votes.Contains(server),
+        "vote" => config.IsVoter(server),
+        "no-vote" => !config.IsVoter(server),
+        _ => !config.Contains(server),
     };
 
-    private Problem? As(Func<Stage, string?> whyNot)
+    private LineError? Define(Func<SimBackend, string?> unmetReason)
     {
-        WhyNot = whyNot;
+        UnmetReason = unmetReason;
         return null;
     }
 
-    private static string? WhoLeads(Stage stage) =>
-        stage.Leader is int leader ? $"{stage.NameOf(leader)} is the leader" : null;
+    private static string? DescribeLeader(SimBackend backend) =>
+        backend.Leader is int leader ? $"{backend.NameOf(leader)} is the leader" : null;
 
-    private Problem? ByState(Func<Stage, AutopilotState, string?> whyNot) => As(stage => (stage.Leader, stage.Health) switch
+    private LineError? ByState(Func<SimBackend, AutopilotState, string?> unmetReason) =>
+        Define(backend => (backend.Leader, backend.Health) switch
     {
         (null, _) => "there is no leader",
-        (_, { } state) => whyNot(stage, state),
+        (_, { } state) => unmetReason(backend, state),
         _ => "the leader has not checked the cluster's health yet",
     });
 
-    private Problem? ByVotes(Func<Stage, Configuration, string?> whyNot) => As(stage =>
-        stage.Votes is { } votes ? whyNot(stage, votes) : "there is no leader");
+    private LineError? ByConfig(Func<SimBackend, Configuration, string?> unmetReason) => Define(backend =>
+        backend.RaftConfig is { } config ? unmetReason(backend, config) : "there is no leader");
 
-    private static string Unhealthy(Stage stage, AutopilotState state)
+    private static string DescribeUnhealthy(SimBackend backend, AutopilotState state)
     {
         string[] names =
         [
-            .. state.Servers.Where(server => !server.Health.Healthy).Select(server => stage.NameOf(server.Server.Id)),
+            .. state.Servers.Where(server => !server.Health.Healthy).Select(server => backend.NameOf(server.Server.Id)),
         ];
-        return $"{StoryText.Join(names)} {(names.Length > 1 ? "are" : "is")} unhealthy";
+        return $"{ReportText.Join(names)} {(names.Length > 1 ? "are" : "is")} unhealthy";
     }
 
-    private static string? OtherVersions(Stage stage, AutopilotState state, string version)
+    private static string? DescribeOtherVersion(SimBackend backend, AutopilotState state, string version)
     {
         UpgradeVersion wanted = UpgradeVersion.Parse(version);
         AutopilotServerState? other = state.Servers.FirstOrDefault(server => server.HasVotingRights
             && UpgradeVersion.Compare(UpgradeVersion.Parse(server.Server.Version), wanted) != 0);
-        return other is null ? null : $"{stage.NameOf(other.Server.Id)} votes and runs {other.Server.Version}";
+        return other is null ? null : $"{backend.NameOf(other.Server.Id)} votes and runs {other.Server.Version}";
     }
 }

@@ -16,7 +16,7 @@ internal sealed class ScenarioLine
     private ScenarioLine(int number, string[] words, int[] columns)
     {
         Number = number;
-        Text = string.Concat(string.Join(' ', words).Select(static letter => char.IsControl(letter) ? '?' : letter));
+        Text = string.Concat(string.Join(' ', words).Select(static c => char.IsControl(c) ? '?' : c));
         Words = [.. words.Select(Normalize)];
         _columns = columns;
     }
@@ -31,7 +31,7 @@ internal sealed class ScenarioLine
     public string[] Words { get; }
 
     /// <summary>Replaces the word <c>newer</c> with a version.</summary>
-    public void SetNewer(string version)
+    public void ResolveNewer(string version)
     {
         for (int i = 0; i < Words.Length; i++)
         {
@@ -54,10 +54,10 @@ internal sealed class ScenarioLine
     }
 
     /// <summary>Adds the line and column to an error.</summary>
-    public ScenarioMistake Explain(Problem problem)
+    public ScenarioMistake Locate(LineError error)
     {
-        int place = Math.Max(0, Array.FindIndex(Words, word => ReferenceEquals(word, problem.Word)));
-        return new(Number, _columns[place], Text, problem.Rule) { Word = Words[place], Choices = problem.Choices ?? [] };
+        int index = Math.Max(0, Array.FindIndex(Words, word => ReferenceEquals(word, error.Word)));
+        return new(Number, _columns[index], Text, error.Rule) { Word = Words[index], Choices = error.Choices ?? [] };
     }
 
     private static string Normalize(string word) =>

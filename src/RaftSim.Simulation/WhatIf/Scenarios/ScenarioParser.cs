@@ -7,12 +7,12 @@ namespace RaftSim.Simulation.Scenarios;
 /// Parses a scenario and stops at the first error. It first reads the lines that describe the world, and then those that
 /// describe events, so the lines can be in any order.
 /// </summary>
-/// <param name="given">A scenario whose cluster replaces that of the text. Null: the cluster of the text is used.</param>
-internal sealed partial class ScenarioParser(SimScenario? given = null)
+/// <param name="template">A scenario whose cluster replaces that of the text. Null: the cluster of the text is used.</param>
+internal sealed partial class ScenarioParser(SimScenario? template = null)
 {
     private const string TimeRule = "must be a time above 0 and up to 8760h, such as 90s or 10m";
 
-    private static readonly string[] _forms =
+    private static readonly string[] _usages =
     [
         "seed N", "servers N", "servers NAME NAME...", "product raftsim|nomad|nomad-enterprise", "timing SETTING=VALUE...",
         "leads WHO", "waiting WHO... [healthy TIME]", "just-died WHO...",
@@ -23,24 +23,24 @@ internal sealed partial class ScenarioParser(SimScenario? given = null)
     ];
 
     private static readonly string[] _firstWords =
-        [.. _forms.Select(form => form.Split(' ')[0]).Distinct(StringComparer.Ordinal)];
+        [.. _usages.Select(usage => usage.Split(' ')[0]).Distinct(StringComparer.Ordinal)];
 
     private static readonly SwarmTraits[] _traits =
         [.. Enum.GetValues<SwarmTraits>().Where(trait => trait is not (SwarmTraits.None or SwarmTraits.All))];
 
     private readonly SortedSet<string> _seen = new(StringComparer.Ordinal);
     private readonly List<ScenarioStep> _steps = [];
-    private readonly List<ScenarioNever> _nevers = [];
+    private readonly List<ForbiddenCondition> _forbidden = [];
     private readonly SortedDictionary<int, int> _additions = [];
     private List<Decision>? _only;
 
     /// <summary>The parsed scenario.</summary>
-    public SimScenario Scenario { get; private set; } = given is null
+    public SimScenario Scenario { get; private set; } = template is null
         ? new()
-        : new() { Servers = given.Servers, Cluster = given.Cluster, Duration = LengthFor(given.Cluster.Product) };
+        : new() { Servers = template.Servers, Cluster = template.Cluster, Duration = DefaultDuration(template.Cluster.Product) };
 
     /// <summary>The first error; null if there is none.</summary>
-    public ScenarioMistake? Mistake { get; private set; }
+    public ScenarioMistake? Error { get; private set; }
 
     /// <summary>Returns the names of traits in the scenario language.</summary>
     public static IEnumerable<string> NamesOf(SwarmTraits traits) =>
@@ -50,37 +50,37 @@ internal sealed partial class ScenarioParser(SimScenario? given = null)
     public bool TryRead(string text)
     {
         ScenarioLine[] lines = [.. ScenarioLine.ReadAll(text)];
-        bool isRight = Array.TrueForAll(lines, line => IsRight(line, ReadEncoding(line) ?? ReadMakeUp(line)))
-            && Array.TrueForAll(lines, line => IsRight(line, RequireModelled(line) ?? ReadCluster(line)))
-            && Array.TrueForAll(lines, line => IsRight(line, RequirePossible(line)))
-            && Array.TrueForAll(lines, line => IsRight(line, ReadAddition(line)))
-            && Array.TrueForAll(lines, line => IsRight(line, ReadCourse(line)));
-        Scenario = Scenario with { Steps = [.. _steps.OrderBy(step => step.At)], Nevers = _nevers, Only = _only };
-        return isRight;
+        bool isValid = Array.TrueForAll(lines, line => Accept(line, ReadEncoding(line) ?? ReadWorld(line)))
+            && Array.TrueForAll(lines, line => Accept(line, RequireModelled(line) ?? ReadCluster(line)))
+            && Array.TrueForAll(lines, line => Accept(line, RequireConsistent(line)))
+            && Array.TrueForAll(lines, line => Accept(line, ReadAddition(line)))
+            && Array.TrueForAll(lines, line => Accept(line, ReadEvents(line)));
+        Scenario = Scenario with { Steps = [.. _steps.OrderBy(step => step.At)], Forbidden = _forbidden, Only = _only };
+        return isValid;
     }
 
-    private bool IsRight(ScenarioLine line, Problem? problem)
+    private bool Accept(ScenarioLine line, LineError? error)
     {
-        Mistake = problem is null ? null : line.Explain(problem);
-        return problem is null;
+        Error = error is null ? null : line.Locate(error);
+        return error is null;
     }
 
-    private static Problem? ReadEncoding(ScenarioLine line)
+    private static LineError? ReadEncoding(ScenarioLine line)
     {
-        string? wrong = Array.Find(line.Words, static word => word.Any(IsNoText));
-        return wrong is null
+        string? invalid = Array.Find(line.Words, static word => word.Any(IsInvalidChar));
+        return invalid is null
             ? null
-            : new("is not plain text in UTF-8, nor in UTF-16 with a byte-order mark: save the file as UTF-8", wrong);
+            : new("is not plain text in UTF-8, nor in UTF-16 with a byte-order mark: save the file as UTF-8", invalid);
     }
 
-    private static bool IsNoText(char letter) => letter == '\uFFFD' || (char.IsControl(letter) && letter != '\t');
+    private static bool IsInvalidChar(char c) => c == '\uFFFD' || (char.IsControl(c) && c != '\t');
 
     // The lines that describe the world.
-    private Problem? ReadMakeUp(ScenarioLine line)
+    private LineError? ReadWorld(ScenarioLine line)
     {
         string[] words = line.Words;
-        bool isMany = words[0] is "at" or "only" or "require" or "expect" or "never" || IsAboutCluster(words);
-        if (!isMany && !_seen.Add(words[0]))
+        bool isRepeatable = words[0] is "at" or "only" or "require" or "expect" or "never" || IsClusterLine(words);
+        if (!isRepeatable && !_seen.Add(words[0]))
         {
             return "appears twice";
         }
@@ -113,9 +113,9 @@ internal sealed partial class ScenarioParser(SimScenario? given = null)
                 Scenario = Scenario with { RequestGap = Duration.Zero };
                 return null;
             case ["requests", "every", string value]:
-                bool isGap = TryReadTime(value, out Duration gap) && gap > Duration.Zero;
-                Scenario = Scenario with { RequestGap = gap };
-                return isGap ? null : new("must be a time above 0, such as 50ms", value);
+                bool isInterval = TryReadTime(value, out Duration interval) && interval > Duration.Zero;
+                Scenario = Scenario with { RequestGap = interval };
+                return isInterval ? null : new("must be a time above 0, such as 50ms", value);
             case ["for", string value]:
                 bool isTime = TryReadTime(value, out Duration span) && span > Duration.Zero;
                 Scenario = Scenario with { Duration = span };
@@ -132,73 +132,73 @@ internal sealed partial class ScenarioParser(SimScenario? given = null)
             case ["only" or "expect" or "never", _, ..] or ["at", _, _, ..]:
                 return null;
             default:
-                return IsAboutCluster(words) ? null : Misused(words[0]);
+                return IsClusterLine(words) ? null : UsageError(words[0]);
         }
     }
 
-    private static Problem Misused(string word)
+    private static LineError UsageError(string word)
     {
-        string[] forms = [.. _forms.Where(form => string.Equals(form.Split(' ')[0], word, StringComparison.Ordinal))];
-        return forms.Length > 0
-            ? new($"must be: {string.Join("; or: ", forms)}", word)
-            : new($"a line must be one of: {string.Join("; ", _forms)}", word, _firstWords);
+        string[] usages = [.. _usages.Where(usage => string.Equals(usage.Split(' ')[0], word, StringComparison.Ordinal))];
+        return usages.Length > 0
+            ? new($"must be: {string.Join("; or: ", usages)}", word)
+            : new($"a line must be one of: {string.Join("; ", _usages)}", word, _firstWords);
     }
 
-    private Problem? ReadSeed(string text)
+    private LineError? ReadSeed(string text)
     {
-        bool isRight = ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong seed);
+        bool isValid = ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong seed);
         Scenario = Scenario with { Seed = seed };
-        return isRight ? null : new($"must be a whole number from 0 to {ulong.MaxValue}", text);
+        return isValid ? null : new($"must be a whole number from 0 to {ulong.MaxValue}", text);
     }
 
-    private Problem? ReadServers(string text)
+    private LineError? ReadServers(string text)
     {
-        bool isRight = int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int servers);
-        Scenario = given is null ? Scenario with { Servers = servers } : Scenario;
-        return isRight && servers is >= 1 and <= SimWorld.ServersMax
+        bool isValid = int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int servers);
+        Scenario = template is null ? Scenario with { Servers = servers } : Scenario;
+        return isValid && servers is >= 1 and <= SimWorld.ServersMax
             ? null
             : new($"must be a whole number from 1 to {SimWorld.ServersMax}", text);
     }
 
-    private Problem? ReadNames(string[] names)
+    private LineError? ReadNames(string[] names)
     {
         if (Array.Exists(names, static name => name.All(char.IsAsciiDigit)) || names.Length > SimWorld.ServersMax)
         {
-            return Misused("servers");
+            return UsageError("servers");
         }
 
-        string? taken = names.Where((name, place) => ScenarioWho.IsReserved(name)
-            || names.Take(place).Contains(name, StringComparer.OrdinalIgnoreCase)).FirstOrDefault();
+        string? taken = names.Where((name, index) => ServerResolver.IsReserved(name)
+            || names.Take(index).Contains(name, StringComparer.OrdinalIgnoreCase)).FirstOrDefault();
         ScenarioCluster named = Scenario.Cluster with { Servers = [.. names.Select(name => new ScenarioServer { Name = name })] };
-        Scenario = given is null ? Scenario with { Servers = names.Length, Cluster = named } : Scenario;
+        Scenario = template is null ? Scenario with { Servers = names.Length, Cluster = named } : Scenario;
         return taken is null ? null : new($"'{taken}' already means something else: choose another name", taken);
     }
 
-    private Problem? ReadProduct(string[] words)
+    private LineError? ReadProduct(string[] words)
     {
         if (Products.Find(string.Join(' ', words)) is not { } product)
         {
-            return new($"must be one of {string.Join(", ", Products.Words)}", words[0], Products.Words);
+            return new($"must be one of {string.Join(", ", Products.Keywords)}", words[0], Products.Keywords);
         }
 
         Scenario = Scenario with { Cluster = Scenario.Cluster with { Product = product } };
-        Scenario = _seen.Contains("for") ? Scenario : Scenario with { Duration = LengthFor(product) };
+        Scenario = _seen.Contains("for") ? Scenario : Scenario with { Duration = DefaultDuration(product) };
         return null;
     }
 
     // Nomad can need more than a minute to notice that a server has failed.
-    private static Duration LengthFor(Product product) => Duration.Seconds(product == Product.RaftSim ? 60 : 180);
+    private static Duration DefaultDuration(Product product) => Duration.Seconds(product == Product.RaftSim ? 60 : 180);
 
-    private Problem? ReadZones(string text)
+    private LineError? ReadZones(string text)
     {
-        bool isRight = int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int zones);
-        Scenario = given is null ? Scenario with { Zones = zones } : Scenario;
-        return isRight && zones is >= 0 and <= SimWorld.ZonesMax
+        bool isValid = int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int zones);
+        Scenario = template is null ? Scenario with { Zones = zones } : Scenario;
+        return isValid && zones is >= 0 and <= SimWorld.ZonesMax
             ? null
             : new($"must be a whole number from 0 to {SimWorld.ZonesMax}", text);
     }
 
-    private Problem? ReadTraits(string[] names)
+    private LineError? ReadTraits(string[] names)
     {
         foreach (string name in names)
         {

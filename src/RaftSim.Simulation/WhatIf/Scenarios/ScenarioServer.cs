@@ -24,10 +24,10 @@ internal sealed record ScenarioServer
     /// <summary>
     /// Whether it fails at the time of the described state, so that the others have not detected the failure yet.
     /// </summary>
-    public bool HasJustDied { get; init; }
+    public bool HasJustFailed { get; init; }
 
     /// <summary>Whether it is down at the first event, detected or not.</summary>
-    public bool IsDead => IsDown || HasJustDied;
+    public bool IsDead => IsDown || HasJustFailed;
 
     /// <summary>
     /// For a listed non-voter, how long it has been healthy; null if the promotion policy decides its suffrage.
@@ -35,5 +35,5 @@ internal sealed record ScenarioServer
     public Duration? Waiting { get; init; }
 
     /// <summary>Whether it is neither a read replica nor a listed non-voter.</summary>
-    public bool Votes => !IsReplica && Waiting is null;
+    public bool IsVoter => !IsReplica && Waiting is null;
 }

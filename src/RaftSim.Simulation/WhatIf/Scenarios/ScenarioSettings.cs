@@ -13,33 +13,33 @@ internal static class ScenarioSettings
     private const string CountRule = "must be a whole number, 0 or more";
     private const string TimeRule = "must be a time, such as 200ms or 10s";
 
-    private static readonly string[] _forms =
+    private static readonly string[] _usages =
     [
         "CleanupDeadServers=true|false", "LastContactThreshold=TIME", "MaxTrailingLogs=N", "MinQuorum=N",
         "ServerStabilizationTime=TIME", "EnableRedundancyZones=true|false", "DisableUpgradeMigration=true|false",
         "EnableCustomUpgrades=true|false",
     ];
 
-    private static readonly string[] _names = [.. _forms.Select(static form => form.Split('=')[0])];
+    private static readonly string[] _names = [.. _usages.Select(static usage => usage.Split('=')[0])];
 
     /// <summary>Returns the name in a setting of the form NAME=VALUE; null if there is no such setting.</summary>
     public static string? NameOf(string setting) => _names.FirstOrDefault(name => IsSame(name, setting.Split('=')[0]));
 
     /// <summary>Changes one setting. Returns an error if it is invalid.</summary>
-    public static Problem? TryRead(string setting, ref AutopilotConfig config)
+    public static LineError? TryRead(string setting, ref AutopilotConfig config)
     {
         string[] parts = setting.Split('=');
         string? name = NameOf(setting);
         if (parts.Length != 2 || name is null)
         {
-            return new($"'{setting}' is not a setting: use {string.Join(", ", _forms)}", setting, _names);
+            return new($"'{setting}' is not a setting: use {string.Join(", ", _usages)}", setting, _names);
         }
 
         string value = parts[1];
         bool isFlag = bool.TryParse(value, out bool flag);
         bool isCount = ulong.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out ulong count);
         bool isTime = Duration.TryParse(value, out Duration time, out _);
-        (AutopilotConfig changed, bool isRight, string rule) = name switch
+        (AutopilotConfig changed, bool isValid, string rule) = name switch
         {
             "CleanupDeadServers" => (config with { CleanupDeadServers = flag }, isFlag, FlagRule),
             "LastContactThreshold" => (config with { LastContactThreshold = time }, isTime, TimeRule),
@@ -50,12 +50,12 @@ internal static class ScenarioSettings
             "DisableUpgradeMigration" => (config with { DisableUpgradeMigration = flag }, isFlag, FlagRule),
             _ => (config with { EnableCustomUpgrades = flag }, isFlag, FlagRule),
         };
-        config = isRight ? changed : config;
-        return isRight ? null : new($"'{setting}': {rule}", setting);
+        config = isValid ? changed : config;
+        return isValid ? null : new($"'{setting}': {rule}", setting);
     }
 
     /// <summary>Formats all settings in scenario syntax.</summary>
-    public static string Write(AutopilotConfig config) => string.Create(
+    public static string Format(AutopilotConfig config) => string.Create(
         CultureInfo.InvariantCulture,
         $"CleanupDeadServers={Flag(config.CleanupDeadServers)} LastContactThreshold={config.LastContactThreshold} "
             + $"MaxTrailingLogs={config.MaxTrailingLogs} MinQuorum={config.MinQuorum} "

@@ -3,8 +3,8 @@ namespace RaftSim.Simulation.Scenarios;
 /// <summary>A timed line of a scenario: an action or an expectation.</summary>
 /// <param name="At">The time since the start of the run.</param>
 /// <param name="Text">The original text of the line.</param>
-/// <param name="Do">Executes the line.</param>
-internal sealed record ScenarioStep(Duration At, string Text, Action<Stage> Do)
+/// <param name="Execute">Executes the line.</param>
+internal sealed record ScenarioStep(Duration At, string Text, Action<SimBackend> Execute)
 {
     /// <summary>The first word of the line, in lower case.</summary>
     public string Verb { get; } = Text.Split(' ')[0].ToLowerInvariant();

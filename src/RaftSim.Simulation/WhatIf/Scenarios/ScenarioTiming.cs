@@ -20,16 +20,16 @@ internal sealed record ScenarioTiming
     private static readonly Duration _timeMin = Duration.Milliseconds(1);
     private static readonly Duration _timeMax = Duration.Seconds(3600);
 
-    private static readonly ServerOptions _plain =
+    private static readonly ServerOptions _defaults =
         new() { Name = "s0", Address = new("s0:1"), Peers = [new("s0", new("s0:1"))], WallClockOrigin = default };
 
-    private static readonly string[] _ofRaftSim =
+    private static readonly string[] _raftSimNames =
     [
         nameof(ElectionTimeout), nameof(HeartbeatInterval), nameof(FailureTimeout), nameof(AutopilotStateInterval),
         nameof(AutopilotReconcileInterval),
     ];
 
-    private static readonly string[] _ofNomad = ["raft_multiplier", "leave_on_terminate", "retry_join", "retry_interval"];
+    private static readonly string[] _nomadNames = ["raft_multiplier", "leave_on_terminate", "retry_join", "retry_interval"];
 
     /// <summary>The product's defaults.</summary>
     public static ScenarioTiming Default { get; } = new();
@@ -66,18 +66,21 @@ internal sealed record ScenarioTiming
     public Duration? RetryInterval { get; init; }
 
     /// <summary>The largest ratio of a RaftSim timeout to its default, rounded up; at least 1.</summary>
-    public long Slowness => new[]
+    public long SlowdownFactor => new[]
     {
-        (ElectionTimeout, _plain.ElectionTimeout), (FailureTimeout, _plain.FailureTimeout),
-        (AutopilotStateInterval, _plain.AutopilotStateInterval), (AutopilotReconcileInterval, _plain.AutopilotReconcileInterval),
-    }.Max(static ((Duration? Given, Duration Usual) time) => (((time.Given ?? time.Usual).Nanos - 1) / time.Usual.Nanos) + 1);
+        (ElectionTimeout, _defaults.ElectionTimeout), (FailureTimeout, _defaults.FailureTimeout),
+        (AutopilotStateInterval, _defaults.AutopilotStateInterval),
+            (AutopilotReconcileInterval, _defaults.AutopilotReconcileInterval),
+    }.Max(static ((Duration? Configured, Duration Standard) time) =>
+        (((time.Configured ?? time.Standard).Nanos - 1) / time.Standard.Nanos) + 1);
 
     /// <summary>Changes one setting of a product. Returns an error if it is invalid.</summary>
-    public static Problem? TryRead(string setting, Product product, ref ScenarioTiming timing)
+    public static LineError? TryRead(string setting, Product product, ref ScenarioTiming timing)
     {
         string[] parts = setting.Split('=');
-        string[] names = product == Product.RaftSim ? _ofRaftSim : _ofNomad;
-        string? name = Array.Find(names, name => string.Equals(Bare(name), Bare(parts[0]), StringComparison.OrdinalIgnoreCase));
+        string[] names = product == Product.RaftSim ? _raftSimNames : _nomadNames;
+        string? name = Array.Find(
+            names, name => string.Equals(StripSeparators(name), StripSeparators(parts[0]), StringComparison.OrdinalIgnoreCase));
         if (parts.Length != 2 || name is null)
         {
             return new(
@@ -92,7 +95,7 @@ internal sealed record ScenarioTiming
         bool isTime = Duration.TryParse(parts[1].ToLowerInvariant(), out Duration time, out _)
             && time >= _timeMin && time <= _timeMax;
         string timeRule = $"must be a time from {_timeMin} to 1h, such as 500ms";
-        (ScenarioTiming changed, bool isRight, string rule) = name switch
+        (ScenarioTiming changed, bool isValid, string rule) = name switch
         {
             nameof(ElectionTimeout) => (timing with { ElectionTimeout = time }, isTime, timeRule),
             nameof(HeartbeatInterval) => (timing with { HeartbeatInterval = time }, isTime, timeRule),
@@ -105,8 +108,8 @@ internal sealed record ScenarioTiming
             "raft_multiplier" => (timing with { RaftMultiplier = factor }, isFactor, $"must be from 1 to {MultiplierMax}"),
             _ => (timing with { LeaveOnTerminate = flag }, isFlag, "must be true or false"),
         };
-        timing = isRight ? changed : timing;
-        return isRight ? null : new($"'{setting}': {rule}", setting);
+        timing = isValid ? changed : timing;
+        return isValid ? null : new($"'{setting}': {rule}", setting);
     }
 
     /// <summary>Returns the options of a RaftSim server with these settings.</summary>
@@ -120,24 +123,24 @@ internal sealed record ScenarioTiming
     };
 
     /// <summary>Returns an error if a RaftSim server would reject these settings.</summary>
-    public Problem? Check() => ApplyTo(_plain).Problems() is [string first, ..] ? first : null;
+    public LineError? Validate() => ApplyTo(_defaults).Problems() is [string first, ..] ? first : null;
 
     /// <summary>Formats the specified settings of a product in scenario syntax; empty if there are none.</summary>
-    public string Write(Product product)
+    public string Format(Product product)
     {
         Duration?[] times =
             [ElectionTimeout, HeartbeatInterval, FailureTimeout, AutopilotStateInterval, AutopilotReconcileInterval];
-        string?[] ofNomad =
+        string?[] nomadValues =
         [
             RaftMultiplier?.ToString(CultureInfo.InvariantCulture), LeaveOnTerminate?.ToString().ToLowerInvariant(), RetryJoin,
             RetryInterval?.ToString(),
         ];
         IEnumerable<(string Name, string? Value)> settings = product == Product.RaftSim
-            ? _ofRaftSim.Zip(times.Select(static time => time?.ToString()))
-            : _ofNomad.Zip(ofNomad);
+            ? _raftSimNames.Zip(times.Select(static time => time?.ToString()))
+            : _nomadNames.Zip(nomadValues);
         return string.Join(
             ' ', settings.Where(static one => one.Value is not null).Select(static one => $"{one.Name}={one.Value}"));
     }
 
-    private static string Bare(string name) => string.Concat(name.Where(static letter => letter is not ('-' or '_')));
+    private static string StripSeparators(string name) => string.Concat(name.Where(static c => c is not ('-' or '_')));
 }

@@ -7,151 +7,156 @@ namespace RaftSim.Simulation.Scenarios;
 internal sealed partial class ScenarioVerb
 {
     private static readonly Duration _restartTime = Duration.Seconds(1);
-    private static readonly Duration _removalPatience = Duration.Seconds(10);
+    private static readonly Duration _removalTimeout = Duration.Seconds(10);
 
-    private static void Isolate(Stage stage, int[] servers)
+    private static void Isolate(SimBackend backend, int[] servers)
     {
-        stage.Script.NotePartition(isSplit: true);
-        stage.Tell("{who} is cut off from the others", servers);
+        backend.Script.RecordPartition(isSplit: true);
+        backend.ReportAction("{who} is cut off from the others", servers);
         if (servers is [int server])
         {
-            stage.Isolate(server);
+            backend.Isolate(server);
         }
         else
         {
-            stage.Partition(servers);
+            backend.Partition(servers);
         }
     }
 
-    private static void Heal(Stage stage)
+    private static void Heal(SimBackend backend)
     {
-        stage.Script.NotePartition(isSplit: false);
-        stage.Heal();
+        backend.Script.RecordPartition(isSplit: false);
+        backend.Heal();
     }
 
-    private static void Readdress(Stage stage, int[] servers)
+    private static void Readdress(SimBackend backend, int[] servers)
     {
-        stage.Tell("{who} restarts at a new address", servers);
-        WorldOf(stage).Readdress(servers);
+        backend.ReportAction("{who} restarts at a new address", servers);
+        WorldOf(backend).Readdress(servers);
     }
 
-    private static void Transfer(Stage stage, int asked, int to)
+    private static void Transfer(SimBackend backend, int target, int to)
     {
-        stage.Tell("the operator transfers leadership to {who}", to);
-        stage.Teller?.Transferring(to);
-        Ask(stage, asked, new TransferLeadershipRequest(null, stage.AddressOf(to).Value));
+        backend.ReportAction("the operator transfers leadership to {who}", to);
+        backend.Recorder?.OnTransfer(to);
+        Send(backend, target, new TransferLeadershipRequest(null, backend.AddressOf(to).Value));
     }
 
-    private static void Remove(Stage stage, int asked, int gone)
+    private static void Remove(SimBackend backend, int target, int removed)
     {
-        stage.Tell("the operator removes {who}", gone);
-        Ask(stage, asked, new RemoveServerRequest(null, stage.AddressOf(gone).Value));
+        backend.ReportAction("the operator removes {who}", removed);
+        Send(backend, target, new RemoveServerRequest(null, backend.AddressOf(removed).Value));
     }
 
     // The configuration changes by one server at a time. The operator times out if the leader rejects a removal or there is no
     // leader.
-    private static void RemoveDead(Stage stage)
+    private static void RemoveDead(SimBackend backend)
     {
-        Queue<int> dead = new(Enumerable.Range(0, stage.ServerCount).Where(server => stage.IsHere(server) && !stage.IsUp(server)
-            && (stage.Votes ?? throw Failure("there is no leader")).Contains(stage.IdOf(server))));
+        Queue<int> dead =
+            new(Enumerable.Range(0, backend.ServerCount).Where(server => backend.IsPresent(server) && !backend.IsUp(server)
+            && (backend.RaftConfig ?? throw Failure("there is no leader")).Contains(backend.IdOf(server))));
         if (dead.Count == 0)
         {
             return;
         }
 
-        Duration end = stage.Now + _removalPatience;
-        int? asked = null;
-        stage.Tell("the operator removes {who}", [.. dead]);
-        stage.Script.Watch(() =>
+        Duration end = backend.Now + _removalTimeout;
+        int? target = null;
+        backend.ReportAction("the operator removes {who}", [.. dead]);
+        backend.Script.AddPoll(() =>
         {
-            bool isReady = stage.AreVotesCommitted && (asked is not int last || stage.Votes?.Contains(stage.IdOf(last)) == false);
-            if (stage.Leader is int leader && isReady)
+            bool isReady = backend.IsConfigCommitted
+                && (target is not int last || backend.RaftConfig?.Contains(backend.IdOf(last)) == false);
+            if (backend.Leader is int leader && isReady)
             {
-                asked = dead.Dequeue();
-                stage.ForceLeave(asked.Value);
-                stage.Request(leader, new RemoveServerRequest(null, stage.AddressOf(asked.Value).Value));
+                target = dead.Dequeue();
+                backend.ForceLeave(target.Value);
+                backend.Request(leader, new RemoveServerRequest(null, backend.AddressOf(target.Value).Value));
             }
 
-            return dead.Count > 0 && stage.Now < end;
+            return dead.Count > 0 && backend.Now < end;
         });
     }
 
-    private Problem? FlapLink(string one, string other, string every, string time) =>
-        At(every, gap => At(time, span => Link(one, other, (stage, from, to) =>
+    private LineError? FlapLink(string one, string other, string every, string time) =>
+        WithTime(every, gap => WithTime(time, span => ForLink(one, other, (backend, from, to) =>
         {
-            stage.Tell($"the link between {stage.NameOf(from)} and {stage.NameOf(to)} fails and recovers every {gap} for {span}");
-            stage.Script.Flap(from, to, gap, span);
+            backend.ReportAction(
+                $"the link between {backend.NameOf(from)} and {backend.NameOf(to)} fails and recovers every {gap} for {span}");
+            backend.Script.Flap(from, to, gap, span);
         })));
 
-    private Problem? Configure()
+    private LineError? Configure()
     {
         bool isNamed = !words[1].Contains('=', StringComparison.Ordinal);
         AutopilotConfig config = cluster.Config;
         string[] changes = words[(isNamed ? 2 : 1)..];
         foreach (string setting in changes)
         {
-            if (ScenarioSettings.TryRead(setting, ref config) is { } problem)
+            if (ScenarioSettings.TryRead(setting, ref config) is { } error)
             {
-                return problem;
+                return error;
             }
         }
 
         return changes.Length == 0
             ? new("autopilot must be followed by SETTING=VALUE, such as MinQuorum=3", words[^1])
-            : To(isNamed ? words[1] : Leader, (stage, server) =>
+            : ForOne(isNamed ? words[1] : Leader, (backend, server) =>
             {
-                stage.Tell($"the operator sets {string.Join(", ", changes)}");
-                Ask(stage, server, new SetAutopilotConfigRequest(config, null));
+                backend.ReportAction($"the operator sets {string.Join(", ", changes)}");
+                Send(backend, server, new SetAutopilotConfigRequest(config, null));
             });
     }
 
     // The number and the description of these servers were parsed together with the cluster.
-    private Problem? Add()
+    private LineError? Add()
     {
         int[] servers = [.. Enumerable.Range(FirstAdded, ScenarioAddition.CountOf(words))];
-        return Always(stage =>
+        return Bind(backend =>
         {
-            stage.Tell("{who} joins the cluster", servers);
-            Array.ForEach(servers, stage.Add);
+            backend.ReportAction("{who} joins the cluster", servers);
+            Array.ForEach(servers, backend.Add);
         });
     }
 
-    private Problem? Upgrade()
+    private LineError? Upgrade()
     {
         bool hasTime = Duration.TryParse(words[^1], out Duration down, out _) && down > Duration.Zero && words.Length > 3;
         down = hasTime ? down : _restartTime;
         string version = hasTime ? words[^2] : words[^1];
         return UpgradeVersion.Parse(version).IsValid
-            ? All(words.AsSpan(1..(hasTime ? ^2 : ^1)), (stage, servers) => stage.Script.UpgradeInPlace(servers, version, down))
+            ? ForAll(
+                words.AsSpan(1..(hasTime ? ^2 : ^1)), (backend, servers) => backend.Script.UpgradeInPlace(servers, version, down))
             : new($"'{version}' must be a version, such as 1.9.0", version);
     }
 
-    private Problem? Expect()
+    private LineError? Expect()
     {
         int within = Array.IndexOf(words, "within");
         string[] expected = within < 0 ? words[1..] : words[1..within];
-        ScenarioCondition condition = new(who);
-        if (condition.TryRead(expected) is { } problem)
+        ScenarioCondition condition = new(resolver);
+        if (condition.TryRead(expected) is { } error)
         {
-            return problem;
+            return error;
         }
 
         string text = string.Join(' ', words);
         if (within < 0)
         {
-            return Always(stage => Require(stage, condition, text));
+            return Bind(backend => Require(backend, condition, text));
         }
 
         return words.Length == within + 2
-            ? At(words[^1], span => Always(stage => stage.Script.ExpectWithin(span, () => condition.WhyNot(stage), text)))
+            ? WithTime(
+                words[^1], span => Bind(backend => backend.Script.ExpectWithin(span, () => condition.UnmetReason(backend), text)))
             : new("within must be followed by a time, such as 30s", words[^1]);
     }
 
-    private static void Require(Stage stage, ScenarioCondition condition, string text)
+    private static void Require(SimBackend backend, ScenarioCondition condition, string text)
     {
-        if (condition.WhyNot(stage) is { } butIs)
+        if (condition.UnmetReason(backend) is { } actual)
         {
-            Fail($"{text}: but {butIs}");
+            Fail($"{text}: but {actual}");
         }
     }
 }

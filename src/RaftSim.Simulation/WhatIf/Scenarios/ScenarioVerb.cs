@@ -8,18 +8,18 @@ namespace RaftSim.Simulation.Scenarios;
 
 /// <summary>Parses the action or expectation of a line.</summary>
 /// <param name="words">The words of the line, without the time.</param>
-/// <param name="who">Resolves server names.</param>
+/// <param name="resolver">Resolves server names.</param>
 /// <param name="cluster">The description of the cluster.</param>
-internal sealed partial class ScenarioVerb(string[] words, ScenarioWho who, ScenarioCluster cluster)
+internal sealed partial class ScenarioVerb(string[] words, ServerResolver resolver, ScenarioCluster cluster)
 {
     /// <summary>The name of the checker under which a failed expectation is reported.</summary>
     public const string Name = "scenario";
 
-    private const string Leader = ScenarioWho.Leader;
+    private const string Leader = ServerResolver.Leader;
 
     private static readonly Duration _delayMax = Duration.Seconds(60);
 
-    private static readonly string[] _forms =
+    private static readonly string[] _usages =
     [
         "crash WHO... [LOSS]", "kill WHO...", "stop WHO...", "restart WHO...", "wipe WHO...", "isolate WHO...",
         "pause WHO... TIME", "partition WHO... [| WHO...]", "block FROM TO", "heal", "slow-disk WHO TIMES", "full-disk WHO",
@@ -31,19 +31,19 @@ internal sealed partial class ScenarioVerb(string[] words, ScenarioWho who, Scen
         "upgrade WHO... VERSION [TIME]", "delay WHO... [| WHO...] TIME", "remove-dead", "expect CONDITION [within TIME]",
     ];
 
-    private static readonly string[] _own =
+    private static readonly string[] _worldOnlyVerbs =
     [
         "slow-disk", "full-disk", "free-disk", "stall-disk", "fail-sync", "rot", "slow-link", "limit-link", "stall-bulk",
         "free-bulk", "reset-link", "readdress", "swap-addresses", "update-peers", "copy-disk", "end-copies",
     ];
 
-    private static readonly string[] _verbs = [.. _forms.Select(static form => form.Split(' ')[0])];
+    private static readonly string[] _verbs = [.. _usages.Select(static usage => usage.Split(' ')[0])];
 
     /// <summary>Every verb.</summary>
     public static ReadOnlySpan<string> Verbs => _verbs;
 
     /// <summary>Executes the line.</summary>
-    public Action<Stage> Do { get; private set; } = _ => { };
+    public Action<SimBackend> Execute { get; private set; } = _ => { };
 
     /// <summary>
     /// The number of the first server that the line adds. If the line adds none, this is the number of servers.
@@ -51,123 +51,125 @@ internal sealed partial class ScenarioVerb(string[] words, ScenarioWho who, Scen
     public int FirstAdded { get; init; }
 
     /// <summary>Parses the line. Returns the error, or null if the line is valid.</summary>
-    public Problem? TryRead() => words switch
+    public LineError? TryRead() => words switch
     {
-        ["crash", _, _, ..] when !who.Names(words[^1]) && words is not ([.., "any", _] or [.., "any", _, "voters"]) =>
+        ["crash", _, _, ..] when !resolver.CanResolve(words[^1]) && words is not ([.., "any", _] or [.., "any", _, "voters"]) =>
             Crash(words[^1]),
-        ["crash", _, ..] => Each(words.AsSpan(1), (stage, server) => stage.Crash(server, SimDiskCrash.Any)),
-        ["kill", _, ..] => Each(words.AsSpan(1), (stage, server) => stage.Kill(server)),
-        ["stop", _, ..] => Each(words.AsSpan(1), (stage, server) => stage.Shutdown(server)),
-        ["restart", _, ..] => Each(words.AsSpan(1), (stage, server) => stage.Restart(server)),
-        ["wipe", _, ..] => Each(words.AsSpan(1), (stage, server) => stage.Wipe(server)),
-        ["isolate", _, ..] => All(words.AsSpan(1), Isolate),
-        ["pause", _, _, ..] => At(words[^1], span => Each(words.AsSpan(1..^1), (stage, server) => stage.Pause(server, span))),
+        ["crash", _, ..] => ForEach(words.AsSpan(1), (backend, server) => backend.Crash(server, SimDiskCrash.Any)),
+        ["kill", _, ..] => ForEach(words.AsSpan(1), (backend, server) => backend.Kill(server)),
+        ["stop", _, ..] => ForEach(words.AsSpan(1), (backend, server) => backend.Shutdown(server)),
+        ["restart", _, ..] => ForEach(words.AsSpan(1), (backend, server) => backend.Restart(server)),
+        ["wipe", _, ..] => ForEach(words.AsSpan(1), (backend, server) => backend.Wipe(server)),
+        ["isolate", _, ..] => ForAll(words.AsSpan(1), Isolate),
+        ["pause", _, _, ..] =>
+            WithTime(words[^1], span => ForEach(words.AsSpan(1..^1), (backend, server) => backend.Pause(server, span))),
         ["partition", _, ..] => Partition(),
-        ["block", string from, string to] => Both(from, to, (stage, one, other) => stage.Block(one, other)),
-        ["heal"] => Always(Heal),
-        ["cut-link", string one, string other] => Link(one, other, (stage, a, b) => stage.CutLink(a, b)),
-        ["mend-link", string one, string other] => Link(one, other, (stage, a, b) => stage.MendLink(a, b)),
+        ["block", string from, string to] => ForPair(from, to, (backend, one, other) => backend.Block(one, other)),
+        ["heal"] => Bind(Heal),
+        ["cut-link", string one, string other] => ForLink(one, other, (backend, a, b) => backend.CutLink(a, b)),
+        ["mend-link", string one, string other] => ForLink(one, other, (backend, a, b) => backend.HealLink(a, b)),
         ["flap-link", string one, string other, string every, string span] => FlapLink(one, other, every, span),
         ["delay", _, _, ..] => Delay(),
-        ["transfer", string asked, string to] => Both(asked, to, Transfer),
-        ["remove", string asked, string gone] => Both(asked, gone, Remove),
-        ["remove-dead"] => Always(RemoveDead),
-        ["propose", string name, string text] => To(name, (stage, server) =>
-            Ask(stage, server, new ProposeRequest(Encoding.UTF8.GetBytes(text.Trim('"'))))),
+        ["transfer", string target, string to] => ForPair(target, to, Transfer),
+        ["remove", string target, string removed] => ForPair(target, removed, Remove),
+        ["remove-dead"] => Bind(RemoveDead),
+        ["propose", string name, string text] => ForOne(name, (backend, server) =>
+            Send(backend, server, new ProposeRequest(Encoding.UTF8.GetBytes(text.Trim('"'))))),
         ["propose", _, _, _, ..] => new("a text with spaces must be in quotation marks: propose WHO \"some words\"", words[0]),
         ["autopilot", _, ..] => Configure(),
         ["add", _, ..] => Add(),
         ["upgrade", _, _, ..] => Upgrade(),
         ["expect", ..] => Expect(),
-        _ when cluster.Product != Product.RaftSim && _own.Contains(words[0], StringComparer.Ordinal) => NotModelled(),
-        _ => ReadOwn(),
+        _ when cluster.Product != Product.RaftSim && _worldOnlyVerbs.Contains(words[0], StringComparer.Ordinal) => NotModelled(),
+        _ => ReadWorldVerb(),
     };
 
     // These verbs need RaftSim's own servers, with their disks and connections.
-    private Problem? ReadOwn() => words switch
+    private LineError? ReadWorldVerb() => words switch
     {
         ["slow-disk", string name, string times] => SlowDisk(name, times),
-        ["full-disk", string name] => Own(name, (world, server) => world.FillDisk(server, isFull: true)),
-        ["free-disk", string name] => Own(name, (world, server) => world.FillDisk(server, isFull: false)),
-        ["stall-disk", string name, string time] => At(time, span => Own(name, (world, server) => world.StallDisk(server, span))),
-        ["fail-sync", string name] => Own(name, (world, server) => world.FailNext(server, SimDiskFault.SyncFailure)),
-        ["rot", string name] => Own(name, (world, server) => world.Rot(server)),
+        ["full-disk", string name] => OnWorld(name, (world, server) => world.FillDisk(server, isFull: true)),
+        ["free-disk", string name] => OnWorld(name, (world, server) => world.FillDisk(server, isFull: false)),
+        ["stall-disk", string name, string time] =>
+            WithTime(time, span => OnWorld(name, (world, server) => world.StallDisk(server, span))),
+        ["fail-sync", string name] => OnWorld(name, (world, server) => world.FailNext(server, SimDiskFault.SyncFailure)),
+        ["rot", string name] => OnWorld(name, (world, server) => world.Rot(server)),
         ["slow-link", string from, string to, string times] => SlowLink(from, to, times),
         ["limit-link", string from, string to, string bytes] => LimitLink(from, to, bytes),
-        ["stall-bulk", string from, string to] => OwnLink(from, to, (world, a, b) => world.StallBulk(a, b, isStalled: true)),
-        ["free-bulk", string from, string to] => OwnLink(from, to, (world, a, b) => world.StallBulk(a, b, isStalled: false)),
-        ["reset-link", string one, string other] => OwnLink(one, other, (world, a, b) => world.ResetLink(a, b)),
-        ["readdress", _, ..] => All(words.AsSpan(1), Readdress),
+        ["stall-bulk", string from, string to] => OnWorldLink(from, to, (world, a, b) => world.StallBulk(a, b, isStalled: true)),
+        ["free-bulk", string from, string to] => OnWorldLink(from, to, (world, a, b) => world.StallBulk(a, b, isStalled: false)),
+        ["reset-link", string one, string other] => OnWorldLink(one, other, (world, a, b) => world.ResetLink(a, b)),
+        ["readdress", _, ..] => ForAll(words.AsSpan(1), Readdress),
         ["swap-addresses", string one, string other] => SwapAddresses(one, other),
-        ["update-peers", string name] => Own(name, (world, server) => world.UpdatePeers(server)),
-        ["copy-disk", string name] => Own(name, (world, server) => world.CopyDisk(server)),
-        ["copy-disk", string name, "in-place"] => Own(name, (world, server) => world.CopyDisk(server, isInPlace: true)),
-        ["end-copies"] => Always(stage => WorldOf(stage).Copies.EndCopies()),
-        _ => Misused(),
+        ["update-peers", string name] => OnWorld(name, (world, server) => world.UpdatePeers(server)),
+        ["copy-disk", string name] => OnWorld(name, (world, server) => world.CopyDisk(server)),
+        ["copy-disk", string name, "in-place"] => OnWorld(name, (world, server) => world.CopyDisk(server, isInPlace: true)),
+        ["end-copies"] => Bind(backend => WorldOf(backend).Copies.EndCopies()),
+        _ => UsageError(),
     };
 
-    private static SimWorld WorldOf(Stage stage) => ((WorldStage)stage).World;
+    private static SimWorld WorldOf(SimBackend backend) => ((WorldBackend)backend).World;
 
-    private Problem? Own(string name, Action<SimWorld, int> action) =>
-        To(name, (stage, server) => action(WorldOf(stage), server));
+    private LineError? OnWorld(string name, Action<SimWorld, int> action) =>
+        ForOne(name, (backend, server) => action(WorldOf(backend), server));
 
-    private Problem? OwnLink(string from, string to, Action<SimWorld, int, int> action) =>
-        Link(from, to, (stage, one, other) => action(WorldOf(stage), one, other));
+    private LineError? OnWorldLink(string from, string to, Action<SimWorld, int, int> action) =>
+        ForLink(from, to, (backend, one, other) => action(WorldOf(backend), one, other));
 
-    private Problem NotModelled() => new(
+    private LineError NotModelled() => new(
         $"{words[0]} is not modelled for {cluster.Product.Title()}: "
             + (words[0] is "slow-link" ? "use delay WHO TIME, or product raftsim" : "it needs product raftsim"),
         words[0]);
 
     /// <summary>Returns the exception that ends a run with a failed expectation.</summary>
-    public static ViolationException Failure(string why) => new(Name, why);
+    public static ViolationException Failure(string reason) => new(Name, reason);
 
-    private Problem Misused()
+    private LineError UsageError()
     {
-        int place = Array.IndexOf(_verbs, words[0]);
-        return place < 0
+        int index = Array.IndexOf(_verbs, words[0]);
+        return index < 0
             ? new($"a verb must be one of: {string.Join(", ", _verbs)}", words[0], _verbs)
-            : new($"must be: {_forms[place]}", words[0]);
+            : new($"must be: {_usages[index]}", words[0]);
     }
 
-    private static void Fail(string why) => throw Failure(why);
+    private static void Fail(string reason) => throw Failure(reason);
 
-    private static void Ask(Stage stage, int server, ServerRequest request)
+    private static void Send(SimBackend backend, int server, ServerRequest request)
     {
-        if (!stage.IsUp(server))
+        if (!backend.IsUp(server))
         {
-            Fail($"{stage.NameOf(server)} is down and cannot receive requests");
+            Fail($"{backend.NameOf(server)} is down and cannot receive requests");
         }
 
-        stage.Request(server, request);
+        backend.Request(server, request);
     }
 
-    private Problem? Always(Action<Stage> action)
+    private LineError? Bind(Action<SimBackend> action)
     {
-        Do = action;
+        Execute = action;
         return null;
     }
 
-    private Problem? To(string name, Action<Stage, int> action) =>
-        who.TryFind(name, out Func<Stage, int> find) ?? Always(stage => action(stage, find(stage)));
+    private LineError? ForOne(string name, Action<SimBackend, int> action) =>
+        resolver.TryFind(name, out Func<SimBackend, int> find) ?? Bind(backend => action(backend, find(backend)));
 
-    private Problem? Both(string one, string other, Action<Stage, int, int> action) =>
-        who.TryFind(one, out Func<Stage, int> first) ?? who.TryFind(other, out Func<Stage, int> second)
-            ?? Always(stage => action(stage, first(stage), second(stage)));
+    private LineError? ForPair(string one, string other, Action<SimBackend, int, int> action) =>
+        resolver.TryFind(one, out Func<SimBackend, int> first) ?? resolver.TryFind(other, out Func<SimBackend, int> second)
+            ?? Bind(backend => action(backend, first(backend), second(backend)));
 
-    private Problem? All(ReadOnlySpan<string> names, Action<Stage, int[]> action) =>
-        who.TryFindAll(names, out Func<Stage, int[]> find) ?? Always(stage => action(stage, find(stage)));
+    private LineError? ForAll(ReadOnlySpan<string> names, Action<SimBackend, int[]> action) =>
+        resolver.TryFindAll(names, out Func<SimBackend, int[]> find) ?? Bind(backend => action(backend, find(backend)));
 
-    private Problem? Each(ReadOnlySpan<string> names, Action<Stage, int> action) =>
-        All(names, (stage, servers) => Array.ForEach(servers, server => action(stage, server)));
+    private LineError? ForEach(ReadOnlySpan<string> names, Action<SimBackend, int> action) =>
+        ForAll(names, (backend, servers) => Array.ForEach(servers, server => action(backend, server)));
 
-    private Problem? Crash(string loss)
+    private LineError? Crash(string loss)
     {
         foreach (SimDiskCrash crash in Enum.GetValues<SimDiskCrash>())
         {
             if (string.Equals(FaultCounts.Kebab(crash.ToString()), loss, StringComparison.OrdinalIgnoreCase))
             {
-                return Each(words.AsSpan(1..^1), (stage, server) => stage.Crash(server, crash));
+                return ForEach(words.AsSpan(1..^1), (backend, server) => backend.Crash(server, crash));
             }
         }
 
@@ -176,84 +178,85 @@ internal sealed partial class ScenarioVerb(string[] words, ScenarioWho who, Scen
             $"'{loss}' is not a loss mode for unsynced data: use one of {string.Join(", ", names)}", loss, names);
     }
 
-    private static Problem? At(string time, Func<Duration, Problem?> read) =>
+    private static LineError? WithTime(string time, Func<Duration, LineError?> read) =>
         Duration.TryParse(time, out Duration span, out _) && span > Duration.Zero
             ? read(span)
             : new($"'{time}' must be a time above 0, such as 2s", time);
 
-    private static Problem? Times(string text, Func<int, Problem?> read) =>
-        TryReadNumber(text, out int times) && times is > 0 and <= Links.TimesMax
+    private static LineError? WithFactor(string text, Func<int, LineError?> read) =>
+        TryReadNumber(text, out int times) && times is > 0 and <= Links.SlowdownMax
             ? read(times)
             : new($"'{text}' must be a whole number above 0; 1 is normal speed", text);
 
-    private Problem? SlowDisk(string name, string text) =>
-        Times(text, times => Own(name, (world, server) => world.SlowDisk(server, times)));
+    private LineError? SlowDisk(string name, string text) =>
+        WithFactor(text, times => OnWorld(name, (world, server) => world.SlowDisk(server, times)));
 
-    private Problem? SlowLink(string from, string to, string text) =>
-        Times(text, times => OwnLink(from, to, (world, one, other) => world.SlowLink(one, other, times)));
+    private LineError? SlowLink(string from, string to, string text) =>
+        WithFactor(text, times => OnWorldLink(from, to, (world, one, other) => world.SlowLink(one, other, times)));
 
-    private Problem? LimitLink(string from, string to, string text)
+    private LineError? LimitLink(string from, string to, string text)
     {
         if (text is "none")
         {
-            return OwnLink(from, to, (world, one, other) => world.LimitLink(one, other, null));
+            return OnWorldLink(from, to, (world, one, other) => world.LimitLink(one, other, null));
         }
 
         return TryReadNumber(text, out int bytes) && bytes >= Links.BytesPerSecondMin
-            ? OwnLink(from, to, (world, one, other) => world.LimitLink(one, other, bytes))
+            ? OnWorldLink(from, to, (world, one, other) => world.LimitLink(one, other, bytes))
             : new($"'{text}' must be none, or at least {Links.BytesPerSecondMin} bytes per second", text);
     }
 
     // The leader is not known before the step executes.
-    private Problem? Link(string one, string other, Action<Stage, int, int> action) => Both(one, other, (stage, from, to) =>
+    private LineError? ForLink(string one, string other, Action<SimBackend, int, int> action) =>
+        ForPair(one, other, (backend, from, to) =>
     {
         if (from == to)
         {
-            Fail($"{stage.NameOf(from)} has no link to itself");
+            Fail($"{backend.NameOf(from)} has no link to itself");
         }
 
-        action(stage, from, to);
+        action(backend, from, to);
     });
 
-    private Problem? SwapAddresses(string one, string other) => Both(one, other, (stage, first, second) =>
+    private LineError? SwapAddresses(string one, string other) => ForPair(one, other, (backend, first, second) =>
     {
         if (first == second)
         {
-            Fail($"{stage.NameOf(first)} cannot swap addresses with itself");
+            Fail($"{backend.NameOf(first)} cannot swap addresses with itself");
         }
 
-        WorldOf(stage).SwapAddresses(first, second);
+        WorldOf(backend).SwapAddresses(first, second);
     });
 
     // The second side, after the bar, must consist of all other servers. It can be omitted.
-    private Problem? Partition()
+    private LineError? Partition()
     {
         int bar = Array.IndexOf(words, "|");
         string[] side = bar < 0 ? words[1..] : words[1..bar];
         string[] others = bar < 0 ? [] : words[(bar + 1)..];
         foreach (string name in others)
         {
-            if (!who.Names(name) || Array.IndexOf(side, name) >= 0)
+            if (!resolver.CanResolve(name) || Array.IndexOf(side, name) >= 0)
             {
                 return new($"'{name}' must be a server that is not on the other side", name);
             }
         }
 
-        Func<Stage, int[]> rest = _ => [];
-        return (others.Length > 0 ? who.TryFindAll(others, out rest) : null) ?? All(side, (stage, servers) =>
+        Func<SimBackend, int[]> rest = _ => [];
+        return (others.Length > 0 ? resolver.TryFindAll(others, out rest) : null) ?? ForAll(side, (backend, servers) =>
         {
-            if (bar >= 0 && servers.Length + rest(stage).Length != stage.ServerCount)
+            if (bar >= 0 && servers.Length + rest(backend).Length != backend.ServerCount)
             {
-                Fail($"a partition must name all {stage.ServerCount} servers, or only one side");
+                Fail($"a partition must name all {backend.ServerCount} servers, or only one side");
             }
 
-            stage.Script.NotePartition(isSplit: true);
-            stage.Partition(servers);
+            backend.Script.RecordPartition(isSplit: true);
+            backend.Partition(servers);
         });
     }
 
     // Without a second side, the delay is between the named servers and all others, including those that are added later.
-    private Problem? Delay()
+    private LineError? Delay()
     {
         bool isTime = Duration.TryParse(words[^1].ToLowerInvariant(), out Duration span, out _);
         if (!isTime || span < Duration.Zero || span > _delayMax)
@@ -264,25 +267,26 @@ internal sealed partial class ScenarioVerb(string[] words, ScenarioWho who, Scen
         int bar = Array.IndexOf(words, "|");
         if (bar == 1 || bar == words.Length - 2)
         {
-            return Misused();
+            return UsageError();
         }
 
-        Func<Stage, int[]> far = stage => [.. Enumerable.Range(0, stage.ServerCount)];
-        return (bar < 0 ? null : who.TryFindAll(words.AsSpan((bar + 1)..^1), out far))
-            ?? All(words.AsSpan(1..(bar < 0 ? words.Length - 1 : bar)), (stage, near) =>
+        Func<SimBackend, int[]> far = backend => [.. Enumerable.Range(0, backend.ServerCount)];
+        return (bar < 0 ? null : resolver.TryFindAll(words.AsSpan((bar + 1)..^1), out far))
+            ?? ForAll(words.AsSpan(1..(bar < 0 ? words.Length - 1 : bar)), (backend, near) =>
             {
-                int[] others = [.. far(stage).Where(server => bar > 0 || !near.Contains(server) || IsAll(stage, near))];
-                string from = bar < 0 ? "the others" : StoryText.Join([.. others.Select(stage.NameOf)]);
-                stage.Tell(span > Duration.Zero ? $"{{who}} is {span} away from {from}" : $"{{who}} is near {from} again", near);
+                int[] others = [.. far(backend).Where(server => bar > 0 || !near.Contains(server) || IsAll(backend, near))];
+                string from = bar < 0 ? "the others" : ReportText.Join([.. others.Select(backend.NameOf)]);
+                backend.ReportAction(
+                    span > Duration.Zero ? $"{{who}} is {span} away from {from}" : $"{{who}} is near {from} again", near);
                 foreach (int one in near)
                 {
-                    Array.ForEach(Array.FindAll(others, other => other != one), other => stage.Delay(one, other, span));
+                    Array.ForEach(Array.FindAll(others, other => other != one), other => backend.Delay(one, other, span));
                 }
             });
     }
 
-    private static bool IsAll(Stage stage, int[] servers) =>
-        servers.Length == Enumerable.Range(0, stage.ServerCount).Count(stage.IsHere);
+    private static bool IsAll(SimBackend backend, int[] servers) =>
+        servers.Length == Enumerable.Range(0, backend.ServerCount).Count(backend.IsPresent);
 
     private static bool TryReadNumber(string text, out int number) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out number);

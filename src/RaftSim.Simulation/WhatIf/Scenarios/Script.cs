@@ -5,17 +5,17 @@ using RaftSim.Simulation.Stories;
 namespace RaftSim.Simulation.Scenarios;
 
 /// <summary>Executes the lines of a scenario in one run: timed actions, expectations and forbidden conditions.</summary>
-/// <param name="stage">The cluster.</param>
-internal sealed class Script(Stage stage)
+/// <param name="backend">The cluster.</param>
+internal sealed class Script(SimBackend backend)
 {
-    private readonly List<Func<bool>> _looks = [];
+    private readonly List<Func<bool>> _polls = [];
     private Duration _duration;
-    private bool _isLookDue;
-    private bool _isSplit;
+    private bool _isPollScheduled;
+    private bool _isPartitioned;
     private ulong _choices;
 
-    /// <summary>The interval at which the callbacks of <see cref="Watch"/> are polled.</summary>
-    public static Duration LookEvery { get; } = Duration.Milliseconds(100);
+    /// <summary>The interval at which the callbacks of <see cref="AddPoll"/> are polled.</summary>
+    public static Duration PollInterval { get; } = Duration.Milliseconds(100);
 
     /// <summary>When the scenario's clock started.</summary>
     public Duration StartedAt { get; private set; }
@@ -23,77 +23,77 @@ internal sealed class Script(Stage stage)
     /// <summary>Starts the scenario's clock for a run of this length.</summary>
     public void Begin(Duration duration)
     {
-        StartedAt = stage.Now;
+        StartedAt = backend.Now;
         _duration = duration;
-        if (stage.Scenario.Cluster.IsSnapshot)
+        if (backend.Scenario.Cluster.IsSnapshot)
         {
-            Duration described = stage.Scenario.DescribedAt;
-            stage.Later(described < duration ? described : duration, () => Attempt(ReachDescribed));
+            Duration described = backend.Scenario.DescribedAt;
+            backend.Schedule(described < duration ? described : duration, () => RunGuarded(EnterDescribedState));
         }
 
-        foreach (ScenarioStep step in stage.Scenario.Steps)
+        foreach (ScenarioStep step in backend.Scenario.Steps)
         {
-            stage.Later(step.At, () => Carry(step));
+            backend.Schedule(step.At, () => Execute(step));
         }
 
-        foreach (ScenarioNever never in stage.Scenario.Nevers)
+        foreach (ForbiddenCondition never in backend.Scenario.Forbidden)
         {
-            WatchFor(never);
+            Forbid(never);
         }
 
-        stage.Teller?.Begin();
+        backend.Recorder?.Begin();
     }
 
     /// <summary>Returns random servers that are up, in the order of their numbers. The seed decides which.</summary>
-    public int[] AnyUp(int count, Func<int, bool> mayBe)
+    public int[] PickRunning(int count, Func<int, bool> filter)
     {
-        Draw draw = Draw.Of(stage.Scenario.Seed, Concern.Scenario).At(++_choices);
-        int[] up = [.. Enumerable.Range(0, stage.ServerCount).Where(server => stage.IsUp(server) && mayBe(server))];
+        Draw draw = Draw.Of(backend.Scenario.Seed, RandomStream.Scenario).At(++_choices);
+        int[] up = [.. Enumerable.Range(0, backend.ServerCount).Where(server => backend.IsUp(server) && filter(server))];
         return [.. up.OrderBy(server => draw.At(server).Bits(Draw.OnlyValue)).Take(count).Order()];
     }
 
     /// <summary>Polls a callback ten times a second until it returns false.</summary>
-    public void Watch(Func<bool> look)
+    public void AddPoll(Func<bool> poll)
     {
-        _looks.Add(look);
-        LookLater();
+        _polls.Add(poll);
+        SchedulePoll();
     }
 
     /// <summary>Records a new partition, which replaces any earlier one, or with false that the network has healed.</summary>
-    public void NotePartition(bool isSplit)
+    public void RecordPartition(bool isSplit)
     {
-        if (_isSplit && isSplit)
+        if (_isPartitioned && isSplit)
         {
-            stage.Tell("the earlier partition ends");
-            stage.Teller?.EndQuiet();
+            backend.ReportAction("the earlier partition ends");
+            backend.Recorder?.EndSuppress();
         }
 
-        _isSplit = isSplit;
+        _isPartitioned = isSplit;
     }
 
     /// <summary>Makes a link fail and recover repeatedly.</summary>
     public void Flap(int one, int other, Duration every, Duration span)
     {
-        Duration end = stage.Now + span;
+        Duration end = backend.Now + span;
         Change(isCut: true);
 
         void Change(bool isCut)
         {
             // The report already mentions the flapping link as a whole.
-            stage.Teller?.BeginQuiet();
-            if (isCut && stage.Now < end)
+            backend.Recorder?.BeginSuppress();
+            if (isCut && backend.Now < end)
             {
-                stage.CutLink(one, other);
+                backend.CutLink(one, other);
             }
             else
             {
-                stage.MendLink(one, other);
+                backend.HealLink(one, other);
             }
 
-            stage.Teller?.EndQuiet();
-            if (stage.Now < end)
+            backend.Recorder?.EndSuppress();
+            if (backend.Now < end)
             {
-                stage.Later(every / 2, () => Change(!isCut));
+                backend.Schedule(every / 2, () => Change(!isCut));
             }
         }
     }
@@ -103,19 +103,19 @@ internal sealed class Script(Stage stage)
     {
         int next = 0;
         Duration restarted = Duration.Zero;
-        Watch(Go);
+        AddPoll(UpgradeNext);
 
-        bool Go()
+        bool UpgradeNext()
         {
-            bool isReady = stage.Now >= restarted && stage.Health is { Healthy: true };
+            bool isReady = backend.Now >= restarted && backend.Health is { Healthy: true };
             if ((isReady || next == 0) && next < servers.Length)
             {
                 int server = servers[next++];
 
                 // Only an autopilot state that was computed after the restart shows whether the cluster is healthy.
-                restarted = stage.Now + down + stage.Scenario.StartDelay + (stage.HealthInterval * 3);
-                stage.Tell($"{{who}} restarts as version {version}", server);
-                stage.Upgrade(server, version, down);
+                restarted = backend.Now + down + backend.Scenario.StartDelay + (backend.HealthInterval * 3);
+                backend.ReportAction($"{{who}} restarts as version {version}", server);
+                backend.Upgrade(server, version, down);
             }
 
             return next < servers.Length;
@@ -123,118 +123,120 @@ internal sealed class Script(Stage stage)
     }
 
     /// <summary>Requires that a condition holds within a time, or at the end of the run.</summary>
-    public void ExpectWithin(Duration span, Func<string?> whyNot, string text)
+    public void ExpectWithin(Duration span, Func<string?> unmetReason, string text)
     {
-        Duration end = stage.Now + span;
-        Watch(() =>
+        Duration end = backend.Now + span;
+        AddPoll(() =>
         {
-            string? why = whyNot();
-            if (why is not null && (stage.Now >= end || stage.SinceStart + LookEvery > _duration))
+            string? reason = unmetReason();
+            if (reason is not null && (backend.Now >= end || backend.SinceStart + PollInterval > _duration))
             {
-                throw ScenarioVerb.Failure($"{text}: but {why}");
+                throw ScenarioVerb.Failure($"{text}: but {reason}");
             }
 
-            return why is not null;
+            return reason is not null;
         });
     }
 
     // Skips the comparison with the description if the seed injects faults, because they may occur before this time.
-    private void ReachDescribed()
+    private void EnterDescribedState()
     {
-        stage.ReachDescribed();
-        string[] differences = stage.Scenario.Faults.Kinds.Count > 0 ? [] : [.. Differences()];
-        foreach (int server in Enumerable.Range(0, stage.ServerCount).Where(one => stage.Scenario.Cluster.At(one).HasJustDied))
+        backend.EnterDescribedState();
+        string[] differences = backend.Scenario.Faults.Kinds.Count > 0 ? [] : [.. Differences()];
+        foreach (int server in Enumerable.Range(0, backend.ServerCount)
+            .Where(one => backend.Scenario.Cluster.At(one).HasJustFailed))
         {
-            stage.Tell("{who} is already down", server);
-            stage.Crash(server, SimDiskCrash.Any);
-            stage.Teller?.EndQuiet();
+            backend.ReportAction("{who} is already down", server);
+            backend.Crash(server, SimDiskCrash.Any);
+            backend.Recorder?.EndSuppress();
         }
 
         if (differences.Length > 0)
         {
-            throw ScenarioVerb.Failure($"the cluster cannot start as described: {StoryText.Join(differences)}");
+            throw ScenarioVerb.Failure($"the cluster cannot start as described: {ReportText.Join(differences)}");
         }
     }
 
     private IEnumerable<string> Differences()
     {
-        ScenarioCluster cluster = stage.Scenario.Cluster;
-        if (cluster.Leader is int wanted && stage.Leader != wanted)
+        ScenarioCluster cluster = backend.Scenario.Cluster;
+        if (cluster.Leader is int wanted && backend.Leader != wanted)
         {
-            yield return $"{stage.NameOf(wanted)} is not the leader";
+            yield return $"{backend.NameOf(wanted)} is not the leader";
         }
 
-        Configuration votes = stage.Votes ?? stage.LastVotes;
-        for (int server = 0; server < stage.ServerCount - cluster.Added; server++)
+        Configuration config = backend.RaftConfig ?? backend.StoredConfig;
+        for (int server = 0; server < backend.ServerCount - cluster.Added; server++)
         {
-            bool isVoter = votes.IsVoter(stage.IdOf(server));
-            if (!votes.Contains(stage.IdOf(server)))
+            bool isVoter = config.IsVoter(backend.IdOf(server));
+            if (!config.Contains(backend.IdOf(server)))
             {
-                yield return $"{stage.NameOf(server)} is no member";
+                yield return $"{backend.NameOf(server)} is no member";
             }
-            else if (cluster.ListsVotes && !cluster.At(server).IsReplica && isVoter != cluster.At(server).Votes)
+            else if (cluster.ListsNonVoters && !cluster.At(server).IsReplica && isVoter != cluster.At(server).IsVoter)
             {
-                yield return $"{stage.NameOf(server)} has {(isVoter ? "a" : "no")} vote";
+                yield return $"{backend.NameOf(server)} has {(isVoter ? "a" : "no")} vote";
             }
         }
     }
 
-    private void Carry(ScenarioStep step)
+    private void Execute(ScenarioStep step)
     {
-        stage.Say($"scenario: {step}");
-        Attempt(() => step.Do(stage), step.Text.StartsWith("expect", StringComparison.OrdinalIgnoreCase) ? "" : step.Text);
-        stage.Teller?.EndQuiet();
+        backend.Log($"scenario: {step}");
+        RunGuarded(
+            () => step.Execute(backend), step.Text.StartsWith("expect", StringComparison.OrdinalIgnoreCase) ? "" : step.Text);
+        backend.Recorder?.EndSuppress();
     }
 
     // A failed expectation is added to the report. Without a recorder, it ends the run.
-    private void Attempt(Action action, string line = "")
+    private void RunGuarded(Action action, string line = "")
     {
         try
         {
             action();
         }
-        catch (ViolationException broken)
-            when (stage.Teller is not null && string.Equals(broken.Checker, ScenarioVerb.Name, StringComparison.Ordinal))
+        catch (ViolationException failure)
+            when (backend.Recorder is not null && string.Equals(failure.Checker, ScenarioVerb.Name, StringComparison.Ordinal))
         {
-            stage.Teller.Broke(line.Length > 0 ? $"{line}: but {broken.Message}" : broken.Message);
+            backend.Recorder.OnUnmetExpectation(line.Length > 0 ? $"{line}: but {failure.Message}" : failure.Message);
         }
     }
 
-    private void Look()
+    private void Poll()
     {
-        _isLookDue = false;
-        foreach (Func<bool> look in _looks.ToArray())
+        _isPollScheduled = false;
+        foreach (Func<bool> poll in _polls.ToArray())
         {
-            bool goesOn = false;
-            Attempt(() => goesOn = look());
-            if (!goesOn)
+            bool continues = false;
+            RunGuarded(() => continues = poll());
+            if (!continues)
             {
-                _looks.Remove(look);
+                _polls.Remove(poll);
             }
         }
 
-        LookLater();
+        SchedulePoll();
     }
 
-    private void LookLater()
+    private void SchedulePoll()
     {
-        if (!_isLookDue && _looks.Count > 0)
+        if (!_isPollScheduled && _polls.Count > 0)
         {
-            _isLookDue = true;
-            stage.Later(LookEvery, Look);
+            _isPollScheduled = true;
+            backend.Schedule(PollInterval, Poll);
         }
     }
 
     // A cluster that is still forming has no leader, so forbidden conditions are checked only after the first election.
-    private void WatchFor(ScenarioNever never)
+    private void Forbid(ForbiddenCondition never)
     {
         Duration? since = null;
         bool hasBegun = false;
-        Watch(() =>
+        AddPoll(() =>
         {
-            hasBegun |= stage.Leader is not null;
-            since = hasBegun && never.WhyNot(stage) is null ? since ?? stage.Now : null;
-            if (since is { } begin && stage.Now - begin >= never.Span)
+            hasBegun |= backend.Leader is not null;
+            since = hasBegun && never.UnmetReason(backend) is null ? since ?? backend.Now : null;
+            if (since is { } begin && backend.Now - begin >= never.Span)
             {
                 throw ScenarioVerb.Failure($"{never.Text}: but it was true at {(begin - StartedAt).Rounded()}"
                     + (never.Span > Duration.Zero ? $", for at least {never.Span}" : ""));

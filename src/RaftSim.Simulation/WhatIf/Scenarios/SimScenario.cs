@@ -61,20 +61,20 @@ public sealed record SimScenario
     internal IReadOnlyList<ScenarioStep> Steps { get; init; } = [];
 
     /// <summary>The conditions that must never hold during the run.</summary>
-    internal IReadOnlyList<ScenarioNever> Nevers { get; init; } = [];
+    internal IReadOnlyList<ForbiddenCondition> Forbidden { get; init; } = [];
 
     /// <summary>The servers and their settings. Not used in a swarm.</summary>
-    internal ScenarioCluster Cluster { get; init; } = ScenarioCluster.Plain;
+    internal ScenarioCluster Cluster { get; init; } = ScenarioCluster.Default;
 
     /// <summary>Whether the run starts when the cluster is stable, and not when its servers start.</summary>
     internal bool StartsSettled { get; init; }
 
-    /// <summary>The startup delay of a server that a step starts. Only <see cref="Adversity"/> sets it.</summary>
+    /// <summary>The startup delay of a server that a step starts. Only <see cref="TimingJitter"/> sets it.</summary>
     internal Duration StartDelay { get; init; }
 
     /// <summary>Whether the scenario has more than a world with its faults, its workload and its decisions.</summary>
-    internal bool IsScript => Steps.Count > 0 || Nevers.Count > 0 || Requirements.Count > 0 || StartsSettled
-        || !ReferenceEquals(Cluster, ScenarioCluster.Plain);
+    internal bool IsScript => Steps.Count > 0 || Forbidden.Count > 0 || Requirements.Count > 0 || StartsSettled
+        || !ReferenceEquals(Cluster, ScenarioCluster.Default);
 
     /// <summary>
     /// The time at which the cluster is exactly as its lines describe it: at the first event, or at 10 s if that is earlier.
@@ -82,10 +82,10 @@ public sealed record SimScenario
     internal Duration DescribedAt => Steps.Select(static step => step.At).Append(Duration.Seconds(10)).Min();
 
     /// <summary>The request interval in a what-if run, unless the scenario specifies one.</summary>
-    internal static Duration UsualGap => Duration.Milliseconds(200);
+    internal static Duration DefaultRequestGap => Duration.Milliseconds(200);
 
     /// <summary>Whether disks may be lost, corrupted or copied. Then even correct servers can violate an invariant.</summary>
-    private bool MayHarmData => IsSwarm || Faults.Kinds.Count > 0
+    private bool MayLoseData => IsSwarm || Faults.Kinds.Count > 0
         || Steps.Any(static step => step.Verb is "wipe" or "rot" or "copy-disk");
 
     /// <summary>The number of servers at the end of the run.</summary>
@@ -102,9 +102,9 @@ public sealed record SimScenario
     /// <summary>Parses a scenario; returns false, with the line, the value and the rule, if there is an error.</summary>
     public static bool TryParse(string text, out SimScenario scenario, out string error)
     {
-        bool isRight = TryRead(text, null, out scenario, out ScenarioMistake? mistake);
+        bool isValid = TryRead(text, null, out scenario, out ScenarioMistake? mistake);
         error = mistake?.ToString() ?? "";
-        return isRight;
+        return isValid;
     }
 
     /// <summary>
@@ -122,17 +122,17 @@ public sealed record SimScenario
     {
         ArgumentNullException.ThrowIfNull(text);
         ScenarioParser parser = new(cluster);
-        bool isRight = parser.TryRead(text);
+        bool isValid = parser.TryRead(text);
         scenario = parser.Scenario;
-        mistake = parser.Mistake;
-        return isRight;
+        mistake = parser.Error;
+        return isValid;
     }
 
     /// <summary>Runs the scenario. An invariant violation does not throw: it is in the result.</summary>
     /// <inheritdoc cref="World" path="/param"/>
     public SimulationResult Run(
         TextWriter? trace = null, DecisionLog? decisions = null, Func<SimOptions, SimOptions>? adjust = null) =>
-        World(trace, decisions, adjust).Course.RunAndClose(Duration);
+        World(trace, decisions, adjust).Runner.RunAndClose(Duration);
 
     /// <summary>
     /// Runs the scenario on a stable cluster and returns a report of what an operator would have observed. There are a few writes
@@ -142,34 +142,34 @@ public sealed record SimScenario
     /// <param name="seed">The seed, in place of <see cref="Seed"/>.</param>
     /// <param name="prepare">Called with the world before it runs, to set its record or trace. Default: nothing.</param>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public RunStory Tell(ulong seed, Action<SimWorld>? prepare = null) => TellUnless(null, seed, prepare, isChecked: true);
+    public RunStory Tell(ulong seed, Action<SimWorld>? prepare = null) => RunReport(null, seed, prepare, isChecked: true);
 
     /// <summary>
     /// Returns the same report as <see cref="Tell"/>, in a fraction of the time: only the basic Raft invariants are
-    /// checked, and the quiescent end of the run is skipped (<see cref="FinalRest"/>). Neither shortcut applies if the
+    /// checked, and the quiescent end of the run is skipped (<see cref="QuiescenceDetector"/>). Neither shortcut applies if the
     /// scenario can lose data.
     /// </summary>
     /// <param name="isCancelled">As soon as it returns true, <see cref="OperationCanceledException"/> is thrown.</param>
     /// <param name="seed">The seed, in place of <see cref="Seed"/>.</param>
     /// <param name="prepare">Called with the world before it runs. Default: nothing.</param>
     /// <param name="isChecked">Whether to disable both shortcuts, so that all checkers observe the whole run.</param>
-    internal RunStory TellUnless(Func<bool>? isCancelled, ulong seed, Action<SimWorld>? prepare = null, bool isChecked = false)
+    internal RunStory RunReport(Func<bool>? isCancelled, ulong seed, Action<SimWorld>? prepare = null, bool isChecked = false)
     {
-        SimScenario asked = this with { Seed = seed, StartsSettled = true, RequestGap = RequestGap ?? UsualGap };
+        SimScenario effective = this with { Seed = seed, StartsSettled = true, RequestGap = RequestGap ?? DefaultRequestGap };
         if (Cluster.Product != Product.RaftSim)
         {
-            NomadStage model = new(asked with { RequestGap = RequestGap }, isCancelled);
-            model.Teller = new(model);
-            return model.Teller.End(seed, model.Play());
+            NomadBackend model = new(effective with { RequestGap = RequestGap }, isCancelled);
+            model.Recorder = new(model);
+            return model.Recorder.End(seed, model.Run());
         }
 
-        Profile profile = isChecked || MayHarmData ? Profile.Checked : Profile.Story;
-        SimWorld world = asked.World(adjust: options => options with { Profile = profile });
-        StoryTeller teller = new(world.Course.Stage!);
-        world.Course.Stage!.Teller = teller;
+        Profile profile = isChecked || MayLoseData ? Profile.Checked : Profile.RecordOnly;
+        SimWorld world = effective.World(adjust: options => options with { Profile = profile });
+        ReportRecorder recorder = new(world.Runner.Stage!);
+        world.Runner.Stage!.Recorder = recorder;
         world.IsCancelled = isCancelled;
         prepare?.Invoke(world);
-        return teller.End(seed, world.Course.Play(Duration));
+        return recorder.End(seed, world.Runner.RunWithoutRecovery(Duration));
     }
 
     /// <summary>Creates the world, which must then run for <see cref="Duration"/>.</summary>
@@ -183,13 +183,14 @@ public sealed record SimScenario
         if (Cluster.Product != Product.RaftSim)
         {
             throw new InvalidOperationException(
-                $"product {Cluster.Product.Word()}: only RaftSim's servers run in a world; use raftsim what-if");
+                $"product {Cluster.Product.Keyword()}: only RaftSim's servers run in a world; use raftsim what-if");
         }
 
-        Func<SimOptions, SimOptions> make = adjust ?? (options => options);
+        Func<SimOptions, SimOptions> adjustOptions = adjust ?? (options => options);
         SimWorld world = IsSwarm
-            ? SwarmWorlds.MakeSwarm(Seed, Servers, Zones, Faults, Calm, make)
-            : new SimWorld(Seed, ServerCount, make(Cluster.Options(ServerCount))).WithFaults(Faults).WithWorkload(Workload.None);
+            ? SwarmWorlds.MakeSwarm(Seed, Servers, Zones, Faults, Calm, adjustOptions)
+            : new SimWorld(Seed, ServerCount, adjustOptions(Cluster.Options(ServerCount))).WithFaults(Faults)
+                .WithWorkload(Workload.None);
         if (RequestGap is { } gap)
         {
             world.WithWorkload(new Workload { Gap = gap });
@@ -207,11 +208,11 @@ public sealed record SimScenario
 
         world.Trace = trace;
         world.Decisions = decisions;
-        return world.WithRequirements(Requirements).Course.WithScenario(this);
+        return world.WithRequirements(Requirements).Runner.WithScenario(this);
     }
 
     /// <summary>Returns the same run with an earlier end. The schedule of the seed stays; later lines are removed.</summary>
-    internal SimScenario Cut(Duration end) => this with
+    internal SimScenario Truncate(Duration end) => this with
     {
         Duration = end,
         Planned = Planned ?? Duration,
@@ -219,10 +220,10 @@ public sealed record SimScenario
     };
 
     /// <summary>Formats the scenario in the syntax that <see cref="Parse"/> accepts.</summary>
-    public override string ToString() => Write(_ => "");
+    public override string ToString() => Format(_ => "");
 
     /// <summary>Formats the scenario, with a comment after each decision.</summary>
-    internal string Write(Func<Decision, string> comment)
+    internal string Format(Func<Decision, string> comment)
     {
         CultureInfo culture = CultureInfo.InvariantCulture;
         List<string> lines = [string.Create(culture, $"seed {Seed}")];
@@ -231,7 +232,7 @@ public sealed record SimScenario
         AddIf(names is null && Servers is not null, string.Create(culture, $"servers {Servers}"));
         AddIf(IsSwarm, "swarm");
         AddIf(Zones is not null, string.Create(culture, $"zones {Zones}"));
-        lines.AddRange(Cluster.Write(ServerCount - Cluster.Added));
+        lines.AddRange(Cluster.Format(ServerCount - Cluster.Added));
         AddIf(StartsSettled, "settled");
         AddIf(Calm != SwarmTraits.None, $"calm {string.Join(' ', ScenarioParser.NamesOf(Calm))}");
         lines.Add($"faults {Faults}");
@@ -239,20 +240,20 @@ public sealed record SimScenario
         lines.Add($"for {Duration}");
         AddIf(Planned is { } planned && planned != Duration, $"planned {Planned}");
         lines.AddRange(Requirements.Select(requirement => $"require {requirement}"));
-        lines.AddRange(Nevers.Select(never => never.Text));
+        lines.AddRange(Forbidden.Select(never => never.Text));
         lines.AddRange(Steps.Select(step => step.ToString()));
         AddIf(Only is { Count: 0 }, "only nothing");
         foreach (Decision decision in Only ?? [])
         {
-            string about = comment(decision);
-            lines.Add($"only {decision}{(about.Length == 0 ? "" : "  # ")}{about}");
+            string remark = comment(decision);
+            lines.Add($"only {decision}{(remark.Length == 0 ? "" : "  # ")}{remark}");
         }
 
         return string.Join('\n', lines) + "\n";
 
-        void AddIf(bool isSo, string line)
+        void AddIf(bool condition, string line)
         {
-            if (isSo)
+            if (condition)
             {
                 lines.Add(line);
             }

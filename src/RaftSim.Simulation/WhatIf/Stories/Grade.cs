@@ -28,17 +28,17 @@ internal sealed class Grade(IReadOnlyList<RunStory> runs)
     /// <summary>The grade.</summary>
     public GradeLevel Level => runs switch
     {
-        _ when runs.All(static run => run.LostAt is not null || run.LosesData) => GradeLevel.Lost,
+        _ when runs.All(static run => run.LostAt is not null || run.HasDataLoss) => GradeLevel.Lost,
         _ when runs.Any(static run => !run.Survives) => GradeLevel.MayBeLost,
-        _ when runs.Any(static run => run.IsWeakened) => GradeLevel.Weakened,
+        _ when runs.Any(static run => run.IsDegraded) => GradeLevel.Weakened,
         _ => Outage.Length > 0 ? GradeLevel.Outage : GradeLevel.Unharmed,
     };
 
     /// <summary>The machine-readable label of the grade.</summary>
-    public string Word => WordOf(Level);
+    public string Label => LabelOf(Level);
 
     /// <summary>The lowest resilience with which any run ends.</summary>
-    public Strength After => Weakest.After;
+    public Resilience After => Weakest.After;
 
     /// <summary>The lowest real failure tolerance at any time of any run.</summary>
     public int LowestTolerance => runs.Min(static run => run.Lowest.Tolerance);
@@ -57,7 +57,7 @@ internal sealed class Grade(IReadOnlyList<RunStory> runs)
 
     private string LossReason => runs.Last(static run => !run.Survives) switch
     {
-        { LosesData: true } => "the servers that form a majority lack committed data",
+        { HasDataLoss: true } => "the servers that form a majority lack committed data",
         { LostAt: null } => "a checker found a bug in RaftSim",
         { After.Voters: var working, Voters.Count: var voters } when working <= voters / 2 =>
             Invariant(
@@ -72,18 +72,18 @@ internal sealed class Grade(IReadOnlyList<RunStory> runs)
                 + Invariant($"{Voters(low.Lowest.Voters, "working ")}, failure tolerance {low.Lowest.Tolerance}.")
             : "";
 
-    private RunStory Weakest => runs.MinBy(static run => (!run.IsWeakened, run.After.Tolerance, run.After.Voters))!;
+    private RunStory Weakest => runs.MinBy(static run => (!run.IsDegraded, run.After.Tolerance, run.After.Voters))!;
 
-    private string Outage => runs.Max(static run => run.Standstill) is var longest && longest >= WriteWatch.Noticeable
+    private string Outage => runs.Max(static run => run.Standstill) is var longest && longest >= OutageTracker.ReportThreshold
         ? $" with an outage of up to {RunStory.Round(longest)}"
         : "";
 
-    private string Losses => (runs.All(static run => run.IsWeakened) ? "" : "at worst, ")
+    private string Losses => (runs.All(static run => run.IsDegraded) ? "" : "at worst, ")
         + Invariant($"{Voters(After.Voters, "working ")} (was {Weakest.Before.Voters}), ")
         + Invariant($"failure tolerance {After.Tolerance} (was {Weakest.Before.Tolerance})");
 
     /// <summary>Returns the machine-readable label of a grade.</summary>
-    public static string WordOf(GradeLevel level) => FaultCounts.Kebab(level.ToString());
+    public static string LabelOf(GradeLevel level) => FaultCounts.Kebab(level.ToString());
 
     private static string Voters(int count, string kind = "") => Invariant($"{count} {kind}{(count == 1 ? "voter" : "voters")}");
 }

@@ -40,22 +40,22 @@ public sealed record RunStory
     public Duration Standstill => LongestOutage ?? Result.Times.Standstill;
 
     /// <summary>Whether the cluster accepts writes at the end, and has lost no data.</summary>
-    internal bool Survives => LostAt is null && !LosesData && Result.Violation is null;
+    internal bool Survives => LostAt is null && !HasDataLoss && Result.Violation is null;
 
     /// <summary>When writes stopped permanently; null if they did not.</summary>
     internal Duration? LostAt { get; init; }
 
     /// <summary>Whether committed entries were lost.</summary>
-    internal bool LosesData { get; init; }
+    internal bool HasDataLoss { get; init; }
 
     /// <summary>The longest time in which no write could complete; null if it was not measured.</summary>
     internal Duration? LongestOutage { get; init; }
 
     /// <summary>The events from which the lines are made, in order of time.</summary>
-    internal IReadOnlyList<StoryEvent> Events { get; init; } = [];
+    internal IReadOnlyList<ReportEvent> Events { get; init; } = [];
 
     /// <summary>Every change of the reported health. The first is at 0.</summary>
-    internal IReadOnlyList<StoryReport> Reports { get; init; } = [];
+    internal IReadOnlyList<HealthSample> HealthSamples { get; init; } = [];
 
     /// <summary>The lines, with each long period of health flapping collapsed into one line.</summary>
     internal IReadOnlyList<StoryLine> ShortLines { get => field ?? Lines; init; }
@@ -64,16 +64,16 @@ public sealed record RunStory
     internal IReadOnlyList<(Duration At, int Server, LaneState State)> Lanes { get; init; } = [];
 
     /// <summary>The resilience at the start.</summary>
-    internal Strength Before { get; init; }
+    internal Resilience Before { get; init; }
 
     /// <summary>The resilience at the end.</summary>
-    internal Strength After { get; init; }
+    internal Resilience After { get; init; }
 
     /// <summary>The fewest working voters and the lowest real failure tolerance at any time.</summary>
-    internal Strength Lowest { get; init; }
+    internal Resilience Lowest { get; init; }
 
     /// <summary>Whether the run ends with fewer working voters, or with less failure tolerance.</summary>
-    internal bool IsWeakened => After.Voters < Before.Voters || After.Tolerance < Before.Tolerance;
+    internal bool IsDegraded => After.Voters < Before.Voters || After.Tolerance < Before.Tolerance;
 
     /// <summary>The leader at the end; null for none.</summary>
     internal int? Leader { get; init; }
@@ -88,10 +88,10 @@ public sealed record RunStory
     internal IReadOnlyList<string> Removed { get; init; } = [];
 
     /// <summary>The members that are faulty at the end.</summary>
-    internal IReadOnlyList<(string Name, Trouble Trouble)> LastTroubles { get; init; } = [];
+    internal IReadOnlyList<(string Name, ServerFault Fault)> FinalFaults { get; init; } = [];
 
     /// <summary>The members that were at some time faulty while reported as healthy.</summary>
-    internal IReadOnlyList<(string Name, Trouble Trouble)> HiddenTroubles { get; init; } = [];
+    internal IReadOnlyList<(string Name, ServerFault Fault)> UndetectedFaults { get; init; } = [];
 
     /// <summary>Rounds a time for display: to tenths of a second, and to whole seconds from ten seconds on.</summary>
     public static Duration Round(Duration time)

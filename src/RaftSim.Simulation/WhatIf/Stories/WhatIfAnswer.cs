@@ -15,30 +15,30 @@ public sealed class WhatIfAnswer
         // The worst run must be the one that the grade describes.
         _fromBest =
         [
-            .. stories.OrderBy(static story => story.Result.Violation is not null)
-                .ThenBy(static story => !story.Survives)
-                .ThenBy(static story => story.LosesData)
-                .ThenBy(static story => story.Broken.Count)
-                .ThenBy(static story => story.IsWeakened)
-                .ThenByDescending(static story => (story.After.Tolerance, story.After.Voters))
-                .ThenByDescending(static story => (story.Lowest.Tolerance, story.Lowest.Voters))
-                .ThenBy(static story => story.Lines[^1].Health == StoryHealth.NoLeader)
-                .ThenBy(static story => RunStory.Round(story.Standstill))
-                .ThenBy(static story => Seconds(story.Leaderless))
-                .ThenBy(static story => Seconds(story.OnTheBrink))
-                .ThenBy(static story => Seconds(story.HealthyFrom ?? SimWorld.DurationMax))
-                .ThenByDescending(static story => story.Seed),
+            .. stories.OrderBy(static run => run.Result.Violation is not null)
+                .ThenBy(static run => !run.Survives)
+                .ThenBy(static run => run.HasDataLoss)
+                .ThenBy(static run => run.Broken.Count)
+                .ThenBy(static run => run.IsDegraded)
+                .ThenByDescending(static run => (run.After.Tolerance, run.After.Voters))
+                .ThenByDescending(static run => (run.Lowest.Tolerance, run.Lowest.Voters))
+                .ThenBy(static run => run.Lines[^1].Health == StoryHealth.NoLeader)
+                .ThenBy(static run => RunStory.Round(run.Standstill))
+                .ThenBy(static run => Seconds(run.Leaderless))
+                .ThenBy(static run => Seconds(run.OnTheBrink))
+                .ThenBy(static run => Seconds(run.HealthyFrom ?? SimWorld.DurationMax))
+                .ThenByDescending(static run => run.Seed),
         ];
         if (_fromBest.Length == 0)
         {
             throw new ArgumentException("must have at least one report", nameof(stories));
         }
 
-        RunStory[] most =
-            [.. _fromBest.GroupBy(StoryCourse.Of, StringComparer.Ordinal).MaxBy(static group => group.Count())!];
-        Usual = most[most.Length / 2];
-        UsualCount = most.Length;
-        _hasWorstUsualOutcome = ReferenceEquals(most[^1], Worst);
+        RunStory[] modalRuns =
+            [.. _fromBest.GroupBy(RunComparison.OutcomeKey, StringComparer.Ordinal).MaxBy(static group => group.Count())!];
+        Usual = modalRuns[modalRuns.Length / 2];
+        UsualCount = modalRuns.Length;
+        _hasWorstUsualOutcome = ReferenceEquals(modalRuns[^1], Worst);
     }
 
     /// <summary>The number of runs.</summary>
@@ -61,31 +61,31 @@ public sealed class WhatIfAnswer
     public RunStory Worst => _fromBest[^1];
 
     /// <summary>Whether the worst run has the events of the typical one, in the same order and at about the same times.</summary>
-    public bool IsWorstUsual => _hasWorstUsualOutcome && StoryCourse.AreAlike(Usual, Worst);
+    public bool IsWorstUsual => _hasWorstUsualOutcome && RunComparison.AreSimilar(Usual, Worst);
 
     /// <summary>The number of runs in which the cluster survives.</summary>
-    internal int SurvivorCount => _fromBest.Count(static story => story.Survives);
+    internal int SurvivorCount => _fromBest.Count(static run => run.Survives);
 
     /// <summary>The number of runs with an unmet expectation.</summary>
-    internal int BrokenCount => _fromBest.Count(static story => story.Broken.Count > 0);
+    internal int UnmetExpectationCount => _fromBest.Count(static run => run.Broken.Count > 0);
 
     /// <summary>The range of the longest write outages in the runs that survive; null if none does.</summary>
-    internal TimeRange? Standstills => SurvivorCount == 0
+    internal TimeRange? Outages => SurvivorCount == 0
         ? null
-        : TimeRange.Of(_fromBest.Where(static story => story.Survives).Select(static story => story.Standstill));
+        : TimeRange.Of(_fromBest.Where(static run => run.Survives).Select(static run => run.Standstill));
 
     /// <summary>One line: whether the cluster survives, in how many runs, and for how long writes stop.</summary>
-    internal string Verdict => new StorySummary(_fromBest).Verdict();
+    internal string Verdict => new ReportSummary(_fromBest).Verdict();
 
     /// <summary>The grade, determined by the worst runs.</summary>
     internal Grade Grade => new(_fromBest);
 
     /// <summary>Sentences about the health in which the runs end.</summary>
-    internal IReadOnlyList<string> Summary => new StorySummary(_fromBest).Health();
+    internal IReadOnlyList<string> Summary => new ReportSummary(_fromBest).Health();
 
     // The times of each event, by its name, in all runs that have it.
     private ILookup<string, Duration> Times => field ??= _fromBest
-        .SelectMany(static story => StoryCourse.NamesOf(story).Zip(story.Events))
+        .SelectMany(static run => RunComparison.NamesOf(run).Zip(run.Events))
         .ToLookup(static one => one.First, static one => one.Second.At, StringComparer.Ordinal);
 
     /// <summary>
@@ -96,15 +96,15 @@ public sealed class WhatIfAnswer
     {
         if (line.Events.Equals(default))
         {
-            return TimeRange.Of(_fromBest.Select(static story => story.Lines[^1].At));
+            return TimeRange.Of(_fromBest.Select(static run => run.Lines[^1].At));
         }
 
-        RunStory story = Usual.Lines.Concat(Usual.ShortLines).Any(own => ReferenceEquals(own, line)) ? Usual : Worst;
+        RunStory run = Usual.Lines.Concat(Usual.ShortLines).Any(candidate => ReferenceEquals(candidate, line)) ? Usual : Worst;
         TimeRange[] ranges =
         [
-            .. StoryCourse.NamesOf(story).Zip(story.Events).Take(line.Events)
-                .Where((one, at) => at == 0 || (one.Second is { Form.Length: > 0, Kind: not StoryEventKind.Remark }
-                    && one.Second.At < line.At + StoryLines.Together))
+            .. RunComparison.NamesOf(run).Zip(run.Events).Take(line.Events)
+                .Where((one, at) => at == 0 || (one.Second is { Template.Length: > 0, Kind: not ReportEventKind.Remark }
+                    && one.Second.At < line.At + ReportLines.MergeWindow))
                 .Select(one => TimeRange.Of(Times[one.First])),
         ];
         return new(ranges.Min(static range => range.Earliest), ranges[0].Median, ranges.Max(static range => range.Latest));

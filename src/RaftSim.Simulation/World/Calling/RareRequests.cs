@@ -9,24 +9,24 @@ namespace RaftSim.Simulation;
 /// </summary>
 internal sealed class RareRequests(SimWorld world)
 {
-    private const string Nowhere = "nowhere:4647";
+    private const string UnknownAddress = "nowhere:4647";
 
-    private SimRequest? _opening;
+    private SimRequest? _openRequest;
 
     // The first entry is a configuration, so no session has its index.
-    private LogIndex Session => (_opening?.Reply as SessionReply)?.Session ?? new LogIndex(1);
+    private LogIndex Session => (_openRequest?.Reply as SessionReply)?.Session ?? new LogIndex(1);
 
     /// <summary>Sends a request with some probability. <paramref name="gap"/> is the average time between two calls.</summary>
     public void Act(Draw draw, int server, Duration gap)
     {
         int perMille = (int)Math.Min(gap.Nanos / 1_000_000, 500);
-        if (!world.Has(Profile.Explored) || !world.IsUp(server) || !draw.PerMille(RareKey.IsDue, perMille))
+        if (!world.Has(Profile.Swarm) || !world.IsUp(server) || !draw.PerMille(RareKey.IsDue, perMille))
         {
             return;
         }
 
         bool isById = draw.PerMille(RareKey.IsById, 500);
-        (string? id, string? address) = isById ? ("unknown", null) : ((string?)null, Nowhere);
+        (string? id, string? address) = isById ? ("unknown", null) : ((string?)null, UnknownAddress);
         ServerRequest request = draw.Below(RareKey.Kind, 16) switch
         {
             < 4 => new GetAgentRequest(),
@@ -37,9 +37,9 @@ internal sealed class RareRequests(SimWorld world)
             9 when draw.PerMille(RareKey.IsTooLong, 50) => TooLong(isById),
             _ => InSession(draw),
         };
-        SimRequest made =
+        SimRequest sent =
             request is ProposeRequest { Session: not null } ? world.Call(server, request) : world.Request(server, request);
-        _opening = request is OpenSessionRequest ? made : _opening;
+        _openRequest = request is OpenSessionRequest ? sent : _openRequest;
     }
 
     private static ServerRequest TooLong(bool isCommand)
@@ -60,7 +60,7 @@ internal sealed class RareRequests(SimWorld world)
         ServerAddress address = world.AddressOf(other);
         return new JoinRequest(draw.Below(RareKey.Addresses, 8) switch
         {
-            0 => [address, new ServerAddress(Nowhere)],
+            0 => [address, new ServerAddress(UnknownAddress)],
             1 or 2 => [address, world.AddressOf(leader)],
             _ => [address],
         });
@@ -72,8 +72,8 @@ internal sealed class RareRequests(SimWorld world)
     private ServerRequest InSession(Draw draw)
     {
         ulong number = 1 + draw.Below(RareKey.Number, 4UL);
-        int act = draw.Below(RareKey.Act, 12);
-        if (act < 2 || (act < 8 && _opening is not { Reply: SessionReply }))
+        int action = draw.Below(RareKey.Act, 12);
+        if (action < 2 || (action < 8 && _openRequest is not { Reply: SessionReply }))
         {
             Duration step = new(1);
             return new OpenSessionRequest(draw.Below(RareKey.Lifetime, 8) switch
@@ -89,7 +89,7 @@ internal sealed class RareRequests(SimWorld world)
         // The oldest outstanding sequence number is just inside or just outside its valid range.
         ulong oldest = draw.Below(RareKey.Oldest, number + 2);
         number = draw.PerMille(RareKey.IsFarAhead, 150) ? oldest + Limits.SessionWindow - (number % 2) : number;
-        return act switch
+        return action switch
         {
             < 9 => new ProposeRequest(Encoding.UTF8.GetBytes($"rare {Session} {number}"))
             {

@@ -13,7 +13,7 @@ internal sealed class SessionClient(SimWorld world)
     /// <summary>Performs one client step. A new session contacts <paramref name="server"/> first.</summary>
     public void Act(Draw draw, int server, Func<byte[]> payload)
     {
-        if (_session is null or { IsOver: true })
+        if (_session is null or { IsEnded: true })
         {
             _session = new SimSession(world, draw.At(SessionPart), server);
             _session.Open();
@@ -25,19 +25,19 @@ internal sealed class SessionClient(SimWorld world)
             return;
         }
 
-        int act = draw.Below(ClientKey.Act, 64);
-        if (act == 0)
+        int action = draw.Below(ClientKey.Act, 64);
+        if (action == 0)
         {
             _session.Close();
             _session = null;
         }
-        else if (_session.IsCrowded || (act < 5 && _session.Calls > 0))
+        else if (_session.IsBacklogFull || (action < 5 && _session.PendingCount > 0))
         {
-            _session.Abandon(draw.Below(ClientKey.Call, _session.Calls));
+            _session.Abandon(draw.Below(ClientKey.Call, _session.PendingCount));
         }
-        else if (act >= 61)
+        else if (action >= 61)
         {
-            _session.Keep();
+            _session.Renew();
         }
         else
         {
@@ -46,7 +46,7 @@ internal sealed class SessionClient(SimWorld world)
     }
 
     /// <summary>Abandons the session and all its calls, without closing it.</summary>
-    public void Leave() => _session?.Leave();
+    public void Abandon() => _session?.AbandonAll();
 
     // Draw keys for one step.
     private static class ClientKey

@@ -16,32 +16,32 @@ internal sealed class SessionLink(SimWorld world, Draw draws)
     private ulong _count;
 
     /// <summary>Sends a request, and later delivers one reply. Returns the request if it has reached a server.</summary>
-    public SimRequest? Send(int server, ServerRequest request, Action<ServerReply> answered)
+    public SimRequest? Send(int server, ServerRequest request, Action<ServerReply> onReply)
     {
         Draw draw = draws.At(_count++);
         Duration delay = draw.Around(LinkKey.Delay, Duration.Milliseconds(1L << draw.Below(LinkKey.Scale, 10)));
         if (draw.PerMille(LinkKey.IsDenied, _denialsPerMille))
         {
-            world.Callers.After(Duration.Zero, () => answered(_denied));
+            world.Callers.After(Duration.Zero, () => onReply(_denied));
             return null;
         }
 
-        switch (draw.Below(LinkKey.Fate, 16))
+        switch (draw.Below(LinkKey.Outcome, 16))
         {
             case 0:
                 // The reply is lost.
-                return world.Calls.CallAsProgram(server, request, _ => answered(_broken));
+                return world.Calls.CallAsClient(server, request, _ => onReply(_broken));
             case 1:
                 // The request is delayed.
                 world.Callers.After(delay, () => Deliver(server, request));
-                world.Callers.After(Duration.Zero, () => answered(_broken));
+                world.Callers.After(Duration.Zero, () => onReply(_broken));
                 return null;
             case 2 or 3:
                 // The next attempt runs concurrently with this one.
-                world.Callers.After(Duration.Zero, () => answered(_broken));
-                return world.Calls.CallAsProgram(server, request);
+                world.Callers.After(Duration.Zero, () => onReply(_broken));
+                return world.Calls.CallAsClient(server, request);
             default:
-                return world.Calls.CallAsProgram(server, request, answered);
+                return world.Calls.CallAsClient(server, request, onReply);
         }
     }
 
@@ -50,7 +50,7 @@ internal sealed class SessionLink(SimWorld world, Draw draws)
     {
         if (!world.Callers.HaveStopped)
         {
-            world.Calls.CallAsProgram(server, request);
+            world.Calls.CallAsClient(server, request);
         }
     }
 
@@ -59,7 +59,7 @@ internal sealed class SessionLink(SimWorld world, Draw draws)
     {
         public const ushort HasNewToken = 1;
         public const ushort IsDenied = 2;
-        public const ushort Fate = 3;
+        public const ushort Outcome = 3;
         public const ushort Scale = 4;
         public const ushort Delay = 5;
     }

@@ -6,11 +6,11 @@ namespace RaftSim.Simulation;
 /// Simulates HTTP API clients that issue the same read. <see cref="ReadRounds{TServer, TRound}"/> coalesces their requests, and
 /// some of them cancel. All servers share one instance, as in a single process, so that reads of different servers interact, too.
 /// </summary>
-internal sealed class SharedReaders(SimWorld world, ServerRequest question)
+internal sealed class SharedReaders(SimWorld world, ServerRequest query)
 {
     private const int NextRoundPart = 0;
 
-    private static readonly Duration _givesUpAfter = Duration.Milliseconds(2);
+    private static readonly Duration _cancelDelay = Duration.Milliseconds(2);
 
     private readonly ReadRounds<SimServer, Round> _rounds = new(static server => new Round(server));
 
@@ -23,48 +23,48 @@ internal sealed class SharedReaders(SimWorld world, ServerRequest question)
             Send(round, draw);
         }
 
-        if (draw.PerMille(ReaderKey.GivesUp, 200))
+        if (draw.PerMille(ReaderKey.Cancels, 200))
         {
-            world.Callers.After(draw.Around(ReaderKey.GivesUpAfter, _givesUpAfter), () => Leave(round));
+            world.Callers.After(draw.Around(ReaderKey.CancelDelay, _cancelDelay), () => Leave(round));
         }
     }
 
     private void Send(Round round, Draw draw)
     {
         round.Draw = draw;
-        world.Callers.After(ReadLimits.Patience, () => Pass(round));
+        world.Callers.After(ReadLimits.PreviousRoundTimeout, () => ScheduleNextRound(round));
 
-        round.Request = world.Calls.CallAsProgram(round.Server.Number, question with { }, _ =>
+        round.Request = world.Calls.CallAsClient(round.Server.Number, query with { }, _ =>
         {
-            round.IsAnswered = true;
-            Pass(round);
+            round.HasReply = true;
+            ScheduleNextRound(round);
         });
     }
 
     private void Leave(Round round)
     {
-        if (round.IsAnswered)
+        if (round.HasReply)
         {
             return;
         }
 
         if (_rounds.Leave(round) && round.Request is { } request)
         {
-            world.Callers.Hosts[request.Server].End(request);
-            Pass(round);
+            world.Callers.Hosts[request.Server].StopWaiting(request);
+            ScheduleNextRound(round);
         }
     }
 
     // Schedules the next round once this one has completed or timed out.
-    private void Pass(Round round)
+    private void ScheduleNextRound(Round round)
     {
-        if (round.IsPassed)
+        if (round.IsNextScheduled)
         {
             return;
         }
 
-        round.IsPassed = true;
-        world.Callers.After(round.Draw.Between(ReaderKey.Gathering, Duration.Zero, ReadLimits.GatherMax), () =>
+        round.IsNextScheduled = true;
+        world.Callers.After(round.Draw.Between(ReaderKey.BatchDelay, Duration.Zero, ReadLimits.BatchDelayMax), () =>
         {
             if (_rounds.Next() is { } next)
             {
@@ -79,16 +79,16 @@ internal sealed class SharedReaders(SimWorld world, ServerRequest question)
 
         public SimRequest? Request { get; set; }
 
-        public bool IsAnswered { get; set; }
+        public bool HasReply { get; set; }
 
-        public bool IsPassed { get; set; }
+        public bool IsNextScheduled { get; set; }
     }
 
     // Draw keys for one client and the round that it sends.
     private static class ReaderKey
     {
-        public const ushort GivesUp = 1;
-        public const ushort GivesUpAfter = 2;
-        public const ushort Gathering = 3;
+        public const ushort Cancels = 1;
+        public const ushort CancelDelay = 2;
+        public const ushort BatchDelay = 3;
     }
 }

@@ -4,8 +4,8 @@ namespace RaftSim.Simulation;
 
 /// <summary>
 /// Passes client requests to one incarnation of a server, as <c>ServerHost</c> does. The logic is in
-/// <see cref="OpenCalls{TCaller}"/> and <see cref="InputQueue"/>; this class replaces the thread pool and the server's dedicated
-/// thread with events.
+/// <see cref="PendingCalls{TCaller}"/> and <see cref="InputQueue"/>; this class replaces the thread pool and the server's
+/// dedicated thread with events.
 /// </summary>
 internal sealed class SimHost
 {
@@ -18,7 +18,7 @@ internal sealed class SimHost
     private readonly SimServer _server;
     private readonly Draw _draw;
     private readonly InputQueue _inputs = new();
-    private readonly OpenCalls<SimRequest> _calls;
+    private readonly PendingCalls<SimRequest> _calls;
     private MonoTime _sleepsUntil = MonoTime.Never;
     private ulong _draws;
     private bool _isPoolBusy;
@@ -29,7 +29,7 @@ internal sealed class SimHost
     public SimHost(SimWorld world, SimServer server)
     {
         (_world, _server) = (world, server);
-        _draw = Draw.Of(world.Seed, Concern.Host).At(server.Number).At(server.Incarnation);
+        _draw = Draw.Of(world.Seed, RandomStream.Host).At(server.Number).At(server.Incarnation);
 
         // A batch of the real size would seldom be full.
         int fullBatch = 2 << _draw.Below(HostKey.FullBatch, 4);
@@ -39,18 +39,18 @@ internal sealed class SimHost
     private MonoTime Now => _world.Callers.Now;
 
     /// <summary>Returns an error if too many requests are pending. Only tests reach that limit.</summary>
-    public ErrorReply? Objection(ServerRequest request) => _calls.Objection(request);
+    public ErrorReply? RejectionReason(ServerRequest request) => _calls.RejectionReason(request);
 
     /// <summary>Accepts a request. Unless it may be batched, the server receives it immediately.</summary>
-    public void Call(SimRequest call, bool mayGather)
+    public void Call(SimRequest call, bool mayBatch)
     {
-        _isPoolBusy = mayGather && _draw.At(_draws++).PerMille(HostKey.IsPoolBusy, 50);
-        CallRoute route = _calls.RouteOf(call.Request, mayGather);
+        _isPoolBusy = mayBatch && _draw.At(_draws++).PerMille(HostKey.IsPoolBusy, 50);
+        CallRoute route = _calls.RouteOf(call.Request, mayBatch);
         _calls.Add(call.Id, call.Request, call);
         switch (route)
         {
-            case CallRoute.Held:
-                Hold(call);
+            case CallRoute.Batched:
+                HoldForBatch(call);
                 break;
             case CallRoute.Deferred:
                 Defer(call);
@@ -71,49 +71,50 @@ internal sealed class SimHost
     }
 
     /// <summary>Delivers the server's reply to the client, if it is still waiting.</summary>
-    public void Answer(SimRequest request, ServerReply reply) => Tell(End(request), reply);
+    public void DeliverReply(SimRequest request, ServerReply reply) => Notify(StopWaiting(request), reply);
 
     /// <summary>
     /// Removes and returns a pending call; null if it is no longer pending. The server still processes the request.
     /// </summary>
-    public SimRequest? End(SimRequest request)
+    public SimRequest? StopWaiting(SimRequest request)
     {
-        SimRequest? caller = _calls.Remove(request.Id);
+        SimRequest? client = _calls.Remove(request.Id);
         ScheduleBatchIfDue();
-        return caller;
+        return client;
     }
 
     /// <summary>Fails all pending calls, because the server has stopped. Queued requests are lost.</summary>
     public void Close()
     {
         _isClosed = true;
-        foreach ((SimRequest caller, ErrorReply reply) in _calls.RemoveAll(StopReason))
+        foreach ((SimRequest client, ErrorReply reply) in _calls.RemoveAll(StopReason))
         {
-            Tell(caller, reply);
+            Notify(client, reply);
         }
     }
 
     // The server may be in the middle of a step, so the client's callback runs after it.
-    private void Tell(SimRequest? caller, ServerReply reply)
+    private void Notify(SimRequest? client, ServerReply reply)
     {
-        if (caller?.Answered is { } answered)
+        if (client?.OnReply is { } onReply)
         {
-            _world.Callers.After(Duration.Zero, () => answered(reply));
+            _world.Callers.After(Duration.Zero, () => onReply(reply));
         }
     }
 
-    private void Hold(SimRequest call)
+    private void HoldForBatch(SimRequest call)
     {
-        if (_inputs.Hold(call.Id, call.Request))
+        if (_inputs.AddToBatch(call.Id, call.Request))
         {
-            _inputs.LimitHold(Now, InputQueue.HoldMax);
+            _inputs.SetBatchDeadline(Now, InputQueue.BatchDelayMax);
             Wake();
         }
     }
 
     private void Defer(SimRequest call)
     {
-        if (_inputs.Defer(ServerInput.Requested(call.Id, call.Request)) && _inputs.LimitDeferral(Now, InputQueue.HoldMax))
+        if (_inputs.Defer(ServerInput.Requested(call.Id, call.Request))
+            && _inputs.SetDeferralDeadline(Now, InputQueue.BatchDelayMax))
         {
             Wake();
         }
@@ -121,7 +122,7 @@ internal sealed class SimHost
         if (!_areQueriesScheduled)
         {
             _areQueriesScheduled = true;
-            OnPool(() =>
+            OnThreadPool(() =>
             {
                 _areQueriesScheduled = false;
                 _inputs.EndDeferral();
@@ -137,19 +138,19 @@ internal sealed class SimHost
             return;
         }
 
-        if (_calls.IsBatchDue(_inputs.HeldCount))
+        if (_calls.IsBatchDue(_inputs.BatchedCount))
         {
             _isBatchScheduled = true;
-            OnPool(HandleBatch);
+            OnThreadPool(HandleBatch);
         }
     }
 
     private void HandleBatch()
     {
         _isBatchScheduled = false;
-        if (_calls.IsBatchDue(_inputs.HeldCount))
+        if (_calls.IsBatchDue(_inputs.BatchedCount))
         {
-            _inputs.Release();
+            _inputs.ReleaseBatch();
             RunRoundIfDue();
         }
     }
@@ -168,13 +169,13 @@ internal sealed class SimHost
         RunRoundIfDue();
     }
 
-    private void OnPool(Action work)
+    private void OnThreadPool(Action work)
     {
         Draw draw = _draw.At(_draws++);
         After(draw.Around(HostKey.PoolDelay, draw.PerMille(HostKey.IsPoolStarved, 100) ? _starvedPoolDelay : _poolDelay), work);
     }
 
-    private void After(Duration span, Action work) => _world.Callers.After(span, () =>
+    private void After(Duration delay, Action work) => _world.Callers.After(delay, () =>
     {
         if (!_isClosed)
         {
@@ -193,8 +194,8 @@ internal sealed class SimHost
 
     private void RunRound()
     {
-        _world.Loop.Take(_server, _inputs.Take());
-        _inputs.Forget();
+        _world.Loop.Submit(_server, _inputs.Take());
+        _inputs.ClearTaken();
     }
 
     // Draw keys for a host, its calls and its work items.

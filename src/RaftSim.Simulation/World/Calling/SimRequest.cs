@@ -5,13 +5,13 @@ namespace RaftSim.Simulation;
 /// <summary>A request to a server, and its outcome.</summary>
 public sealed class SimRequest
 {
-    internal SimRequest(ulong id, int server, int incarnation, ServerRequest request, Duration askedAt)
+    internal SimRequest(ulong id, int server, int incarnation, ServerRequest request, Duration sentAt)
     {
         Id = id;
         Server = server;
         Incarnation = incarnation;
         Request = request;
-        AskedAt = askedAt;
+        AskedAt = sentAt;
     }
 
     /// <summary>The number of the request in the world.</summary>
@@ -41,5 +41,5 @@ public sealed class SimRequest
     internal int Incarnation { get; }
 
     /// <summary>The client's callback. It receives the reply, or an error if the server has stopped.</summary>
-    internal Action<ServerReply>? Answered { get; init; }
+    internal Action<ServerReply>? OnReply { get; init; }
 }

@@ -17,7 +17,7 @@ internal sealed class SimSession
     private readonly bool _keepsAlive;
     private readonly SessionCalls _session;
     private readonly SessionLink _link;
-    private readonly SessionsLast _lasts;
+    private readonly SessionExpiry _lifetimeCheck;
     private readonly List<Call> _calls = [];
 
     public SimSession(SimWorld world, Draw draw, int firstServer)
@@ -27,28 +27,28 @@ internal sealed class SimSession
 
         // A window of the real size would seldom be full.
         _window = 1 << draw.Below(SessionKey.Window, 4);
-        int repeatFor = RepeatMilliseconds[draw.Below(SessionKey.RepeatFor, RepeatMilliseconds.Length)];
+        int retryFor = RetryMilliseconds[draw.Below(SessionKey.RetryFor, RetryMilliseconds.Length)];
         _keepsAlive = draw.PerMille(SessionKey.KeepsAlive, 300);
         int servers = world.ServerCount;
-        _session = new SessionCalls(() => servers, lifetime, Duration.Milliseconds(repeatFor), _window);
+        _session = new SessionCalls(() => servers, lifetime, Duration.Milliseconds(retryFor), _window);
         _link = new SessionLink(world, draw.At(LinkPart));
-        _lasts = new SessionsLast(lifetime, world.Options.DriftPpmMax);
+        _lifetimeCheck = new SessionExpiry(lifetime, world.Options.DriftPpmMax);
     }
 
     /// <summary>Whether a server has opened the session.</summary>
     public bool IsOpen => _session.Id > LogIndex.Zero;
 
     /// <summary>Whether the session could not be opened, has expired, or was abandoned.</summary>
-    public bool IsOver { get; private set; }
+    public bool IsEnded { get; private set; }
 
     /// <summary>The number of calls without a reply.</summary>
-    public int Calls => _calls.Count;
+    public int PendingCount => _calls.Count;
 
     /// <summary>Whether enough commands are queued behind the session's window.</summary>
-    public bool IsCrowded => Calls > _window + 2;
+    public bool IsBacklogFull => PendingCount > _window + 2;
 
     // Retry timeouts. The first two backoffs add up to exactly 60 ms.
-    private static ReadOnlySpan<int> RepeatMilliseconds => [0, 60, 2_000, 60_000, 60_000, 60_000];
+    private static ReadOnlySpan<int> RetryMilliseconds => [0, 60, 2_000, 60_000, 60_000, 60_000];
 
     private MonoTime Now => _world.Callers.Now;
 
@@ -56,7 +56,7 @@ internal sealed class SimSession
     public void Open() => Attempt(Begin(_session.Open(Now)));
 
     /// <summary>Begins to renew the session.</summary>
-    public void Keep() => Attempt(Begin(_session.Keep(Now)));
+    public void Renew() => Attempt(Begin(_session.Renew(Now)));
 
     /// <summary>Proposes a command.</summary>
     public void Propose(byte[] payload)
@@ -66,19 +66,19 @@ internal sealed class SimSession
         {
             Attempt(call);
         }
-        else if (_session.Patience is { } patience)
+        else if (_session.QueueTimeout is { } timeout)
         {
-            After(patience, call, () => Refuse(call));
+            After(timeout, call, () => TimeOut(call));
         }
     }
 
-    /// <summary>Cancels the pending call at a position below <see cref="Calls"/>.</summary>
+    /// <summary>Cancels the pending call at a position below <see cref="PendingCount"/>.</summary>
     public void Abandon(int position) => End(_calls[position]);
 
     /// <summary>Cancels all calls, newest first, so that no queued call is admitted.</summary>
-    public void Leave()
+    public void AbandonAll()
     {
-        IsOver = true;
+        IsEnded = true;
         while (_calls.Count > 0)
         {
             End(_calls[^1]);
@@ -88,7 +88,7 @@ internal sealed class SimSession
     /// <summary>Cancels all calls, and closes the session.</summary>
     public void Close()
     {
-        Leave();
+        AbandonAll();
         Attempt(Begin(_session.Close(Now)));
     }
 
@@ -101,8 +101,8 @@ internal sealed class SimSession
 
     private void Attempt(Call call)
     {
-        MonoTime askedAt = Now;
-        ServerRequest request = _session.Attempt(call.State, askedAt);
+        MonoTime sentAt = Now;
+        ServerRequest request = _session.Attempt(call.State, sentAt);
         if (request is ProposeRequest { Session.Number: var number } && number != (call.Number ??= number))
         {
             throw new ViolationException("exactly-once", $"a client session retries its command {call.Number} as {number}");
@@ -110,25 +110,25 @@ internal sealed class SimSession
 
         call.Sent = _link.Send((_firstServer + call.State.Server) % _world.ServerCount, request, reply =>
         {
-            if (!call.IsOver)
+            if (!call.IsEnded)
             {
-                Answer(call, reply, askedAt);
+                HandleReply(call, reply, sentAt);
             }
         });
     }
 
-    private void Answer(Call call, ServerReply reply, MonoTime askedAt)
+    private void HandleReply(Call call, ServerReply reply, MonoTime sentAt)
     {
-        ServerReply? final = _session.Answer(call.State, reply, Now);
-        _lasts.Answered(reply, askedAt, Now);
+        ServerReply? final = _session.HandleReply(call.State, reply, Now);
+        _lifetimeCheck.CheckReply(reply, sentAt, Now);
         _world.Callers.HasUsedSession |= reply is CommandReply or DoneReply;
         if (final is null)
         {
-            After(call.State.Pause, call, () => Attempt(call));
+            After(call.State.Backoff, call, () => Attempt(call));
         }
         else if (!IsOpen || final is ErrorReply { Kind: ServerErrorKind.SessionGone })
         {
-            Leave();
+            AbandonAll();
         }
         else
         {
@@ -137,7 +137,7 @@ internal sealed class SimSession
         }
     }
 
-    private void Refuse(Call call)
+    private void TimeOut(Call call)
     {
         if (call.State.IsWaiting)
         {
@@ -147,11 +147,11 @@ internal sealed class SimSession
 
     private void End(Call call)
     {
-        call.IsOver = true;
+        call.IsEnded = true;
         _calls.Remove(call);
         if (call.Sent is { IsOver: false } sent)
         {
-            _world.Callers.Hosts[sent.Server].End(sent);
+            _world.Callers.Hosts[sent.Server].StopWaiting(sent);
         }
 
         foreach (SessionCall admitted in _session.End(call.State))
@@ -167,26 +167,26 @@ internal sealed class SimSession
 
     private void KeepAlive()
     {
-        if (IsOver)
+        if (IsEnded)
         {
             return;
         }
 
-        if (_session.KeepAt > Now)
+        if (_session.RenewAt > Now)
         {
-            _world.Callers.After(_session.KeepAt - Now, KeepAlive);
+            _world.Callers.After(_session.RenewAt - Now, KeepAlive);
             return;
         }
 
-        Call call = Begin(_session.Keep(Now));
+        Call call = Begin(_session.Renew(Now));
         call.Renews = true;
         Attempt(call);
     }
 
     // A session that is being closed has no client that could end it when the workload ends.
-    private void After(Duration span, Call call, Action action) => _world.Callers.After(span, () =>
+    private void After(Duration delay, Call call, Action action) => _world.Callers.After(delay, () =>
     {
-        if (!call.IsOver && !_world.Callers.HaveStopped)
+        if (!call.IsEnded && !_world.Callers.HaveStopped)
         {
             action();
         }
@@ -206,7 +206,7 @@ internal sealed class SimSession
         /// <summary>Whether the next renewal is scheduled when this call ends.</summary>
         public bool Renews { get; set; }
 
-        public bool IsOver { get; set; }
+        public bool IsEnded { get; set; }
     }
 
     // Draw keys for one session.
@@ -214,7 +214,7 @@ internal sealed class SimSession
     {
         public const ushort Lifetime = 1;
         public const ushort Window = 2;
-        public const ushort RepeatFor = 3;
+        public const ushort RetryFor = 3;
         public const ushort KeepsAlive = 4;
     }
 }

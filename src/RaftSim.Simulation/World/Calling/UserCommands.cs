@@ -10,19 +10,19 @@ internal sealed class UserCommands(SimWorld world)
     private const int CommandsPerFatal = 100;
 
     /// <summary>Whether the workload generates commands for a user-supplied state machine.</summary>
-    public bool HasOwnCommands => Words is not null;
+    public bool HasCustomCommands => CustomWorkload is not null;
 
     // WithWorkload may set only the request rate, and leave the payloads to the options.
-    private Workload? Words =>
-        world.Course.Work.Command is null && world.Options.Workload is { Command: not null } own ? own : OwnWork;
+    private Workload? CustomWorkload =>
+        world.Runner.Work.Command is null && world.Options.Workload is { Command: not null } custom ? custom : RunWorkload;
 
-    private Workload? OwnWork => world.Course.Work.Command is null ? null : world.Course.Work;
+    private Workload? RunWorkload => world.Runner.Work.Command is null ? null : world.Runner.Work;
 
     /// <summary>Creates the custom clients of <see cref="Workload.Caller"/>, if there are any.</summary>
-    public ISimCaller? MakeCaller() => Words?.Caller?.Invoke();
+    public ISimCaller? CreateClient() => CustomWorkload?.Caller?.Invoke();
 
     /// <summary>Runs custom client code. If it throws, the run fails, but no server is blamed.</summary>
-    public void AsCaller(Action act) => world.Watched(() =>
+    public void RunClientCode(Action act) => world.RunChecked(() =>
     {
         try
         {
@@ -31,7 +31,7 @@ internal sealed class UserCommands(SimWorld world)
         catch (Exception exception)
             when (exception is not (ViolationException or SimulationFailedException or OperationCanceledException))
         {
-            throw Unfit($"the client threw {exception}");
+            throw WorkloadError($"the client threw {exception}");
         }
     });
 
@@ -45,81 +45,87 @@ internal sealed class UserCommands(SimWorld world)
 
         for (int attempt = 1; ; attempt++, number = Prng.Hash(number, 0))
         {
-            byte[] command = Make(Words!.Command!, "command", number);
-            if (mayBeMalformed || KnownCommands.Objection(world.Versions.Validator, command) is not { } objection)
+            byte[] command = Make(CustomWorkload!.Command!, "command", number);
+            if (mayBeMalformed || KnownCommands.RejectionReason(world.Versions.Validator, command) is not { } rejection)
             {
                 return command;
             }
 
             if (attempt == CommandAttemptsMax)
             {
-                throw Unfit($"the state machine refuses {attempt} commands in a row; {Readable.Of(command)}: {objection}");
+                throw WorkloadError(
+                    $"the state machine refuses {attempt} commands in a row; {ByteFormatter.Of(command)}: {rejection}");
             }
         }
     }
 
     /// <summary>Returns the workload's query for a number; <see langword="null"/> if it makes no queries.</summary>
-    public byte[]? MakeQuery(ulong number) => Words!.Query is { } query ? Make(query, "query", number) : null;
+    public byte[]? MakeQuery(ulong number) => CustomWorkload!.Query is { } query ? Make(query, "query", number) : null;
 
     public ServerRequest Translate(int server, ServerRequest request, bool mayBeMalformed)
     {
-        ServerRequest asked = request;
-        world.Watched(
-            () => asked = world.Versions.AsFromNewCode(world.ServerOf(server), InWordsOfWorkload(request, mayBeMalformed)));
-        return asked;
+        ServerRequest translated = request;
+        world.RunChecked(
+            () => translated =
+                world.Versions.WithRequiredVersion(world.ServerOf(server), WithCustomPayload(request, mayBeMalformed)));
+        return translated;
     }
 
     // Commands that the user supplies are readable; those for TallyMachine are not.
-    public string GistInWords(ServerRequest request) => request switch
+    public string Summarize(ServerRequest request) => request switch
     {
-        ProposeRequest { Session: null } propose when HasOwnCommands => $"the command {Readable.Of(propose.Payload.Span)}",
-        ProposeRequest propose when HasOwnCommands => $"the command {Readable.Of(propose.Payload.Span)} as {propose.Session}",
-        QueryRequest query when HasOwnCommands => $"the query {Readable.Of(query.Query.Span)}",
-        _ => Tracer.Gist(request),
+        ProposeRequest { Session: null } propose when HasCustomCommands =>
+            $"the command {ByteFormatter.Of(propose.Payload.Span)}",
+        ProposeRequest propose when HasCustomCommands =>
+            $"the command {ByteFormatter.Of(propose.Payload.Span)} as {propose.Session}",
+        QueryRequest query when HasCustomCommands => $"the query {ByteFormatter.Of(query.Query.Span)}",
+        _ => Tracer.Summarize(request),
     };
 
-    private ServerRequest InWordsOfWorkload(ServerRequest request, bool mayBeMalformed) => Words is null
+    private ServerRequest WithCustomPayload(ServerRequest request, bool mayBeMalformed) => CustomWorkload is null
         ? request
         : request switch
         {
             ProposeRequest propose =>
                 propose with { Payload = MakeCommand(TraceHash.Of(propose.Payload.Span, 0), mayBeMalformed) },
-            QueryRequest query when MakeQuery(TraceHash.Of(query.Query.Span, 0)) is { } own => query with { Query = own },
+            QueryRequest query when MakeQuery(TraceHash.Of(query.Query.Span, 0)) is { } custom => query with { Query = custom },
             QueryRequest query => new GetRaftConfigurationRequest(query.Stale),
             _ => request,
         };
 
     // The same random numbers must give the same bytes, because sessions retry commands, and runs must be reproducible.
-    private byte[] Make(Func<Prng, byte[]> make, string what, ulong number)
+    private byte[] Make(Func<Prng, byte[]> make, string kind, ulong number)
     {
-        ulong key = Draw.Of(world.Seed, Concern.Workload).At(number).Key;
-        byte[]? made;
-        byte[]? again;
+        ulong key = Draw.Of(world.Seed, RandomStream.Workload).At(number).Key;
+        byte[]? first;
+        byte[]? second;
         try
         {
-            made = make(new Prng(key));
-            again = make(new Prng(key));
+            first = make(new Prng(key));
+            second = make(new Prng(key));
         }
         catch (Exception exception) when (exception is not ViolationException)
         {
-            throw Unfit($"the workload failed to create a {what}: {exception}");
+            throw WorkloadError($"the workload failed to create a {kind}: {exception}");
         }
 
-        if (made is null || again is null)
+        if (first is null || second is null)
         {
-            throw Unfit($"the workload created a null {what}");
+            throw WorkloadError($"the workload created a null {kind}");
         }
 
-        if (made.Length > Limits.CommandBytesMax)
+        if (first.Length > Limits.CommandBytesMax)
         {
-            throw Unfit($"the workload created a {what} of {made.Length} bytes: at most {Limits.CommandBytesMax} are allowed");
+            throw WorkloadError(
+                $"the workload created a {kind} of {first.Length} bytes: at most {Limits.CommandBytesMax} are allowed");
         }
 
-        return made.AsSpan().SequenceEqual(again)
-            ? made
-            : throw Unfit($"a {what} must depend only on its random source, but the same random numbers gave {Readable.Of(made)} "
-                + $"and then {Readable.Of(again)}");
+        return first.AsSpan().SequenceEqual(second)
+            ? first
+            : throw WorkloadError(
+                $"a {kind} must depend only on its random source, but the same random numbers gave {ByteFormatter.Of(first)} "
+                + $"and then {ByteFormatter.Of(second)}");
     }
 
-    private static ViolationException Unfit(string why) => new("workload", why);
+    private static ViolationException WorkloadError(string reason) => new("workload", reason);
 }

@@ -8,28 +8,28 @@ internal sealed class WatchClient(SimWorld world)
     private const int AheadMax = 4;
     private const int BehindMax = 200;
 
-    private SimRequest? _open;
-    private LogIndex _place;
+    private SimRequest? _pending;
+    private LogIndex _cursor;
 
     /// <summary>Sends the next request, unless the previous one is still pending.</summary>
     public void Act(Draw draw, int server)
     {
-        if (_open is { IsOver: false })
+        if (_pending is { IsOver: false })
         {
             return;
         }
 
-        if (_open is { Request: WatchRequest, Reply: WatchReply reply })
+        if (_pending is { Request: WatchRequest, Reply: WatchReply reply })
         {
             // After missing events, a real client would get this index by re-reading the state.
-            _place = LogIndex.Max(_place, reply.Through);
+            _cursor = LogIndex.Max(_cursor, reply.Through);
         }
 
-        _open = world.Request(server, draw.Below(WatchKey.Kind, 8) switch
+        _pending = world.Request(server, draw.Below(WatchKey.Kind, 8) switch
         {
-            0 => new WaitForIndexRequest(_place + (ulong)draw.Below(WatchKey.Ahead, AheadMax)),
-            1 => new WatchRequest(new(_place.Value - Math.Min(_place.Value, (ulong)draw.Below(WatchKey.Behind, BehindMax)))),
-            _ => new WatchRequest(_place),
+            0 => new WaitForIndexRequest(_cursor + (ulong)draw.Below(WatchKey.Ahead, AheadMax)),
+            1 => new WatchRequest(new(_cursor.Value - Math.Min(_cursor.Value, (ulong)draw.Below(WatchKey.Behind, BehindMax)))),
+            _ => new WatchRequest(_cursor),
         });
     }
 

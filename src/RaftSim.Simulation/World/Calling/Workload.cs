@@ -31,10 +31,10 @@ public sealed record Workload
     public static Workload None { get; } = new() { Gap = Duration.Zero };
 
     /// <summary>Whether the workload sends a steady stream of writes.</summary>
-    internal bool Writes => Gap > Duration.Zero && Gap <= Duration.Seconds(1) && ReadsPerMille <= 900;
+    internal bool HasSteadyWrites => Gap > Duration.Zero && Gap <= Duration.Seconds(1) && ReadsPerMille <= 900;
 
     /// <summary>Whether requests sometimes arrive in bursts, and are coalesced into batches and shared reads.</summary>
-    internal bool HasCrowds { get; init; }
+    internal bool HasBursts { get; init; }
 
     /// <summary>
     /// Whether the load alternates between waves at the rate of <see cref="Gap"/> and phases with few requests.
@@ -85,17 +85,17 @@ public sealed record Workload
     }
 
     /// <summary>Returns a copy in which values that are at their defaults are taken from another workload.</summary>
-    internal Workload Over(Workload other)
+    internal Workload WithDefaultsFrom(Workload other)
     {
-        Workload usual = new();
+        Workload defaults = new();
         return this with
         {
-            Gap = Gap == usual.Gap ? other.Gap : Gap,
-            ReadsPerMille = ReadsPerMille == usual.ReadsPerMille ? other.ReadsPerMille : ReadsPerMille,
-            SessionsPerMille = SessionsPerMille == usual.SessionsPerMille ? other.SessionsPerMille : SessionsPerMille,
-            SessionClients = SessionClients == usual.SessionClients ? other.SessionClients : SessionClients,
-            HasCrowds = other.HasCrowds,
-            HasWaves = Gap == usual.Gap && other.HasWaves,
+            Gap = Gap == defaults.Gap ? other.Gap : Gap,
+            ReadsPerMille = ReadsPerMille == defaults.ReadsPerMille ? other.ReadsPerMille : ReadsPerMille,
+            SessionsPerMille = SessionsPerMille == defaults.SessionsPerMille ? other.SessionsPerMille : SessionsPerMille,
+            SessionClients = SessionClients == defaults.SessionClients ? other.SessionClients : SessionClients,
+            HasBursts = other.HasBursts,
+            HasWaves = Gap == defaults.Gap && other.HasWaves,
         };
     }
 }
@@ -104,7 +104,7 @@ public sealed record Workload
 internal sealed class WorkloadDriver(SimWorld world, Workload workload)
 {
     // Enough for checkers that need some writes, and cheap to simulate.
-    private static readonly Duration _easyGap = Duration.Milliseconds(160);
+    private static readonly Duration _lowLoadGap = Duration.Milliseconds(160);
 
     // A steady load costs most of a run's time, and finds little that periodic waves of load do not.
     private const ulong WavePeriod = 65;
@@ -112,31 +112,32 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
 
     // Sub-streams of a request's draw. Session clients and shared reads both use ClientPart.
     private const int ClientPart = 0;
-    private const int ReaderPart = 1;
-    private const int CallerPart = 2;
+    private const int WatcherPart = 1;
+    private const int CustomClientPart = 2;
     private const int RarePart = 9;
 
-    private readonly Draw _draw = Draw.Of(world.Seed, Concern.Workload);
+    private readonly Draw _draw = Draw.Of(world.Seed, RandomStream.Workload);
     private readonly SessionClient[] _clients = Enumerable.Range(0, workload.SessionClients)
         .Select(_ => new SessionClient(world))
         .ToArray();
 
-    private readonly Crowds _crowds = new(world.Seed, workload.HasCrowds);
-    private readonly Lookup<ServerRequest, SharedReaders> _questions = new();
-    private readonly WatchClient[] _readers = [new(world), new(world)];
+    private readonly RequestBursts _bursts = new(world.Seed, workload.HasBursts);
+    private readonly Lookup<ServerRequest, SharedReaders> _sharedReads = new();
+    private readonly WatchClient[] _watchers = [new(world), new(world)];
     private readonly RareRequests _rare = new(world);
-    private ISimCaller? _caller;
+    private ISimCaller? _customClient;
     private ulong _count;
-    private bool _isEased;
+    private bool _isLowLoad;
     private bool _isStopped;
 
-    private Duration Gap => (_isEased || (workload.HasWaves && _count % WavePeriod >= WaveRequests)) && workload.Gap < _easyGap
-        ? _easyGap
+    private Duration Gap =>
+        (_isLowLoad || (workload.HasWaves && _count % WavePeriod >= WaveRequests)) && workload.Gap < _lowLoadGap
+        ? _lowLoadGap
         : workload.Gap;
 
     public void Begin()
     {
-        world.Commands.AsCaller(() => _caller = world.Commands.MakeCaller());
+        world.Commands.RunClientCode(() => _customClient = world.Commands.CreateClient());
         if (workload.Gap > Duration.Zero)
         {
             Schedule();
@@ -144,16 +145,16 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
     }
 
     /// <summary>Lowers the request rate from now on.</summary>
-    public void Ease() => _isEased = true;
+    public void ReduceLoad() => _isLowLoad = true;
 
     public void Stop()
     {
         _isStopped = world.Callers.HaveStopped = true;
-        Array.ForEach(_clients, static client => client.Leave());
+        Array.ForEach(_clients, static client => client.Abandon());
     }
 
     /// <summary>Runs the post-fault checks of the custom clients.</summary>
-    public void Finish() => world.Commands.AsCaller(() => _caller?.Finish(world));
+    public void Finish() => world.Commands.RunClientCode(() => _customClient?.Finish(world));
 
     public void Next()
     {
@@ -163,18 +164,18 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
         }
 
         Draw draw = _draw.At(_count);
-        Draw kind = _crowds.KindOf(_count) ?? draw;
-        int? chosen = Choose(_crowds.Of(_count) ?? draw);
-        if (world.Course.Stage?.Teller is { } teller && !kind.PerMille(WorkloadKey.IsRead, workload.ReadsPerMille))
+        Draw kind = _bursts.KindOf(_count) ?? draw;
+        int? chosen = ChooseServer(_bursts.Of(_count) ?? draw);
+        if (world.Runner.Stage?.Recorder is { } reporter && !kind.PerMille(WorkloadKey.IsRead, workload.ReadsPerMille))
         {
-            teller.WriteSent(chosen);
+            reporter.OnWriteSent(chosen);
         }
 
-        if (chosen is int server && world.Filter.Begins(Decision.Request(_count)))
+        if (chosen is int server && world.Filter.TryBegin(Decision.Request(_count)))
         {
-            if (_caller is { } caller && draw.PerMille(WorkloadKey.IsCaller, 500))
+            if (_customClient is { } custom && draw.PerMille(WorkloadKey.IsCustomClient, 500))
             {
-                ActAs(caller, server, draw);
+                RunCustomClient(custom, server, draw);
             }
             else if (kind.PerMille(WorkloadKey.HasSession, workload.SessionsPerMille))
             {
@@ -182,16 +183,16 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
             }
             else
             {
-                Call(server, Make(kind, draw), draw);
+                Call(server, CreateRequest(kind, draw), draw);
             }
 
             if (world.Checkers.Watches is { HasEvents: true } && world.IsUp(server))
             {
-                _readers[draw.Below(WorkloadKey.Reader, _readers.Length)].Act(draw.At(ReaderPart), server);
+                _watchers[draw.Below(WorkloadKey.Watcher, _watchers.Length)].Act(draw.At(WatcherPart), server);
             }
 
             _rare.Act(draw.At(RarePart), server, Gap);
-            world.Filter.Follows(null);
+            world.Filter.SetCause(null);
         }
 
         Schedule();
@@ -199,32 +200,32 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
 
     private void Call(int server, ServerRequest request, Draw draw)
     {
-        if (!workload.HasCrowds || request is ProposeRequest or QueryRequest)
+        if (!workload.HasBursts || request is ProposeRequest or QueryRequest)
         {
-            world.Calls.CallAsProgram(server, request);
+            world.Calls.CallAsClient(server, request);
             return;
         }
 
-        if (!_questions.TryFind(request, out SharedReaders readers))
+        if (!_sharedReads.TryFind(request, out SharedReaders readers))
         {
-            _questions[request] = readers = new SharedReaders(world, request);
+            _sharedReads[request] = readers = new SharedReaders(world, request);
         }
 
         readers.Read(draw.At(ClientPart), server);
     }
 
-    private void ActAs(ISimCaller caller, int server, Draw draw) =>
-        world.Commands.AsCaller(() => caller.Act(world, server, new Prng(draw.At(CallerPart).Key)));
+    private void RunCustomClient(ISimCaller custom, int server, Draw draw) =>
+        world.Commands.RunClientCode(() => custom.Act(world, server, new Prng(draw.At(CustomClientPart).Key)));
 
     private void Schedule()
     {
         _count++;
-        Duration gap = _draw.At(_count).Around(WorkloadKey.Gap, _crowds.GapBefore(_count, Gap));
+        Duration gap = _draw.At(_count).Around(WorkloadKey.Gap, _bursts.GapBefore(_count, Gap));
         world.Timeline.Schedule(world.Timeline.Now + gap.Nanos, SimEventKind.Workload);
     }
 
     // Returns the first server that is up, searching from a random one; null if all are down.
-    private int? Choose(Draw draw)
+    private int? ChooseServer(Draw draw)
     {
         int first = draw.Below(WorkloadKey.Server, world.ServerCount);
         for (int i = 0; i < world.ServerCount; i++)
@@ -239,19 +240,19 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
         return null;
     }
 
-    private ServerRequest Make(Draw kind, Draw draw)
+    private ServerRequest CreateRequest(Draw kind, Draw draw)
     {
         if (kind.PerMille(WorkloadKey.IsRead, workload.ReadsPerMille))
         {
             bool stale = kind.PerMille(WorkloadKey.IsStale, 300);
-            byte[] question = new byte[sizeof(ulong)];
-            BinaryPrimitives.WriteUInt64LittleEndian(question, _count);
+            byte[] payload = new byte[sizeof(ulong)];
+            BinaryPrimitives.WriteUInt64LittleEndian(payload, _count);
             return kind.Below(WorkloadKey.Read, 6) switch
             {
                 0 => new GetRaftConfigurationRequest(stale),
                 1 => new GetAutopilotConfigRequest(stale),
                 2 => new GetAutopilotHealthRequest(),
-                _ => new QueryRequest(question, stale),
+                _ => new QueryRequest(payload, stale),
             };
         }
 
@@ -280,7 +281,7 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
         public const ushort Length = 7;
         public const ushort HasSession = 8;
         public const ushort Client = 9;
-        public const ushort Reader = 10;
-        public const ushort IsCaller = 11;
+        public const ushort Watcher = 10;
+        public const ushort IsCustomClient = 11;
     }
 }

@@ -12,11 +12,11 @@ internal sealed class DiskTallyMachine(Duration syncDelay, TallyFeatures feature
     public TallyMachine Tally { get; } = new() { Services = new(features) };
 
     /// <summary>The world sets it before the server starts.</summary>
-    public TallyFolder Folder { get; set; } = null!;
+    public TallyStateDirectory StateDirectory { get; set; } = null!;
 
     public Duration SyncDelay { get; } = syncDelay;
 
-    public LogIndex? DurableIndex => SyncDelay > Duration.Zero ? Folder.DurableIndex : null;
+    public LogIndex? DurableIndex => SyncDelay > Duration.Zero ? StateDirectory.DurableIndex : null;
 
     public string SnapshotName => nameof(TallyMachine);
 
@@ -34,14 +34,14 @@ internal sealed class DiskTallyMachine(Duration syncDelay, TallyFeatures feature
 
     public byte[]? Open(string folder)
     {
-        if (Folder.Last is { } stored)
+        if (StateDirectory.Last is { } stored)
         {
             using ISnapshotSink sink = Tally.BeginRestore();
             sink.Write(stored.State);
             sink.Commit();
         }
 
-        return Folder.Last?.Checkpoint;
+        return StateDirectory.Last?.Checkpoint;
     }
 
     public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) => Tally.Apply(entry, result);
@@ -61,7 +61,7 @@ internal sealed class DiskTallyMachine(Duration syncDelay, TallyFeatures feature
         using ISnapshotSource source = Tally.Capture();
         byte[] state = new byte[Tally.Services.SavedBytes + TallyMachine.StateBytes];
         source.Read(state);
-        Folder.Write(index, state, checkpoint, delay);
+        StateDirectory.Write(index, state, checkpoint, delay);
     }
 
     private sealed class Sink(DiskTallyMachine machine, ISnapshotSink inner) : IDiskSnapshotSink
@@ -73,7 +73,7 @@ internal sealed class DiskTallyMachine(Duration syncDelay, TallyFeatures feature
         public void Commit(byte[] checkpoint)
         {
             inner.Commit();
-            machine.Write(machine.Folder.Last?.Index ?? LogIndex.Zero, checkpoint, Duration.Zero);
+            machine.Write(machine.StateDirectory.Last?.Index ?? LogIndex.Zero, checkpoint, Duration.Zero);
         }
 
         public void Dispose() => inner.Dispose();

@@ -12,7 +12,7 @@ internal sealed class MachineReplica
     /// <summary>Creates an empty state machine of the newest version.</summary>
     public MachineReplica(SimWorld world)
     {
-        Machine = world.StateFolders.Scratch.Open(world.Versions.NewestMachine());
+        Machine = world.StateDirectories.Scratch.Open(world.Versions.NewestMachine());
         _runner = SimApplyStage.RunnerOf(new SessionMachine(Machine));
     }
 
@@ -35,7 +35,7 @@ internal sealed class MachineReplica
     }
 
     /// <summary>Executes a query.</summary>
-    public QueryResult Ask(ReadOnlyMemory<byte> query) => _runner.Query(query);
+    public QueryResult Query(ReadOnlyMemory<byte> query) => _runner.Query(query);
 
     /// <summary>
     /// Restores another replica from a snapshot of this one. An action runs before the snapshot is read. Returns the error
@@ -52,8 +52,8 @@ internal sealed class MachineReplica
 
         copy.Last = Last;
         copy.IsRestored = true;
-        string problem = captured.Error;
-        if (problem.Length == 0)
+        string error = captured.Error;
+        if (error.Length == 0)
         {
             beforeReading();
             Persist();
@@ -69,12 +69,12 @@ internal sealed class MachineReplica
 
         Step(copy, SnapshotOpKind.CommitRestore, default);
         _runner.CarryOut(new(1, SnapshotOpKind.Release));
-        return problem;
+        return error;
 
         int Step(MachineReplica replica, SnapshotOpKind kind, Memory<byte> buffer)
         {
-            SnapshotOpResult? result = problem.Length == 0 ? replica._runner.CarryOut(new(1, kind, default, buffer)) : null;
-            problem = result?.Error ?? problem;
+            SnapshotOpResult? result = error.Length == 0 ? replica._runner.CarryOut(new(1, kind, default, buffer)) : null;
+            error = result?.Error ?? error;
             return result?.Length ?? 0;
         }
     }

@@ -33,14 +33,14 @@ internal sealed record OldRelease(int Level)
     /// features. Old releases had no on-disk state machines either, so such a state machine is replaced only if the fault is
     /// requested by name.
     /// </summary>
-    public static bool Suits(SimOptions drawn, SimOptions adjusted, FaultPlan plan) =>
+    public static bool IsApplicable(SimOptions drawn, SimOptions adjusted, FaultPlan plan) =>
         adjusted is { UpgradedStateMachine: null, Workload: null, FatalCommand: null, LeaderJob: null }
         && adjusted.StateMachine == drawn.StateMachine && (!plan.IsSwarm || drawn.StateMachine() is TallyMachine);
 
     /// <summary>Draws an old release for a world. The newest one comes with the next version of the state machine.</summary>
     public static SimOptions AddTo(SimOptions options, ulong seed, int servers)
     {
-        Draw draw = Draw.Of(seed, Concern.OldRelease);
+        Draw draw = Draw.Of(seed, RandomStream.OldRelease);
         int last = servers - 1;
         int share = 500 * draw.Below(OldReleaseKey.UpgradedShare, 3);
         return options with
@@ -57,12 +57,12 @@ internal sealed record OldRelease(int Level)
     }
 
     /// <summary>Returns the transport of a server that runs this release.</summary>
-    public ITransport Filter(ITransport transport) => new Filtered(this, transport);
+    public ITransport Filter(ITransport transport) => new FilteredTransport(this, transport);
 
     /// <summary>
     /// Strips what this release does not support from a message. Returns false if the whole message is unsupported.
     /// </summary>
-    public bool TryReduce(ref Envelope envelope)
+    public bool TryDowngrade(ref Envelope envelope)
     {
         ServerMessage? known = envelope.Message.Body switch
         {
@@ -78,12 +78,12 @@ internal sealed record OldRelease(int Level)
         return known is not null;
     }
 
-    private sealed class Filtered(OldRelease release, ITransport transport) : ITransport
+    private sealed class FilteredTransport(OldRelease release, ITransport transport) : ITransport
     {
         public bool TrySend(in Envelope envelope)
         {
-            Envelope reduced = envelope;
-            return !release.TryReduce(ref reduced) || transport.TrySend(reduced);
+            Envelope downgraded = envelope;
+            return !release.TryDowngrade(ref downgraded) || transport.TrySend(downgraded);
         }
 
         public bool Reroute(ServerAddress address) => transport.Reroute(address);

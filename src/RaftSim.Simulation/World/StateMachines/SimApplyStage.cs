@@ -9,10 +9,10 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
     private readonly int _incarnation = server.Incarnation;
     private readonly Queue<Job> _jobs = new();
     private readonly List<ServerInput> _reports = [];
-    private readonly SortedDictionary<int, LateQuery> _late = [];
+    private readonly SortedDictionary<int, ConcurrentQuery> _concurrentQueries = [];
     private int _lastSlot;
     private ulong _count;
-    private readonly StateMachineRunner _runner = RunnerOf(machine, server.StateFolder?.Path ?? "");
+    private readonly StateMachineRunner _runner = RunnerOf(machine, server.StateDirectory?.Path ?? "");
     private int _batch;
     private ChecksumReport _checksums = ChecksumReport.Empty;
 
@@ -27,11 +27,11 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
     private StatesOnDisk.Extras Extras => new(machine.SessionCount, machine.Checksums.Running);
 
     /// <summary>Creates a runner like that of a real server, except that checker and invariant violations fail the run.</summary>
-    public static StateMachineRunner RunnerOf(SessionMachine machine, string folder = "") => new(
+    public static StateMachineRunner RunnerOf(SessionMachine machine, string directory = "") => new(
         machine,
         exception => exception is ViolationException or SimulationFailedException or InvariantException)
     {
-        Folder = folder,
+        StateDirectory = directory,
     };
 
     /// <summary>
@@ -46,14 +46,14 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
         }
         catch (InvariantException exception) when (exception.InnerException is { } cause && entry.Restore is null)
         {
-            string whose = server is { } number ? $"the state machine of server {number}" : "a replica of the state machine";
-            throw new ViolationException("no-exceptions", $"{whose} threw when it applied the command "
-                + $"{Readable.Of(entry.Payload.Span)} at index {entry.Index}: {cause}");
+            string subject = server is { } number ? $"the state machine of server {number}" : "a replica of the state machine";
+            throw new ViolationException("no-exceptions", $"{subject} threw when it applied the command "
+                + $"{ByteFormatter.Of(entry.Payload.Span)} at index {entry.Index}: {cause}");
         }
     }
 
     /// <summary>Queries the current state immediately, bypassing the queue.</summary>
-    public QueryResult Ask(ReadOnlyMemory<byte> query) => _runner.Query(query);
+    public QueryResult QueryNow(ReadOnlyMemory<byte> query) => _runner.Query(query);
 
     /// <summary>Releases the snapshots of the state machine, and disposes it if it keeps its state on disk.</summary>
     public void Close() => _runner.Close();
@@ -75,7 +75,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
     // Snapshot reads are queued, too: the state machine itself must guarantee that a snapshot never reflects later commands.
     public void Submit(in SnapshotOp op)
     {
-        world.Checkers.Saves?.Note(server.Number, op, isDone: false);
+        world.Checkers.Saves?.RecordOp(server.Number, op, isDone: false);
         Enqueue(new Job(default, LogIndex.Zero, null, default, new(op)));
     }
 
@@ -83,7 +83,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
     /// Executes the jobs that were queued when this batch was scheduled. Returns the resulting server inputs, which are valid
     /// until the next call.
     /// </summary>
-    public IReadOnlyList<ServerInput> CarryOut()
+    public IReadOnlyList<ServerInput> Execute()
     {
         int entries = 0;
         foreach (Job job in _jobs)
@@ -97,7 +97,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
         for (; _batch > 0; _batch--)
         {
             Job job = _jobs.Dequeue();
-            if (job.Question is { } number)
+            if (job.QueryNumber is { } number)
             {
                 BeginQuery(number, job.Query);
                 continue;
@@ -105,7 +105,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
 
             if (job.Snapshot is { } step)
             {
-                CarryOut(step.Op);
+                Execute(step.Op);
                 continue;
             }
 
@@ -121,7 +121,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
                 LastApplied = entry.Index;
                 results.Add(result);
                 bool isCommand = SessionMachine.IsForMachine(entry, result);
-                world.Checkers.Answers?.HandleApplied(
+                world.Checkers.Results?.HandleApplied(
                     new(entry, result.Result, isCommand, server.Number, Restored, server.Code.RunsNew));
                 world.Checkers.Watches?.Published(server.Number, entry, result.Events);
                 if (isCommand)
@@ -152,7 +152,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
     /// <summary>Finishes the concurrent query in a slot; returns the resulting server inputs.</summary>
     public IReadOnlyList<ServerInput> FinishQuery(int slot)
     {
-        _late.Remove(slot, out LateQuery? query);
+        _concurrentQueries.Remove(slot, out ConcurrentQuery? query);
         return [query!.Finish(server.Number, LastApplied)];
     }
 
@@ -175,9 +175,9 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
             world.Checkers.Skips.Require(server.Number, entry.Index, result.Outcome == ApplyOutcome.Skipped);
             return result;
         }
-        catch (InvariantException) when (_runner.WayPast(entry) is { } setting)
+        catch (InvariantException) when (_runner.SkipValueFor(entry) is { } setting)
         {
-            world.Processes.RestartPast(server, setting);
+            world.Processes.RestartWithSkip(server, setting);
             return null;
         }
     }
@@ -195,9 +195,9 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
         }
     }
 
-    private void CarryOut(in SnapshotOp op)
+    private void Execute(in SnapshotOp op)
     {
-        world.Checkers.Saves?.Note(server.Number, op, isDone: true);
+        world.Checkers.Saves?.RecordOp(server.Number, op, isDone: true);
         if (_runner.CarryOut(op) is not { } result)
         {
             return;
@@ -216,7 +216,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
 
         if (op.Kind == SnapshotOpKind.Open && result.Error.Length == 0)
         {
-            NoteOpened(result.Checkpoint?.Last.Index ?? LogIndex.Zero);
+            RecordOpened(result.Checkpoint?.Last.Index ?? LogIndex.Zero);
         }
 
         if (op.Kind == SnapshotOpKind.CommitRestore && result.Error.Length == 0)
@@ -228,7 +228,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
         _reports.Add(ServerInput.SnapshotStep(op.Number, result));
     }
 
-    private void NoteOpened(LogIndex index)
+    private void RecordOpened(LogIndex index)
     {
         LastApplied = Restored = index;
         if (index > LogIndex.Zero)
@@ -237,27 +237,27 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
         }
 
         world.Checkers.StatesOnDisk?.Opened(server.Number, index, Extras);
-        world.Checkers.Answers?.HandleOpened(server.Number, this);
+        world.Checkers.Results?.HandleOpened(server.Number, this);
     }
 
     private void BeginQuery(ulong number, ReadOnlyMemory<byte> query)
     {
         // A concurrent query is evaluated twice. The checkers see the result that is computed immediately.
-        QueryResult answer = _runner.BeginQuery(query, out Func<QueryResult>? rest) ?? _runner.Query(query);
-        world.Checkers.Answers?.HandleQueried(server.Number, Restored, LastApplied, query, answer);
-        if (answer.Result is { } result)
+        QueryResult outcome = _runner.BeginQuery(query, out Func<QueryResult>? finish) ?? _runner.Query(query);
+        world.Checkers.Results?.HandleQueried(server.Number, Restored, LastApplied, query, outcome);
+        if (outcome.Result is { } result)
         {
             world.Observer.Observe(server, query, LastApplied, result);
         }
 
-        if (rest is null)
+        if (finish is null)
         {
-            _reports.Add(ServerInput.Queried(number, answer));
+            _reports.Add(ServerInput.Queried(number, outcome));
             return;
         }
 
-        _late.Add(++_lastSlot, new LateQuery(number, query, LastApplied, answer, rest));
-        Schedule(LateQuery.Mean, _lastSlot);
+        _concurrentQueries.Add(++_lastSlot, new ConcurrentQuery(number, query, LastApplied, outcome, finish));
+        Schedule(ConcurrentQuery.MeanDuration, _lastSlot);
     }
 
     private void Enqueue(in Job job)
@@ -287,7 +287,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
     private readonly record struct Job(
         ReadOnlyMemory<AppliedEntry> Entries,
         LogIndex Through,
-        ulong? Question,
+        ulong? QueryNumber,
         ReadOnlyMemory<byte> Query,
         Step? Snapshot);
 

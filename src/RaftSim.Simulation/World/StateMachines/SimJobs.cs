@@ -12,15 +12,15 @@ internal sealed class SimJobs
     // A run aborts after this many commands, like a job that throws, so that a term has several leadership sessions.
     private const int CommandsPerRun = 40;
 
-    private static readonly Duration _gap = Duration.Milliseconds(200);
-    private static readonly Duration _patience = Duration.Seconds(30);
-    private static readonly Duration _near = Duration.Milliseconds(3);
+    private static readonly Duration _interval = Duration.Milliseconds(200);
+    private static readonly Duration _timeout = Duration.Seconds(30);
+    private static readonly Duration _lowLatencyMax = Duration.Milliseconds(3);
 
     private readonly SimWorld _world;
     private readonly Func<ulong, byte[]> _command;
     private readonly LeaderJobs _checker;
     private readonly Run?[] _runs;
-    private bool _isQuiet;
+    private bool _areCommandsStopped;
 
     public SimJobs(SimWorld world, Func<ulong, byte[]> command, LeaderJobs checker)
     {
@@ -30,10 +30,10 @@ internal sealed class SimJobs
     }
 
     /// <summary>Stops the jobs from sending commands, so that the servers can converge. The jobs keep running.</summary>
-    public void Quiet() => _isQuiet = true;
+    public void StopCommands() => _areCommandsStopped = true;
 
     /// <summary>Returns the fencing token with which a server runs the job; <see langword="null"/> if it does not.</summary>
-    public ulong? FencingNumberOf(int server) => RunOf(server) is { IsInterested: true } run ? run.FencingNumber : null;
+    public ulong? FencingTokenOf(int server) => RunOf(server) is { IsActive: true } run ? run.FencingToken : null;
 
     /// <summary>Runs the next step of every job.</summary>
     public void Next()
@@ -41,14 +41,14 @@ internal sealed class SimJobs
         ScheduleNext();
         for (int server = 0; server < _runs.Length; server++)
         {
-            if (RunOf(server) is { IsInterested: true } run)
+            if (RunOf(server) is { IsActive: true } run)
             {
                 Act(server, run);
             }
             else if (_world.IsUp(server))
             {
                 Run next = _runs[server] = new Run(_world.At(server).Incarnation);
-                _world.Calls.WantTenure(server, next);
+                _world.Calls.RequestLeadershipSession(server, next);
             }
         }
     }
@@ -56,14 +56,14 @@ internal sealed class SimJobs
     /// <summary>Reports the state of a server's job to the checker, after a step of that server.</summary>
     public void Stepped(SimServer server)
     {
-        if (!_world.IsCopy(server.Number) && FencingNumberOf(server.Number) is { } number)
+        if (!_world.IsCopy(server.Number) && FencingTokenOf(server.Number) is { } token)
         {
-            _checker.Runs(new JobSight(server.Number, number, server.Status)
+            _checker.CheckRunning(new JobObservation(server.Number, token, server.Status)
             {
-                Entry = _world.Checkers.Order.InLog(new LogIndex(number)),
+                Entry = _world.Checkers.Order.ToLogIndex(new LogIndex(token)),
                 Applied = server.Apply!.LastApplied,
                 IsStopping = server.IsStopping,
-                Left = _runs[server.Number]!.Until - server.TimeAt(_world.Timeline.Now),
+                Remaining = _runs[server.Number]!.Until - server.TimeAt(_world.Timeline.Now),
                 ElectionTimeout = server.Options.ElectionTimeout,
             }, _world.Now);
         }
@@ -74,16 +74,16 @@ internal sealed class SimJobs
     /// </summary>
     public void RequireRun()
     {
-        if (!_world.RunUntil(() => _world.Leader is int leader && FencingNumberOf(leader) is not null, _patience))
+        if (!_world.RunUntil(() => _world.Leader is int leader && FencingTokenOf(leader) is not null, _timeout))
         {
-            _world.Fail(_checker.Name, $"no leader runs its job after {_patience} without faults");
+            _world.Fail(_checker.Name, $"no leader runs its job after {_timeout} without faults");
         }
 
         // On a slow network, a leadership confirmation may arrive too late without any fault.
         SimServer server = _world.At(_world.Leader!.Value);
         (Run run, Term term) = (_runs[server.Number]!, server.Status.Term);
-        if (_world.Options.Network.DelayMean <= _near
-            && _world.RunUntil(() => !run.IsInterested, server.Options.ElectionTimeout * 2)
+        if (_world.Options.Network.DelayMean <= _lowLatencyMax
+            && _world.RunUntil(() => !run.IsActive, server.Options.ElectionTimeout * 2)
             && server.Status.Term == term && server.TimeAt(_world.Timeline.Now) >= run.Until)
         {
             _world.Fail(_checker.Name, $"the leadership session of server {server.Number} has expired without any fault");
@@ -95,23 +95,23 @@ internal sealed class SimJobs
 
     private void Act(int server, Run run)
     {
-        if (run.FencingNumber is not { } number || _isQuiet)
+        if (run.FencingToken is not { } token || _areCommandsStopped)
         {
             return;
         }
 
-        run.IsInterested = ++run.Commands < CommandsPerRun;
-        if (CommandFor(number) is { Length: > 0 } command)
+        run.IsActive = ++run.Commands < CommandsPerRun;
+        if (CommandFor(token) is { Length: > 0 } command)
         {
             _world.Propose(server, command);
         }
     }
 
-    private byte[] CommandFor(ulong fencingNumber)
+    private byte[] CommandFor(ulong fencingToken)
     {
         try
         {
-            return _command(fencingNumber);
+            return _command(fencingToken);
         }
         catch (Exception exception) when (exception is not ViolationException)
         {
@@ -119,24 +119,24 @@ internal sealed class SimJobs
         }
     }
 
-    private void ScheduleNext() => _world.Timeline.Schedule(_world.Timeline.Now + _gap.Nanos, SimEventKind.Job, 0, 0);
+    private void ScheduleNext() => _world.Timeline.Schedule(_world.Timeline.Now + _interval.Nanos, SimEventKind.Job, 0, 0);
 
-    private sealed class Run(int incarnation) : ITenureHolder
+    private sealed class Run(int incarnation) : ILeadershipSessionHolder
     {
         public int Incarnation { get; } = incarnation;
 
-        public bool IsInterested { get; set; } = true;
+        public bool IsActive { get; set; } = true;
 
-        public ulong? FencingNumber { get; private set; }
+        public ulong? FencingToken { get; private set; }
 
         public MonoTime Until { get; private set; }
 
         public int Commands { get; set; }
 
-        public void Begin(ulong fencingNumber, MonoTime until) => (FencingNumber, Until) = (fencingNumber, until);
+        public void Begin(ulong fencingToken, MonoTime until) => (FencingToken, Until) = (fencingToken, until);
 
         public void Extend(MonoTime until) => Until = until;
 
-        public void End() => IsInterested = false;
+        public void End() => IsActive = false;
     }
 }

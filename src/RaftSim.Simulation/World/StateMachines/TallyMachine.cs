@@ -56,9 +56,9 @@ public sealed class TallyMachine : IStateMachine
         Hash = TraceHash.Of(entry.Payload.Span, Prng.Hash(Hash, unchecked((ulong)entry.Time.UnixNanos)));
         Services.Apply(entry, Hash);
         WriteTo(result);
-        if (Services.Flaw != 0 && !Services.Has(TallyFeatures.Checksum))
+        if (Services.InjectedDivergence != 0 && !Services.Has(TallyFeatures.Checksum))
         {
-            result.Write(BitConverter.GetBytes(Services.Flaw));
+            result.Write(BitConverter.GetBytes(Services.InjectedDivergence));
         }
     }
 
@@ -85,21 +85,21 @@ public sealed class TallyMachine : IStateMachine
 
     private void WriteTo(IBufferWriter<byte> result)
     {
-        Span<byte> answer = result.GetSpan(2 * sizeof(ulong));
-        BinaryPrimitives.WriteUInt64LittleEndian(answer, Count);
-        BinaryPrimitives.WriteUInt64LittleEndian(answer[sizeof(ulong)..], Hash);
+        Span<byte> output = result.GetSpan(2 * sizeof(ulong));
+        BinaryPrimitives.WriteUInt64LittleEndian(output, Count);
+        BinaryPrimitives.WriteUInt64LittleEndian(output[sizeof(ulong)..], Hash);
         result.Advance(2 * sizeof(ulong));
     }
 
     private sealed class Source(byte[] state, int itemBytes) : ISnapshotSource
     {
-        private int _at;
+        private int _offset;
 
         public int Read(Span<byte> buffer)
         {
-            int length = state.Length - _at <= buffer.Length ? state.Length - _at : buffer.Length / itemBytes * itemBytes;
-            state.AsSpan(_at, length).CopyTo(buffer);
-            _at += length;
+            int length = state.Length - _offset <= buffer.Length ? state.Length - _offset : buffer.Length / itemBytes * itemBytes;
+            state.AsSpan(_offset, length).CopyTo(buffer);
+            _offset += length;
             return length;
         }
 

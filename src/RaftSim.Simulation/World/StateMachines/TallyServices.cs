@@ -35,7 +35,7 @@ internal sealed class TallyServices(TallyFeatures features)
     public TimeSpan? Alarm { get; private set; }
 
     /// <summary>If nonzero, alters the state checksum, or the results of a state machine without a checksum.</summary>
-    public ulong Flaw { get; set; }
+    public ulong InjectedDivergence { get; set; }
 
     /// <summary>The length of <see cref="Save"/>.</summary>
     public int SavedBytes => Has(TallyFeatures.Wakes) ? sizeof(long) : 0;
@@ -68,7 +68,7 @@ internal sealed class TallyServices(TallyFeatures features)
 
         if (Alarm <= entry.ClusterTime)
         {
-            throw Mistimed("is given a command without being woken", entry);
+            throw WakeViolation("is given a command without being woken", entry);
         }
 
         if (Has(TallyFeatures.Wakes))
@@ -88,7 +88,7 @@ internal sealed class TallyServices(TallyFeatures features)
     {
         if (Alarm is not { } alarm || alarm > entry.ClusterTime)
         {
-            throw Mistimed("is woken", entry);
+            throw WakeViolation("is woken", entry);
         }
 
         Alarm = null;
@@ -99,7 +99,7 @@ internal sealed class TallyServices(TallyFeatures features)
     }
 
     public ulong? Checksum(ulong hash) =>
-        Has(TallyFeatures.Checksum) ? Prng.Hash(hash, unchecked((ulong)(Alarm?.Ticks ?? -1))) ^ Flaw : null;
+        Has(TallyFeatures.Checksum) ? Prng.Hash(hash, unchecked((ulong)(Alarm?.Ticks ?? -1))) ^ InjectedDivergence : null;
 
     /// <summary>Returns the bytes that precede the tally in a snapshot.</summary>
     public byte[] Save() => Has(TallyFeatures.Wakes) ? BitConverter.GetBytes(Alarm?.Ticks ?? -1) : [];
@@ -123,6 +123,6 @@ internal sealed class TallyServices(TallyFeatures features)
         }
     }
 
-    private ViolationException Mistimed(string what, in AppliedEntry entry) => new(Wakes.Name,
-        $"a state machine {what} at index {entry.Index} and the time {entry.ClusterTime}, but its WakeAt is {Alarm}");
+    private ViolationException WakeViolation(string action, in AppliedEntry entry) => new(WakeUpCheck.Name,
+        $"a state machine {action} at index {entry.Index} and the time {entry.ClusterTime}, but its WakeAt is {Alarm}");
 }

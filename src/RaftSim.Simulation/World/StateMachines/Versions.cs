@@ -48,10 +48,10 @@ internal sealed class Versions(SimWorld world)
 
     // An old version that accepts commands which it does not know can only be protected by the upgraded server that forwards
     // them. So such a command gets its required version, as if an upgraded server had forwarded it.
-    public ServerRequest AsFromNewCode(SimServer asked, ServerRequest request) =>
-        world.Options.UpgradedStateMachine is not null && request is ProposeRequest propose && !asked.Code.RunsNew
-        && asked.Apply is { } stage && KnownCommands.Objection(stage.Machine, propose.Payload) is null
-        && KnownCommands.Objection(Validator, propose.Payload) is null
+    public ServerRequest WithRequiredVersion(SimServer target, ServerRequest request) =>
+        world.Options.UpgradedStateMachine is not null && request is ProposeRequest propose && !target.Code.RunsNew
+        && target.Apply is { } stage && KnownCommands.RejectionReason(stage.Machine, propose.Payload) is null
+        && KnownCommands.RejectionReason(Validator, propose.Payload) is null
             ? propose with { RequiredVersion = Validator.RequiredVersion(propose.Payload) }
             : request;
 
@@ -74,10 +74,10 @@ internal sealed class Versions(SimWorld world)
         }
 
         world.Kill(server.Number);
-        if (world.Course.Injector is not null && world.Options.UpgradedStateMachine is not null)
+        if (world.Runner.Injector is not null && world.Options.UpgradedStateMachine is not null)
         {
             server.Code.IsNewInstalled = true;
-            world.Course.Injector.RestartLater(server.Number);
+            world.Runner.Injector.RestartLater(server.Number);
         }
 
         return true;
@@ -96,7 +96,7 @@ internal sealed class Versions(SimWorld world)
         foreach (SimServer server in world.Servers)
         {
             string version = server.Options.Version;
-            newest = Rulebook.CompareVersions(version, newest) > 0 ? version : newest;
+            newest = ReferenceRules.CompareVersions(version, newest) > 0 ? version : newest;
         }
 
         foreach (SimServer server in world.Servers)
@@ -116,11 +116,11 @@ internal sealed class Versions(SimWorld world)
         world.Servers[server].Options = world.Servers[server].Options with { Version = version };
         if (world.IsUp(server))
         {
-            world.Processes.Shutdown(server, () => world.Course.Injector!.RestartLater(server, down));
+            world.Processes.Shutdown(server, () => world.Runner.Injector!.RestartLater(server, down));
         }
         else
         {
-            world.Course.Injector!.RestartLater(server, down);
+            world.Runner.Injector!.RestartLater(server, down);
         }
     }
 

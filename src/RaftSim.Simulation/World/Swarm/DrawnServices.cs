@@ -9,13 +9,13 @@ namespace RaftSim.Simulation;
 internal static class DrawnServices
 {
     /// <summary>Returns whether a world has all faults, and neither a custom state machine nor a custom workload.</summary>
-    public static bool Suit(SimOptions drawn, SimOptions adjusted, FaultPlan plan) =>
+    public static bool IsApplicable(SimOptions drawn, SimOptions adjusted, FaultPlan plan) =>
         plan.IsSwarm && adjusted is { UpgradedStateMachine: null, Workload: null, FatalCommand: null, LeaderJob: null }
         && adjusted.StateMachine == drawn.StateMachine;
 
     public static SimOptions AddTo(SimOptions options, ulong seed)
     {
-        Draw draw = Draw.Of(seed, Concern.Services);
+        Draw draw = Draw.Of(seed, RandomStream.Services);
         TallyFeatures features = Drawn(ServiceKey.Events, 600, TallyFeatures.Events)
             | Drawn(ServiceKey.Wakes, 300, TallyFeatures.Wakes)
             | Drawn(ServiceKey.Checksum, 500, TallyFeatures.Checksum)
@@ -47,7 +47,7 @@ internal static class DrawnServices
 
         if (features.HasFlag(TallyFeatures.Events) && draw.PerMille(ServiceKey.FloodCheck, 80))
         {
-            yield return new FloodCheck(world, isByBytes: draw.PerMille(ServiceKey.FloodsBytes, 300));
+            yield return new EventBufferCheck(world, isByBytes: draw.PerMille(ServiceKey.FloodsBytes, 300));
         }
 
         if (features.HasFlag(TallyFeatures.FatalCommand))

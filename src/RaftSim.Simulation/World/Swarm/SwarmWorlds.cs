@@ -13,10 +13,10 @@ internal static class SwarmWorlds
     private const int StateLimitsPart = 1;
 
     /// <summary>Returns the draws for <see cref="SwarmKey"/>.</summary>
-    public static Draw DrawOf(ulong seed) => Draw.Of(seed, Concern.Swarm).At(SwarmPart);
+    public static Draw DrawOf(ulong seed) => Draw.Of(seed, RandomStream.Swarm).At(SwarmPart);
 
     /// <summary>Returns the number of servers in the world of a seed if it has only voters.</summary>
-    public static int UsualSizeOf(ulong seed, FaultPlan plan)
+    public static int DefaultSizeOf(ulong seed, FaultPlan plan)
     {
         // Many kinds of faults need at least three servers, so faults that are requested by name always get that many.
         Draw draw = DrawOf(seed);
@@ -26,7 +26,7 @@ internal static class SwarmWorlds
     }
 
     public static SimWorld MakeSwarm(
-        ulong seed, int? servers, int? zones, FaultPlan plan, SwarmTraits calm, Func<SimOptions, SimOptions> adjust)
+        ulong seed, int? servers, int? zones, FaultPlan plan, SwarmTraits disabled, Func<SimOptions, SimOptions> adjust)
     {
         Rule.Require(
             zones is null or (>= 0 and <= SimWorld.ZonesMax), nameof(zones), zones ?? 0, $"must be 0 to {SimWorld.ZonesMax}");
@@ -37,41 +37,42 @@ internal static class SwarmWorlds
         bool hasLeases = draw.PerMille(SwarmKey.HasLeases, drifts ? 700 : 550);
         int driftPpmMax = drifts && Has(SwarmTraits.Clocks) ? DriftMaxOf(draw, hasLeases) : 0;
         bool hasSkew = kinds.Contains(FaultKind.Skew) && Has(SwarmTraits.Clocks);
-        bool isNear = draw.PerMille(SwarmKey.IsNear, 400) || !Has(SwarmTraits.Distance);
-        int distance = isNear ? 1 : 2 << draw.Below(SwarmKey.Distance, 8);
+        bool isLowLatency = draw.PerMille(SwarmKey.IsLowLatency, 400) || !Has(SwarmTraits.Distance);
+        int latencyScale = isLowLatency ? 1 : 2 << draw.Below(SwarmKey.LatencyScale, 8);
         SimOptions options = new()
         {
-            Profile = Profile.Explored,
+            Profile = Profile.Swarm,
             Network = LinkOptions.Calm with
             {
-                DelayMin = LinkOptions.Calm.DelayMin * distance,
-                DelayMean = LinkOptions.Calm.DelayMean * distance,
+                DelayMin = LinkOptions.Calm.DelayMin * latencyScale,
+                DelayMean = LinkOptions.Calm.DelayMean * latencyScale,
             },
             EncodesMessages = draw.PerMille(SwarmKey.EncodesMessages, 300) && Has(SwarmTraits.Messages),
             DriftPpmMax = driftPpmMax,
             WallSkewMax = hasSkew ? Duration.Seconds(6 * 3600) : Duration.Zero,
-            Newcomers = shape.Newcomers,
-            NewcomersJoin = shape.NewcomersJoin,
-            Configure = (server, options) => shape.Dress(server, Configure(options)),
+            Newcomers = shape.JoiningServers,
+            NewcomersJoin = shape.JoinsByRequest,
+            Configure = (server, options) => shape.ApplyTo(server, Configure(options)),
         };
-        Workload work = DrawWorkload(draw, plan, calm, hasLeases);
-        options = Has(SwarmTraits.Pace) ? WithPace(options, draw) : options;
-        options = Has(SwarmTraits.Jitter) ? options : Even(options);
+        Workload work = DrawWorkload(draw, plan, disabled, hasLeases);
+        options = Has(SwarmTraits.Pace) ? WithLatencies(options, draw) : options;
+        options = Has(SwarmTraits.Jitter) ? options : WithoutJitter(options);
         options = Has(SwarmTraits.Snapshots) ? WithStateOnDisk(options, draw) : options;
         SimOptions adjusted = adjust(options);
-        bool hasOld = kinds.Contains(FaultKind.OldRelease) && OldRelease.Suits(options, adjusted, plan);
-        bool hasOwnMachine = adjusted.StateMachine != options.StateMachine;
-        SimOptions limited = Has(SwarmTraits.Limits) ? WithStateLimits(adjusted, draw, hasOwnMachine) : adjusted;
-        bool hasServices = Has(SwarmTraits.Sessions) && DrawnServices.Suit(options, adjusted, plan);
-        SimOptions served = hasServices ? DrawnServices.AddTo(limited, seed) : limited;
+        bool hasOld = kinds.Contains(FaultKind.OldRelease) && OldRelease.IsApplicable(options, adjusted, plan);
+        bool isCustom = adjusted.StateMachine != options.StateMachine;
+        SimOptions limited = Has(SwarmTraits.Limits) ? WithStateLimits(adjusted, draw, isCustom) : adjusted;
+        bool hasServices = Has(SwarmTraits.Sessions) && DrawnServices.IsApplicable(options, adjusted, plan);
+        SimOptions withServices = hasServices ? DrawnServices.AddTo(limited, seed) : limited;
         int count = servers ?? Math.Max(shape.Servers, adjusted.Newcomers + 1);
-        SimWorld world = new(seed, count, hasOld ? OldRelease.AddTo(limited, seed, shape.Servers) : served)
+        SimWorld world = new(seed, count, hasOld ? OldRelease.AddTo(limited, seed, shape.Servers) : withServices)
         {
-            Origin = new(plan, adjusted.Workload?.Over(work) ?? work, calm, zones, !ReferenceEquals(adjusted, options)),
+            Origin = new(
+                plan, adjusted.Workload?.WithDefaultsFrom(work) ?? work, disabled, zones, !ReferenceEquals(adjusted, options)),
         };
         return world.WithFaults(plan).WithWorkload(world.Origin.Work);
 
-        bool Has(SwarmTraits trait) => (calm & trait) == SwarmTraits.None;
+        bool Has(SwarmTraits trait) => (disabled & trait) == SwarmTraits.None;
 
         // The bound is exactly the maximum drift of the clocks, so that leases are tested at their limit.
         ServerOptions Configure(ServerOptions options)
@@ -82,27 +83,27 @@ internal static class SwarmWorlds
             return options with
             {
                 // A server with a fixed ID keeps it after its disk is wiped.
-                Id = draw.PerMille(SwarmKey.HasGivenIds, 500) && Has(SwarmTraits.Ids) ? new ServerId(options.Name) : options.Id,
+                Id = draw.PerMille(SwarmKey.HasFixedIds, 500) && Has(SwarmTraits.Ids) ? new ServerId(options.Name) : options.Id,
                 ReadLease = hasLeases && Has(SwarmTraits.Leases),
                 ClockDriftPpmMax = driftPpmMax,
             };
         }
     }
 
-    private static Workload DrawWorkload(Draw draw, FaultPlan plan, SwarmTraits calm, bool hasLeases) => new()
+    private static Workload DrawWorkload(Draw draw, FaultPlan plan, SwarmTraits disabled, bool hasLeases) => new()
     {
         Gap = Duration.Milliseconds(10L << draw.Below(SwarmKey.RequestGap, 6)),
         ReadsPerMille = (hasLeases ? 200 : 100) << draw.Below(SwarmKey.Reads, 3),
-        SessionsPerMille = draw.PerMille(SwarmKey.HasSessions, 600) && !calm.HasFlag(SwarmTraits.Sessions)
+        SessionsPerMille = draw.PerMille(SwarmKey.HasSessions, 600) && !disabled.HasFlag(SwarmTraits.Sessions)
             ? 100 << draw.Below(SwarmKey.Sessions, 3)
             : 0,
         SessionClients = 1 + draw.Below(SwarmKey.SessionClients, 4),
-        HasCrowds = !calm.HasFlag(SwarmTraits.Pace),
+        HasBursts = !disabled.HasFlag(SwarmTraits.Pace),
         HasWaves = plan.IsSwarm && draw.PerMille(SwarmKey.HasWaves, 920),
     };
 
     // Removes all jitter: everything takes its mean time, to the nanosecond, because upper bounds are exclusive.
-    private static SimOptions Even(SimOptions options)
+    private static SimOptions WithoutJitter(SimOptions options)
     {
         Duration operation = (options.Disk.OperationMin + options.Disk.OperationMax) / 2;
         Duration sync = (options.Disk.SyncMin + options.Disk.SyncMax) / 2;
@@ -123,7 +124,7 @@ internal static class SwarmWorlds
         };
     }
 
-    private static SimOptions WithPace(SimOptions options, Draw draw) => options with
+    private static SimOptions WithLatencies(SimOptions options, Draw draw) => options with
     {
         ApplyMean = Duration.Microseconds(10L << draw.Below(SwarmKey.ApplyMean, 12)),
         StepMean = draw.PerMille(SwarmKey.HasInstantSteps, 500)
@@ -143,15 +144,16 @@ internal static class SwarmWorlds
 
     // Draws how often snapshots are taken, from every few entries to never, and how much of the log is kept, from
     // nothing to a lot.
-    private static ServerOptions WithSnapshots(ServerOptions options, Draw draw) => draw.PerMille(SwarmKey.HasUsualSnapshots, 250)
+    private static ServerOptions WithSnapshots(ServerOptions options, Draw draw) =>
+        draw.PerMille(SwarmKey.HasDefaultSnapshots, 250)
         ? options
         : options with
         {
             SnapshotEntries = 5UL << draw.Below(SwarmKey.SnapshotEntries, 7),
             SnapshotBytes = 1L << (10 + draw.Below(SwarmKey.SnapshotBytes, 8)),
             SnapshotChunkBytes = 64 << draw.Below(SwarmKey.SnapshotChunkBytes, 5),
-            TrailingEntries = draw.PerMille(SwarmKey.KeepsNoTrail, 300) ? 0UL : 1UL << draw.Below(SwarmKey.TrailingEntries, 8),
-            TrailingBytes = draw.PerMille(SwarmKey.LimitsTrail, 200)
+            TrailingEntries = draw.PerMille(SwarmKey.NoTrailingLog, 300) ? 0UL : 1UL << draw.Below(SwarmKey.TrailingEntries, 8),
+            TrailingBytes = draw.PerMille(SwarmKey.LimitsTrailingBytes, 200)
                 ? 64L << draw.Below(SwarmKey.TrailingBytes, 6)
                 : options.TrailingBytes,
         };
@@ -175,7 +177,7 @@ internal static class SwarmWorlds
                 ? 16 << draw.Below(SwarmKey.UncommittedEntries, 8)
                 : options.UncommittedEntriesMax,
         };
-        return draw.PerMille(SwarmKey.HasUsualAppends, 500)
+        return draw.PerMille(SwarmKey.HasDefaultAppends, 500)
             ? limited
             : limited with
             {
@@ -190,12 +192,12 @@ internal static class SwarmWorlds
     {
         bool hasFew = draw.PerMille(SwarmKey.HasFewHeartbeats, 850);
         return draw.PerMille(SwarmKey.HasShortTimeouts, 500)
-            ? Quicken(options) with { HeartbeatInterval = Duration.Milliseconds(hasFew ? 100 : 40) }
+            ? WithShortTimeouts(options) with { HeartbeatInterval = Duration.Milliseconds(hasFew ? 100 : 40) }
             : options with { HeartbeatInterval = hasFew ? Duration.Milliseconds(66) : options.HeartbeatInterval };
     }
 
     // Shortens all intervals, so that there are more elections and more rounds of autopilot in the same time.
-    private static ServerOptions Quicken(ServerOptions options) => options with
+    private static ServerOptions WithShortTimeouts(ServerOptions options) => options with
     {
         ElectionTimeout = Duration.Milliseconds(400),
         AnnounceInterval = Duration.Milliseconds(500),
@@ -207,14 +209,14 @@ internal static class SwarmWorlds
 
     // Lowers the limits until a few tokens and the state of a TallyMachine reach them. A custom state machine's state may be so
     // large that saving it in small parts would take longer than the run.
-    private static SimOptions WithStateLimits(SimOptions options, Draw swarm, bool hasOwnMachine)
+    private static SimOptions WithStateLimits(SimOptions options, Draw swarm, bool isCustom)
     {
         Draw draw = swarm.At(StateLimitsPart);
-        StateLimits usual = new();
+        StateLimits defaults = new();
         StateLimits limits = new(
-            hasOwnMachine ? usual.SavedPartBytes : 48 + draw.Below(LimitKey.PartBytes, 8 << draw.Below(LimitKey.PartScale, 8)),
-            draw.PerMille(LimitKey.HasLittleRoom, 600) ? 150 + draw.Below(LimitKey.RecordBytes, 500) : usual.RecordBytes,
-            draw.PerMille(LimitKey.ForgetsChanges, 600) ? 64 << draw.Below(LimitKey.ChangesChars, 4) : usual.ChangesChars);
+            isCustom ? defaults.SavedPartBytes : 48 + draw.Below(LimitKey.PartBytes, 8 << draw.Below(LimitKey.PartScale, 8)),
+            draw.PerMille(LimitKey.LimitsRecords, 600) ? 150 + draw.Below(LimitKey.RecordBytes, 500) : defaults.RecordBytes,
+            draw.PerMille(LimitKey.LimitsChanges, 600) ? 64 << draw.Below(LimitKey.ChangesChars, 4) : defaults.ChangesChars);
         return options with { Configure = (number, server) => options.Configure(number, server) with { StateLimits = limits } };
     }
 
@@ -234,9 +236,9 @@ internal static class SwarmWorlds
     {
         public const ushort PartScale = 1;
         public const ushort PartBytes = 2;
-        public const ushort HasLittleRoom = 3;
+        public const ushort LimitsRecords = 3;
         public const ushort RecordBytes = 4;
-        public const ushort ForgetsChanges = 5;
+        public const ushort LimitsChanges = 5;
         public const ushort ChangesChars = 6;
     }
 }

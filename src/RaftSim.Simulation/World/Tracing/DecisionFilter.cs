@@ -5,7 +5,7 @@ namespace RaftSim.Simulation;
 /// <summary>Selects which of a seed's decisions take effect, and attributes events to them.</summary>
 internal sealed class DecisionFilter(SimWorld world)
 {
-    private SortedSet<Decision>? _only;
+    private SortedSet<Decision>? _selected;
     private int? _cause;
 
     /// <inheritdoc cref="SimWorld.Decisions"/>
@@ -14,14 +14,14 @@ internal sealed class DecisionFilter(SimWorld world)
     /// <summary>
     /// The selected fault injections, including single ones of event-triggered faults; null if there is no filter.
     /// </summary>
-    public IReadOnlyList<Decision>? OnlyStrikes => _only is null
+    public IReadOnlyList<Decision>? SelectedInjections => _selected is null
         ? null
-        : [.. _only.Where(decision => decision.Kind is DecisionKind.Strike or DecisionKind.Blow)];
+        : [.. _selected.Where(decision => decision.Kind is DecisionKind.Strike or DecisionKind.Blow)];
 
     /// <summary>Whether decisions are left out.</summary>
-    public bool IsSelective => _only is not null;
+    public bool IsFiltering => _selected is not null;
 
-    public bool HasEveryRequest => _only?.Contains(Decision.EveryRequest) != false;
+    public bool HasEveryRequest => _selected?.Contains(Decision.EveryRequest) != false;
 
     /// <summary>The position of the decision that caused the current events; null if there was no decision.</summary>
     public int? Cause => _cause;
@@ -29,28 +29,28 @@ internal sealed class DecisionFilter(SimWorld world)
     /// <inheritdoc cref="SimWorld.WithOnly"/>
     public SimWorld WithOnly(params IEnumerable<Decision> decisions)
     {
-        _only = [.. decisions];
+        _selected = [.. decisions];
         return world;
     }
 
     /// <summary>
     /// Begins a decision; returns false if it is left out. What happens next is attributed to it until it ends.
     /// </summary>
-    public bool Begins(Decision decision)
+    public bool TryBegin(Decision decision)
     {
-        bool isKept = _only?.Contains(decision) != false
+        bool isKept = _selected?.Contains(decision) != false
             || (decision.Kind == DecisionKind.Request && HasEveryRequest);
         if (isKept && Decisions is not null)
         {
             _cause = Decisions.Add(decision, world.Now);
-            world.Record?.Begins(decision);
+            world.Record?.RecordDecision(decision);
         }
 
         return isKept;
     }
 
     /// <summary>Attributes the next events to another decision, or to no decision; returns the previous one.</summary>
-    public int? Follows(int? cause)
+    public int? SetCause(int? cause)
     {
         int? before = _cause;
         _cause = cause;
@@ -59,13 +59,13 @@ internal sealed class DecisionFilter(SimWorld world)
 
     public bool Affects(FaultKind kind, int from, int to, ulong number, in Envelope envelope)
     {
-        if (_only is null && Decisions is null)
+        if (_selected is null && Decisions is null)
         {
             return true;
         }
 
         Decision decision = Decision.Message(kind, from, to, number);
-        if (_only?.Contains(decision) == false)
+        if (_selected?.Contains(decision) == false)
         {
             return false;
         }

@@ -11,7 +11,7 @@ public sealed record DecisionEntry(Decision Decision, Duration At, string Words)
 public sealed class DecisionLog
 {
     // Long enough to recognise the decision. Its first effect is always listed, but not those of a thousand injections.
-    private const int WordsMax = 90;
+    private const int LengthMax = 90;
     private const string AndMore = ", and so on";
 
     private readonly List<DecisionEntry> _entries = [];
@@ -20,26 +20,27 @@ public sealed class DecisionLog
     public IReadOnlyList<DecisionEntry> Entries => _entries;
 
     /// <summary>The single injections of the event-triggered faults that ran in full.</summary>
-    internal List<Decision> Parts { get; } = [];
+    internal List<Decision> TriggeredInjections { get; } = [];
 
     /// <summary>Adds a decision; returns its position, by which later effects are attributed to it.</summary>
-    internal int Add(Decision decision, Duration at, string words = "")
+    internal int Add(Decision decision, Duration at, string text = "")
     {
-        _entries.Add(new DecisionEntry(decision, at, words));
+        _entries.Add(new DecisionEntry(decision, at, text));
         return _entries.Count - 1;
     }
 
     /// <summary>Adds an effect of a decision, which may come later than the decision itself.</summary>
-    internal void Tell(int place, Duration at, string words)
+    internal void AddEffect(int position, Duration at, string text)
     {
-        DecisionEntry entry = _entries[place];
+        DecisionEntry entry = _entries[position];
         if (entry.Words.EndsWith(AndMore, StringComparison.Ordinal))
         {
             return;
         }
 
-        string what = at == entry.At ? words : $"at {at.Rounded()} {words}";
-        string more = entry.Words.Length == 0 ? what : $"{entry.Words}, {what}";
-        _entries[place] = entry with { Words = more.Length > WordsMax && entry.Words.Length > 0 ? entry.Words + AndMore : more };
+        string effect = at == entry.At ? text : $"at {at.Rounded()} {text}";
+        string combined = entry.Words.Length == 0 ? effect : $"{entry.Words}, {effect}";
+        _entries[position] =
+            entry with { Words = combined.Length > LengthMax && entry.Words.Length > 0 ? entry.Words + AndMore : combined };
     }
 }

@@ -20,14 +20,15 @@ internal sealed class OutputDigest
     public static ulong Of(string name, ulong from) => TraceHash.Of(MemoryMarshal.AsBytes(name.AsSpan()), from);
 
     /// <summary>Returns the digest of an event.</summary>
-    public static ulong Of(in ServerEvent happened) => Of(
-        happened.Subject.ToString(),
+    public static ulong Of(in ServerEvent serverEvent) => Of(
+        serverEvent.Subject.ToString(),
         Fold(
-            (ulong)happened.Kind, (ulong)happened.Code.Action, (ulong)happened.Code.Phase, (ulong)happened.Code.Reason,
-            happened.Term.Value));
+            (ulong)serverEvent.Kind, (ulong)serverEvent.Code.Action, (ulong)serverEvent.Code.Phase,
+                (ulong)serverEvent.Code.Reason,
+            serverEvent.Term.Value));
 
     /// <summary>Returns the digest of a reply to a client.</summary>
-    public static ulong Of(ServerReply reply) => Wordless.Of(reply) switch
+    public static ulong Of(ServerReply reply) => TextRedactor.Of(reply) switch
     {
         // These are never forwarded, so they have no wire format.
         AgentReply agent => Of(agent),
@@ -81,7 +82,7 @@ internal sealed class OutputDigest
     {
         try
         {
-            IMessage body = WireCodec.BodyOf(Wordless.Of(message))!;
+            IMessage body = WireCodec.BodyOf(TextRedactor.Of(message))!;
             int bytes = body.CalculateSize();
             Span<byte> encoded = _encoded.GetSpan(bytes)[..bytes];
             body.WriteTo(encoded);
@@ -110,7 +111,7 @@ internal sealed class OutputDigest
                 status.Commit.Value, status.HandedOut.Value, status.Applied.Value, status.HasCommittedThisTerm ? 1UL : 0UL,
                 status.ConfigurationIndex.Value, Of(WireCodec.Configurations.Encode(status.Configuration).Span),
                 unchecked((ulong)(status.LeaderContact?.Nanos ?? -1)), unchecked((ulong)(agent.LeaderContact?.Nanos ?? -1)),
-                agent.RecoveredThrough.Value, Of(RosterMap.To(new RosterPart(0, 0, agent.Members)))));
+                agent.RecoveredThrough.Value, Of(RosterMap.To(new RosterDelta(0, 0, agent.Members)))));
     }
 
     private static ulong Of(IMessage message) => Of(message.ToByteArray());

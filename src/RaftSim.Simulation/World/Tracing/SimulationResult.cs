@@ -97,7 +97,7 @@ public sealed record SimulationResult
     /// </summary>
     public string Verdict => Violation is { } violation
         ? string.Create(CultureInfo.InvariantCulture,
-            $"FAILED after {violation.Time.Rounded()}: {violation.Checker}: {Explained[0]}")
+            $"FAILED after {violation.Time.Rounded()}: {violation.Checker}: {ExplanationParts[0]}")
         : "passed: no violations";
 
     /// <summary>A few human-readable lines: verdict, replay command and statistics, without the world's configuration.</summary>
@@ -107,7 +107,7 @@ public sealed record SimulationResult
     public string Figures => Describe($"\nsetup: {Traits}");
 
     // Splits off the first line, because an explanation may contain a stack trace.
-    private string[] Explained => Violation?.Explanation.ReplaceLineEndings("\n").Split('\n', 2) ?? [];
+    private string[] ExplanationParts => Violation?.Explanation.ReplaceLineEndings("\n").Split('\n', 2) ?? [];
 
     /// <summary>A few human-readable lines: the verdict first, then the replay command, then the statistics.</summary>
     public override string ToString() => $"{Verdict}\nreplay: {ReplayCommand}\n{Figures}";
@@ -135,7 +135,7 @@ public sealed record SimulationResult
         }
 
         text.Append(traits);
-        if (Explained is [_, string rest])
+        if (ExplanationParts is [_, string rest])
         {
             text.Append(culture, $"\nfailure details:\n{rest}");
         }

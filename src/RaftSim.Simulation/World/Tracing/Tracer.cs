@@ -21,11 +21,11 @@ internal sealed class Tracer(SimWorld world)
         {
             value?.Begin(world);
             field = value;
-            world.Network.Recorded = value?.Messages;
+            world.Network.Recorder = value?.Messages;
 
             // Only recorded decisions show which fault has which effect.
             world.Decisions ??= value is null ? null : new DecisionLog();
-            HearFates();
+            UpdateNetworkHook();
         }
     }
 
@@ -36,27 +36,27 @@ internal sealed class Tracer(SimWorld world)
         set
         {
             field = value;
-            HearFates();
+            UpdateNetworkHook();
         }
     }
 
     /// <summary>Reports an external event, such as a fault, as opposed to an action of its servers.</summary>
-    public void Say(string what)
+    public void Report(string message)
     {
-        Trace?.Write($"{world.Now} {what}\n");
-        world.Course.Stage?.Teller?.Said(what);
-        Record?.Said(what, world.Filter.Cause is int place ? world.Decisions?.Entries[place].Decision : null);
+        Trace?.Write($"{world.Now} {message}\n");
+        world.Runner.Stage?.Recorder?.OnLog(message);
+        Record?.RecordWorldEvent(message, world.Filter.Cause is int index ? world.Decisions?.Entries[index].Decision : null);
         if (world.Filter.Cause is int cause)
         {
-            world.Decisions?.Tell(cause, world.Now, what);
+            world.Decisions?.AddEffect(cause, world.Now, message);
         }
     }
 
-    public void Say(SimServer server, string what) => Say($"s{server.Number} {what}");
+    public void Report(SimServer server, string message) => Report($"s{server.Number} {message}");
 
-    public void Tell(SimServer server, string what) => Trace?.Write($"{world.Now} s{server.Number} {what}\n");
+    public void Log(SimServer server, string message) => Trace?.Write($"{world.Now} s{server.Number} {message}\n");
 
-    public void TellMessage(SimServer server, int from, in Envelope envelope)
+    public void LogMessage(SimServer server, int from, in Envelope envelope)
     {
         if (Trace is null)
         {
@@ -65,23 +65,23 @@ internal sealed class Tracer(SimWorld world)
 
         if (envelope.Message.Kind != ServerMessageKind.Raft)
         {
-            Tell(server, $"<- s{from} {envelope.Message.Kind}");
+            Log(server, $"<- s{from} {envelope.Message.Kind}");
             return;
         }
 
         ref readonly RaftMessage raft = ref envelope.Message.Raft;
         string reject = raft.Reject ? $" rejected hint {raft.Hint}" : "";
         string entries = raft.Entries.Length > 0 ? $" entries {raft.Entries.Length}" : "";
-        Tell(server, $"<- s{from} {raft.Kind} term {raft.Term} index {raft.Index}@{raft.LogTerm} commit {raft.Commit}"
+        Log(server, $"<- s{from} {raft.Kind} term {raft.Term} index {raft.Index}@{raft.LogTerm} commit {raft.Commit}"
             + entries + reject);
     }
 
-    public void TellChange(SimServer server, in ServerObservation seen)
+    public void LogChange(SimServer server, in ServerObservation seen)
     {
-        Record?.Changed(seen);
+        Record?.RecordChange(seen);
         if (Trace is not null)
         {
-            Tell(server, $"is {seen.Now.Role} in term {seen.Now.Term}, log to {seen.Now.LastIndex}@{seen.Now.LastTerm}, durable "
+            Log(server, $"is {seen.Now.Role} in term {seen.Now.Term}, log to {seen.Now.LastIndex}@{seen.Now.LastTerm}, durable "
                 + $"{seen.Now.DurableIndex}, committed {seen.Now.Commit}");
         }
     }
@@ -90,7 +90,7 @@ internal sealed class Tracer(SimWorld world)
         ? envelope.Message.Raft.Kind.ToString()
         : envelope.Message.Kind.ToString();
 
-    public static string Gist(ServerRequest request) => request switch
+    public static string Summarize(ServerRequest request) => request switch
     {
         ProposeRequest { Session: null } propose => $"a command of {propose.Payload.Length} bytes",
         ProposeRequest { Session: { } session } => $"command {session}",
@@ -101,7 +101,7 @@ internal sealed class Tracer(SimWorld world)
     };
 
     // A message is hashed when it is sent, even if the network refuses or loses it.
-    public void NoteSent(int from, in Envelope envelope)
+    public void RecordSent(int from, in Envelope envelope)
     {
         Mix(from);
         Mix(_digest.Of(envelope));
@@ -117,11 +117,11 @@ internal sealed class Tracer(SimWorld world)
     public void Mix(long value) => _trace.Add(value);
 
     // The network reports the outcome of each message only while tracing or recording.
-    private void HearFates() => world.Network.Told = Trace is null && Record is null ? null : TellFate;
+    private void UpdateNetworkHook() => world.Network.OnOutcome = Trace is null && Record is null ? null : LogOutcome;
 
-    private void TellFate(int from, int to, in Envelope envelope, string what)
+    private void LogOutcome(int from, int to, in Envelope envelope, string message)
     {
-        Trace?.Write($"{world.Now} s{from} -> s{to} {NameOf(envelope)} {what}\n");
-        Record?.Messages.Befell(from, to, envelope, what);
+        Trace?.Write($"{world.Now} s{from} -> s{to} {NameOf(envelope)} {message}\n");
+        Record?.Messages.RecordOutcome(from, to, envelope, message);
     }
 }

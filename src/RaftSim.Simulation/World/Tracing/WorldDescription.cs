@@ -10,23 +10,24 @@ namespace RaftSim.Simulation;
 internal sealed class WorldDescription(SimWorld world)
 {
     // The command line creates worlds from the seed alone and does not interfere with them, so it cannot replay any other world.
-    public string ReplayCommand => world.Course.Injector is not null && IsWhole
+    public string ReplayCommand => world.Runner.Injector is not null && IsReplayable
         ? string.Create(
             CultureInfo.InvariantCulture,
             $"dotnet run --project src/RaftSim.Cli -- simulate --seed {world.Seed} --servers {world.ServerCount}"
-                + $"{(world.Origin!.Zones is int zones ? $" --zones {zones}" : "")} --duration {world.Course.Length} "
-                + $"--faults {world.Course.Plan}{world.Origin.Option}")
-                + string.Concat(world.Course.Requirements.Select(requirement => $" --require '{requirement}'"))
+                + $"{(world.Origin!.Zones is int zones ? $" --zones {zones}" : "")} --duration {world.Runner.Length} "
+                + $"--faults {world.Runner.Plan}{world.Origin.Option}")
+                + string.Concat(world.Runner.Requirements.Select(requirement => $" --require '{requirement}'"))
         : string.Create(
             CultureInfo.InvariantCulture,
             $"the same program again, with {(IsAdjusted ? "SimWorld.Swarm(" : "new SimWorld(")}{world.Seed}, "
                 + $"{(IsAdjusted ? "" : $"{world.ServerCount}, ")}...)");
 
     // Whether the seed alone determines the run, with nothing filtered, added or adjusted.
-    private bool IsWhole => world.Origin is { Calm: SwarmTraits.None, IsAdjusted: false } drawn && !world.Filter.IsSelective
-        && world.Course.Stage?.Scenario.Steps.Count is null or 0
-        && (world.Course.Planned ?? world.Course.Length) == world.Course.Length
-        && ReferenceEquals(world.Course.Work, drawn.Work) && ReferenceEquals(world.Course.Plan, drawn.Plan);
+    private bool IsReplayable =>
+        world.Origin is { DisabledTraits: SwarmTraits.None, IsAdjusted: false } drawn && !world.Filter.IsFiltering
+        && world.Runner.Stage?.Scenario.Steps.Count is null or 0
+        && (world.Runner.Planned ?? world.Runner.Length) == world.Runner.Length
+        && ReferenceEquals(world.Runner.Work, drawn.Work) && ReferenceEquals(world.Runner.Plan, drawn.Plan);
 
     private bool IsAdjusted => world.Origin is { IsAdjusted: true };
 
@@ -60,16 +61,16 @@ internal sealed class WorldDescription(SimWorld world)
                 + $"entries or {options.AppendBytesMax} bytes, {options.InflightAppendsMax} in flight"),
             string.Create(culture, $"at most {options.UncommittedEntriesMax} uncommitted entries"),
             string.Create(culture, $"{options.LogMemoryBytes} bytes of log in memory"),
-            string.Create(culture, $"fault duration {FaultInjector.SpanOf(world.Seed, world.Course.Plan).Rounded()}"),
+            string.Create(culture, $"fault duration {FaultInjector.SpanOf(world.Seed, world.Runner.Plan).Rounded()}"),
             DescribeGaps(),
             string.Create(culture, $"MinQuorum {options.InitialAutopilot.MinQuorum}"),
-            FaultInjector.IsReckless(world.Seed, world.Course.Plan)
+            FaultInjector.IgnoresSuspects(world.Seed, world.Runner.Plan)
                 ? "disk loss even while other servers seem dead"
                 : "disk loss only within safe limits",
             string.Create(
-                culture, $"a request every {world.Course.Work.Gap.Rounded()}{(world.Course.Work.HasWaves ? " in waves" : "")} "
-                + $"(per 1000 requests: {world.Course.Work.ReadsPerMille} reads, "
-                + $"{world.Course.Work.SessionsPerMille} in sessions), session clients: {world.Course.Work.SessionClients}"));
+                culture, $"a request every {world.Runner.Work.Gap.Rounded()}{(world.Runner.Work.HasWaves ? " in waves" : "")} "
+                + $"(per 1000 requests: {world.Runner.Work.ReadsPerMille} reads, "
+                + $"{world.Runner.Work.SessionsPerMille} in sessions), session clients: {world.Runner.Work.SessionClients}"));
     }
 
     private string DescribeStateOnDisk() => world.Versions.Validator switch
@@ -87,7 +88,7 @@ internal sealed class WorldDescription(SimWorld world)
 
     private string DescribeShape()
     {
-        if (!world.Membership.IsShaped)
+        if (!world.Membership.IsHeterogeneous)
         {
             return "no zones";
         }
@@ -96,12 +97,12 @@ internal sealed class WorldDescription(SimWorld world)
         List<string> servers = [];
         foreach (SimServer server in world.Servers)
         {
-            TrueServer one = world.Membership.WhatIs(server.Number);
+            ServerMetadata one = world.Membership.GroundTruthOf(server.Number);
             string zone = server.Options.Meta.GetValueOrDefault(ServerTraits.ZoneTag, "no zone");
-            string version = one.VersionBy(server.Options.InitialAutopilot);
+            string version = one.GetVersion(server.Options.InitialAutopilot);
             string replica = one.IsReplica ? " replica" : "";
-            string comes = server.Number < world.ServerCount - world.Options.Newcomers ? "" : " (joins later)";
-            servers.Add(string.Create(culture, $"s{server.Number} {zone} {version}{replica}{comes}"));
+            string suffix = server.Number < world.ServerCount - world.Options.Newcomers ? "" : " (joins later)";
+            servers.Add(string.Create(culture, $"s{server.Number} {zone} {version}{replica}{suffix}"));
         }
 
         return string.Join("; ", servers);
@@ -109,7 +110,7 @@ internal sealed class WorldDescription(SimWorld world)
 
     private string DescribeMessageFaults()
     {
-        LinkOptions worst = FaultRates.Worsen(world.Seed, world.Course.AskedKinds, world.Options.Network);
+        LinkOptions worst = FaultRates.Degrade(world.Seed, world.Runner.RequestedKinds, world.Options.Network);
         CultureInfo culture = CultureInfo.InvariantCulture;
         return string.Create(culture, $"message faults per 1000 ({worst.DropPerMille} dropped, ")
             + string.Create(culture, $"{worst.DuplicatePerMille} duplicated, {worst.ReorderPerMille} reordered, ")
@@ -121,9 +122,9 @@ internal sealed class WorldDescription(SimWorld world)
     {
         string[] gaps =
         [
-            .. world.Course.AskedKinds.Where(FaultCatalogue.Strikes)
+            .. world.Runner.RequestedKinds.Where(FaultCatalogue.IsDiscrete)
                 .Select(kind =>
-                    $"{FaultCounts.NameOf(kind)} every {FaultRates.MeanGap(world.Seed, world.Course.Plan, kind).Rounded()}"),
+                    $"{FaultCounts.NameOf(kind)} every {FaultRates.MeanGap(world.Seed, world.Runner.Plan, kind).Rounded()}"),
         ];
         return gaps.Length == 0 ? "no timed faults" : $"on average {string.Join(", ", gaps)}";
     }

@@ -194,7 +194,7 @@ public sealed class Section10_2Tests
     [Fact]
     public void A_commit_index_can_wait_for_the_next_heartbeat()
     {
-        TestCluster cluster = new(voters: 3, configure: options => options with { HoldsCommitBack = true });
+        TestCluster cluster = new(voters: 3, configure: options => options with { PiggybacksCommit = true });
         TestServer leader = cluster.Elect(1);
         leader.Propose(1);
         cluster.Settle();

@@ -90,7 +90,7 @@ public sealed class Section9_6Tests
         TestCluster cluster = new(voters: 3);
         cluster.Elect(1);
         Term term = cluster[1].Status.Term;
-        cluster[2].Node.NoteStopped(TestCluster.Id(1), cluster.Now);
+        cluster[2].Node.ReportStopped(TestCluster.Id(1), cluster.Now);
         cluster.Run(TestCluster.ElectionTimeout * 3);
 
         Assert.Equal((TestCluster.Id(1), term), (cluster.Leader!.Id, cluster[2].Status.Term));
@@ -104,7 +104,7 @@ public sealed class Section9_6Tests
         TestServer server = Lone.Follower(configure: options => options with { ReadLease = true });
         server.Step(Lone.Heartbeat(2, 1));
         MonoTime deadline = server.Node.NextDeadline;
-        server.Node.NoteStopped(TestCluster.Id(2), server.Now);
+        server.Node.ReportStopped(TestCluster.Id(2), server.Now);
         Assert.Equal((TestCluster.Id(2), deadline), (server.Status.Leader, server.Node.NextDeadline));
     }
 
@@ -309,7 +309,7 @@ public sealed class Section9_6Tests
         cluster.Isolate(1);
         foreach (TestServer server in cluster.Servers.Values)
         {
-            server.Node.NoteStopped(TestCluster.Id(1), cluster.Now);
+            server.Node.ReportStopped(TestCluster.Id(1), cluster.Now);
         }
 
         return cluster;

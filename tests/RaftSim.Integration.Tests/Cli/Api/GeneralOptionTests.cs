@@ -61,9 +61,9 @@ public sealed class GeneralOptionTests : IAsyncLifetime, IDisposable
 
     public static TheoryData<string> Commands() =>
     [
-        .. Below(CommandLine.CreateRoot(new Terminal { Out = TextWriter.Null, Error = TextWriter.Null, Folder = "." }))
+        .. Below(CommandLine.CreateRoot(new Terminal { Out = TextWriter.Null, Error = TextWriter.Null, CurrentDirectory = "." }))
             .Where(static command => command.Options.Any(static option => option.Name is "--token"))
-            .Select(static command => Mistakes.PathOf(command)["raftsim ".Length..]),
+            .Select(static command => ParseErrors.PathOf(command)["raftsim ".Length..]),
     ];
 
     [Theory]

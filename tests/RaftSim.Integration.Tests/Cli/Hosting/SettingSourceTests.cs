@@ -38,7 +38,7 @@ public sealed class SettingSourceTests : IDisposable
                 string name = Give(source, setting, value);
                 SettingValues values = Read();
                 Assert.Equal(value, values.TextOrNull(setting));
-                Assert.Equal($"{name} \"{value}\": rule", values.Wrong(setting, "rule").Message);
+                Assert.Equal($"{name} \"{value}\": rule", values.Invalid(setting, "rule").Message);
             }
         }
 
@@ -175,5 +175,6 @@ public sealed class SettingSourceTests : IDisposable
         File.WriteAllText(Path.Combine(_folder.Path, file), JsonSerializer.Serialize(content));
 
     private SettingValues Read() => SettingValues.Read(
-        _options, new() { Out = TextWriter.Null, Error = _warnings, Folder = _folder.Path, Environment = _environment });
+        _options,
+            new() { Out = TextWriter.Null, Error = _warnings, CurrentDirectory = _folder.Path, Environment = _environment });
 }

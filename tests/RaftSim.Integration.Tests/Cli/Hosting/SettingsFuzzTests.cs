@@ -24,7 +24,7 @@ public sealed class SettingsFuzzTests : IDisposable
           "ElectionTimeout": "1.5s", "MaxTrailingLogs": 250, "CleanupDeadServers": true, "UpgradeVersion": "1.2.3" } }
         """;
 
-    private static readonly Fuzz _fuzz = new(BytesPerByte: 500, FixedBytes: 2 << 20) { Count = 1_000, LineMax = 1_500 };
+    private static readonly Fuzz _fuzz = new(BytesPerByte: 500, FixedBytes: 2 << 20) { Count = 1_000, ErrorLengthMax = 1_500 };
 
     // Each has a setting in each line.
     private static readonly string[] _settings =
@@ -41,7 +41,7 @@ public sealed class SettingsFuzzTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    private Terminal Terminal => new() { Out = TextWriter.Null, Error = TextWriter.Null, Folder = _folder.Path };
+    private Terminal Terminal => new() { Out = TextWriter.Null, Error = TextWriter.Null, CurrentDirectory = _folder.Path };
 
     [Fact]
     public void Any_value_gives_options_or_a_one_line_error() => (_fuzz with { Count = 4_000 }).Texts(_settings, text =>
@@ -78,7 +78,8 @@ public sealed class SettingsFuzzTests : IDisposable
                 .Select(static pair => KeyValuePair.Create(pair[0], pair.ElementAtOrDefault(1)))).Build();
             RaftServerOptions options = new();
             IReadOnlyList<string> problems = ConfigurationBinding.Bind(section, options);
-            return (problems.Count > 0 ? problems : options.Problems()) is [string first, ..] ? CommandLine.LineOf(first) : null;
+            return (problems.Count > 0 ? problems : options.Problems()) is [string first, ..] ? CommandLine.FormatError(
+                first) : null;
         });
 
     // The same for the file of tokens and policies.
@@ -107,7 +108,7 @@ public sealed class SettingsFuzzTests : IDisposable
         _fuzz.Json(["""{"Http":["127.0.0.1:4646","[::1]:4656"],"Raft":["127.0.0.1:4647","[::1]:4657"],"Founders":1}"""], text =>
         {
             Write("cluster.json", text);
-            return Refusal(() => ClusterLayout.Decide(values, _folder.Path).PlaceOf(2));
+            return Refusal(() => ClusterLayout.Resolve(values, _folder.Path).AddressesOf(2));
         });
     }
 
@@ -115,7 +116,7 @@ public sealed class SettingsFuzzTests : IDisposable
     public void Any_command_line_is_parsed_or_explained()
     {
         RootCommand root = CommandLine.CreateRoot(Terminal);
-        OneDash dashes = new(root);
+        SingleDashOptions dashes = new(root);
         _fuzz.Texts(
             [
                 "server --name s1 --ephemeral --election-timeout=2s", "operator snapshot inspect -json a.snap",
@@ -126,7 +127,7 @@ public sealed class SettingsFuzzTests : IDisposable
             {
                 // An argument that begins with @ names a file to read.
                 ParseResult parsed = root.Parse(dashes.Normalize(text.Replace('@', '_').Split(' ')));
-                return parsed.Errors.Count > 0 ? CommandLine.LineOf(Mistakes.Explain(parsed)) : null;
+                return parsed.Errors.Count > 0 ? CommandLine.FormatError(ParseErrors.Explain(parsed)) : null;
             });
     }
 
@@ -136,8 +137,8 @@ public sealed class SettingsFuzzTests : IDisposable
         ServerSettings.EndPoint(values, KnownSettings.Http);
         HttpLimits limits = new();
         ServerSettings.Set(values, limits);
-        values.Require(limits.Problems());
-        ServerSettings.ApplyTags(values, 0, ClusterLayout.Decide(values, folder: null).Count, new RaftServerOptions());
+        values.ThrowIfInvalid(limits.Problems());
+        ServerSettings.ApplyTags(values, 0, ClusterLayout.Resolve(values, directory: null).Count, new RaftServerOptions());
     }
 
     private static string? Refusal(Action read)
@@ -149,7 +150,7 @@ public sealed class SettingsFuzzTests : IDisposable
         }
         catch (UsageException e)
         {
-            return CommandLine.LineOf(e.Message);
+            return CommandLine.FormatError(e.Message);
         }
     }
 

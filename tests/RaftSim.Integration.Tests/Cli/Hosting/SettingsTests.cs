@@ -65,7 +65,7 @@ public sealed class SettingsTests : IDisposable
         {
             Out = TextWriter.Null,
             Error = TextWriter.Null,
-            Folder = _folder.Path,
+            CurrentDirectory = _folder.Path,
             Environment = (source is "variable" ? given : []).ToDictionary(
                 one => one.Key.Variable, one => one.Value, StringComparer.Ordinal),
         });
@@ -92,7 +92,7 @@ public sealed class SettingsTests : IDisposable
     public void A_default_counts_as_set_only_if_it_is_given(bool isGiven)
     {
         Setting setting = _settings.Single(one => one.Property!.Name is nameof(RaftServerOptions.SnapshotEntries));
-        Terminal terminal = new() { Out = TextWriter.Null, Error = TextWriter.Null, Folder = _folder.Path };
+        Terminal terminal = new() { Out = TextWriter.Null, Error = TextWriter.Null, CurrentDirectory = _folder.Path };
         RaftServerOptions options = new();
         RaftSim.Server.ServerOptions unset = options.ToServerOptions(default, default);
 

@@ -48,9 +48,9 @@ public sealed class SurroundingsTests : IDisposable
     {
         int calls = 0;
         await using Broken output = new(() => ++calls > 2);
-        Terminal terminal = new() { Out = output, Error = TextWriter.Null, Folder = "", Time = RunningTime.Clock };
+        Terminal terminal = new() { Out = output, Error = TextWriter.Null, CurrentDirectory = "", Time = RunningTime.Clock };
 
-        await ServerOutput.RunAsync(terminal, own =>
+        await NonBlockingWriter.RunAsync(terminal, own =>
         {
             Array.ForEach(["one", "two", "three"], own.Out.WriteLine);
             return Task.FromResult(0);
@@ -90,7 +90,7 @@ public sealed class SurroundingsTests : IDisposable
     private ChildServer WithoutFolder(string command) => ChildServer.Run(
         _folder.Path, "sh", "-c", $"mkdir gone; cd gone; rmdir ../gone; exec dotnet \"$PROGRAM\" {command}");
 
-    private sealed class Broken(Func<bool> works) : TextSink(new Lines())
+    private sealed class Broken(Func<bool> works) : DelegatingWriter(new Lines())
     {
         public override void Write(string? value) => Inner.Write(works() ? value : throw new IOException("the disk is full"));
     }

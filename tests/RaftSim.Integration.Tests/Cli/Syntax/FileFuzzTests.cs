@@ -17,7 +17,7 @@ namespace RaftSim.Integration.Tests.Cli;
 public sealed class FileFuzzTests
 {
     // Each word of a scenario is compared with all keywords, and each suggestion with all choices.
-    private static readonly Fuzz _fuzz = new(BytesPerByte: 1_000, FixedBytes: 2 << 20) { LineMax = 1_500 };
+    private static readonly Fuzz _fuzz = new(BytesPerByte: 1_000, FixedBytes: 2 << 20) { ErrorLengthMax = 1_500 };
 
     private static readonly string[] _scenarios =
     [
@@ -32,13 +32,13 @@ public sealed class FileFuzzTests
     {
         try
         {
-            string written = new WhatIfQuestion("a.txt", text).Read(cluster: null).ToString();
+            string written = new ScenarioSource("a.txt", text).Read(cluster: null).ToString();
             Assert.Equal(written, SimScenario.Parse(written).ToString());
             return null;
         }
         catch (UsageException e)
         {
-            return CommandLine.LineOf(e.Message);
+            return CommandLine.FormatError(e.Message);
         }
     });
 
@@ -65,7 +65,7 @@ public sealed class FileFuzzTests
             return JsonNode.Parse(record.ToJson())!.ToJsonString();
         })];
         File.WriteAllText(Path.Combine(folder.Path, "a.json"), shards[0]);
-        Terminal terminal = new() { Out = TextWriter.Null, Error = TextWriter.Null, Folder = folder.Path };
+        Terminal terminal = new() { Out = TextWriter.Null, Error = TextWriter.Null, CurrentDirectory = folder.Path };
         (_fuzz with { Count = 1_000 }).Json([shards[1]], text =>
         {
             File.WriteAllBytes(Path.Combine(folder.Path, "b.json"), Encoding.UTF8.GetBytes(text));
@@ -76,7 +76,7 @@ public sealed class FileFuzzTests
             }
             catch (UsageException e)
             {
-                return CommandLine.LineOf(e.Message);
+                return CommandLine.FormatError(e.Message);
             }
         });
     }
@@ -102,9 +102,9 @@ public sealed class FileFuzzTests
 
         // A file cannot hold half of a surrogate pair.
         string read = Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text));
-        Terminal terminal = new() { In = new StringReader(read), Out = TextWriter.Null, Error = errors, Folder = "" };
+        Terminal terminal = new() { In = new StringReader(read), Out = TextWriter.Null, Error = errors, CurrentDirectory = "" };
         Task<int> run = EvaluationRun.RunAsync(table, null, terminal);
         Assert.True(run.IsCompleted);
-        return run.GetAwaiter().GetResult() == 0 ? null : CommandLine.LineOf(errors.ToString().Split('\n')[0]);
+        return run.GetAwaiter().GetResult() == 0 ? null : CommandLine.FormatError(errors.ToString().Split('\n')[0]);
     }
 }

@@ -16,7 +16,7 @@ public sealed class WatchTests
         foreach (RaftClient raft in cluster.Servers.Select(static server => new RaftClient(server)))
         {
             Task<string[]> next = ReadAsync(raft, place, 1);
-            CommandReply written = await session.ApplyWithIndexAsync(NewsMachine.Tell(events: 2));
+            CommandReply written = await session.ApplyWithIndexAsync(NewsMachine.PublishCommand(events: 2));
             await raft.WaitForIndexAsync(written.Index).WaitAsync(Quick.SafetyNet);
             QueryReply state = await raft.QueryWithIndexAsync(default, stale: true);
             Assert.Equal((long)written.Index.Value, AlarmMachine.Read(state.Result).Index);
@@ -25,7 +25,7 @@ public sealed class WatchTests
             place = state.Index;
         }
 
-        await session.ApplyAsync(NewsMachine.Tell(events: 0, ringAfterMilliseconds: 1));
+        await session.ApplyAsync(NewsMachine.PublishCommand(events: 0, ringAfterMilliseconds: 1));
         Assert.EndsWith(": rang", (await ReadAsync(new(cluster.Servers[0]), place, 1))[0], StringComparison.Ordinal);
     }
 
@@ -67,7 +67,7 @@ public sealed class WatchTests
         Assert.Equal(RaftRequestError.EventsLost, await ErrorOfAsync(ended));
         QueryReply state = await raft.QueryWithIndexAsync(default);
         Assert.True(state.Index.Value > 1_000);
-        CommandReply written = await raft.ApplyWithIndexAsync(NewsMachine.Tell());
+        CommandReply written = await raft.ApplyWithIndexAsync(NewsMachine.PublishCommand());
         await raft.WaitForIndexAsync(written.Index).WaitAsync(Quick.SafetyNet);
         Assert.Equal([$"{written.Index}: 0"], await ReadAsync(raft, state.Index, 1));
     }
@@ -99,7 +99,7 @@ public sealed class WatchTests
         LogIndex far = new(20);
         Task all = Task.WhenAll(Enumerable.Range(0, Limits.PendingRequestsMax).Select(_ => raft.WaitForIndexAsync(far)));
         Assert.Equal(RaftRequestError.Busy, await ErrorOfAsync(raft.WaitForIndexAsync(far)));
-        await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => raft.ApplyAsync(NewsMachine.Tell())));
+        await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => raft.ApplyAsync(NewsMachine.PublishCommand())));
         await all;
     }
 
@@ -112,7 +112,7 @@ public sealed class WatchTests
     private static async Task<LogIndex> WriteAsync(LocalCluster cluster)
     {
         await using ClientSession session = await ClientSession.OpenAsync(cluster.Servers);
-        return (await session.ApplyWithIndexAsync(NewsMachine.Tell())).Index;
+        return (await session.ApplyWithIndexAsync(NewsMachine.PublishCommand())).Index;
     }
 
     private static async Task RestoreAsync(LocalServer server, SavedPartReply saved, RestoreVerb end)

@@ -19,12 +19,12 @@ public sealed class BatchTests
     [Fact]
     public async Task Held_requests_are_processed_together_after_their_release()
     {
-        _inbox.TryHold(1, SumMachine.Add(1), _hour);
+        _inbox.TryAddToBatch(1, SumMachine.Add(1), _hour);
         _inbox.TryPost(ServerInput.DiskCompleted(default));
-        _inbox.TryHold(2, SumMachine.Add(2), _hour);
+        _inbox.TryAddToBatch(2, SumMachine.Add(2), _hour);
         Assert.Equal("DiskCompleted", await TakeAsync());
 
-        _inbox.Release();
+        _inbox.ReleaseBatch();
 
         Assert.Equal("Requested Requested", await TakeAsync());
     }
@@ -35,11 +35,11 @@ public sealed class BatchTests
     {
         Task<string> taken = TakeAsync();
         await _time.Timers.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
-        _inbox.TryHold(1, SumMachine.Add(1), _hour);
+        _inbox.TryAddToBatch(1, SumMachine.Add(1), _hour);
         await _time.Timers.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
         _time.Advance(_hour.ToTimeSpan() / 2);
-        _inbox.TryHold(2, SumMachine.Add(2), _hour);
-        Assert.Equal(2, _inbox.HeldCount);
+        _inbox.TryAddToBatch(2, SumMachine.Add(2), _hour);
+        Assert.Equal(2, _inbox.BatchedCount);
 
         _time.Advance(_hour.ToTimeSpan() / 2);
 
@@ -50,7 +50,7 @@ public sealed class BatchTests
     [Fact]
     public async Task A_stop_comes_after_the_held_requests()
     {
-        _inbox.TryHold(1, SumMachine.Add(1), _hour);
+        _inbox.TryAddToBatch(1, SumMachine.Add(1), _hour);
         _inbox.TryPost(ServerInput.StopRequested());
 
         Assert.Equal("Requested StopRequested", await TakeAsync());
@@ -83,14 +83,14 @@ public sealed class BatchTests
         using CancellationTokenSource caller = new();
         StubStateMachine machine = new() { OnApply = (_, _) => apply.Pass() };
         await using ServerHost server = Quick.Alone(machine, options => options.RequestTimeout = _hour);
-        server.HoldMax = cause == "time" ? Duration.Milliseconds(2) : _hour;
+        server.BatchDelayMax = cause == "time" ? Duration.Milliseconds(2) : _hour;
         await server.StartAsync().WaitAsync(Quick.SafetyNet);
         _ = server.RequestAsync(SumMachine.Add(1), caller.Token);
         await apply.WhenReachedAsync();
         await server.RequestAsync(new GetRaftConfigurationRequest(true)).WaitAsync(Quick.SafetyNet);
         LogIndex before = server.Status.LastIndex;
         Task<ServerReply>[] held = [.. Enumerable.Range(0, 63).Select(_ => server.RequestAsync(SumMachine.Add(1)))];
-        Assert.True(cause == "time" || server.HeldCount == held.Length);
+        Assert.True(cause == "time" || server.BatchedCount == held.Length);
 
         await (cause switch
         {

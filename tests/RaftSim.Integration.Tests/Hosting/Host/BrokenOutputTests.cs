@@ -49,7 +49,7 @@ public sealed class BrokenOutputTests : ILoggerProvider, ILogger
         TaskCompletionSource<long> lost = new();
         TaskCompletionSource hanging = new(TaskCreationOptions.RunContinuationsAsynchronously);
         List<int> made = [];
-        Courier courier = new("test", lost.SetResult);
+        BackgroundDispatcher courier = new("test", lost.SetResult);
         courier.Post(() =>
         {
             hanging.SetResult();
@@ -57,11 +57,11 @@ public sealed class BrokenOutputTests : ILoggerProvider, ILogger
         });
         await hanging.Task.WaitAsync(Quick.SafetyNet);
 
-        Enumerable.Range(0, Courier.WaitingMax + 7).ToList().ForEach(number => courier.Post(() => made.Add(number)));
+        Enumerable.Range(0, BackgroundDispatcher.QueuedMax + 7).ToList().ForEach(number => courier.Post(() => made.Add(number)));
         _mended.SetResult();
 
         Assert.Equal(7, await lost.Task.WaitAsync(Quick.SafetyNet));
-        Assert.Equal(Enumerable.Range(0, Courier.WaitingMax), made);
+        Assert.Equal(Enumerable.Range(0, BackgroundDispatcher.QueuedMax), made);
     }
 
     [Theory]

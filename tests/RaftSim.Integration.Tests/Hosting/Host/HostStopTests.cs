@@ -30,7 +30,7 @@ public sealed class HostStopTests
         Assert.False(servers[leader].Completion.IsCompleted);
         await over.CancelAsync();
         await stop.WaitAsync(Quick.SafetyNet);
-        await Task.WhenAll(servers.Select(static server => server.StopAtOnceAsync())).WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(servers.Select(static server => server.StopImmediatelyAsync())).WaitAsync(Quick.SafetyNet);
         Array.ForEach(hosts, static host => host.Dispose());
     }
 

@@ -162,7 +162,7 @@ public sealed class ServerHostTests
     [Fact]
     public async Task A_state_machine_that_fails_stops_the_server_and_leaves_the_outcome_unknown()
     {
-        await using ServerHost server = Quick.Alone(new SumMachine(fears: 13));
+        await using ServerHost server = Quick.Alone(new SumMachine(failsAt: 13));
         await server.StartAsync().WaitAsync(Quick.SafetyNet);
 
         ServerReply reply = await server.RequestAsync(SumMachine.Add(13)).WaitAsync(Quick.SafetyNet);

@@ -139,7 +139,7 @@ public sealed class LeaderJobTests
     public async Task A_pause_is_noticed_without_a_timer()
     {
         FrozenTimers time = new();
-        await using TenureHolder holder = new(new MonotonicClock(time), time, static e => Assert.Fail(e.Message));
+        await using LeadershipSessionHolder holder = new(new MonotonicClock(time), time, static e => Assert.Fail(e.Message));
         holder.Begin(7, new MonoTime(1_000));
         Assert.True(holder.IsCurrent());
         time.Nanos = 1_000;

@@ -75,7 +75,7 @@ public sealed class SnapshotTests
     {
         await using LocalCluster cluster = await Quick.StartAsync(
             servers: 1,
-            stateMachine: _ => new SumMachine { TakesNone = true },
+            stateMachine: _ => new SumMachine { HasNoSnapshots = true },
             configure: options => options.SnapshotEntries = 5);
         int told = 0;
         using IDisposable subscription = cluster.Subscribe((_, raised) =>
@@ -96,7 +96,7 @@ public sealed class SnapshotTests
     {
         bool takesNone = false;
         await using LocalCluster cluster = await Quick.StartAsync(
-            stateMachine: _ => new SumMachine { TakesNone = takesNone }, configure: options =>
+            stateMachine: _ => new SumMachine { HasNoSnapshots = takesNone }, configure: options =>
             {
                 options.SnapshotEntries = 20;
                 options.TrailingEntries = 5;

@@ -21,7 +21,7 @@ public sealed class SkipCommandsTests
         using TemporaryFolder folder = new();
         long? fears = 13;
         await using LocalCluster cluster = await Quick.StartAsync(
-            folder: folder.Path, stateMachine: _ => new SumMachine(fears) { TakesNone = true }, engine: engine);
+            folder: folder.Path, stateMachine: _ => new SumMachine(fears) { HasNoSnapshots = true }, engine: engine);
         await using ClientSession session = await ClientSession.OpenAsync(cluster.Servers).WaitAsync(Quick.SafetyNet);
         await session.ApplyAsync(SumMachine.Add(1).Payload).WaitAsync(Quick.SafetyNet);
 
@@ -93,7 +93,7 @@ public sealed class SkipCommandsTests
     {
         IConfiguration settings = new ConfigurationBuilder().AddInMemoryCollection([new("Shop:Raft:Name", "s1")]).Build();
         await using ServiceProvider services = new ServiceCollection()
-            .AddSingleton<IStateMachine>(new SumMachine(fears: 13))
+            .AddSingleton<IStateMachine>(new SumMachine(failsAt: 13))
             .AddRaftServer(settings.GetSection("Shop:Raft"), Quick.Configure, exitOnUncaughtFailure: false)
             .BuildServiceProvider();
         ServerHost server = services.GetRequiredService<ServerHost>();

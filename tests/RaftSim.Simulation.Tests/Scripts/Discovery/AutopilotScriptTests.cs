@@ -64,7 +64,7 @@ public sealed class AutopilotScriptTests : FormedClusterTests
         Form(seed);
         string name = new string('x', (int)Cluster.Random.Below(2)) + string.Concat(Enumerable.Repeat("\U0001F600", 490));
         Lead(static options => options);
-        World.Network.Alter = (from, sent) => (from == Follower ? sent.Message.Body : null) switch
+        World.Network.Rewrite = (from, sent) => (from == Follower ? sent.Message.Body : null) switch
         {
             Announcement said => sent with { Message = ServerMessage.Of(said with { Name = name }) },
             StatsReply reply when reply.Round % 2 == 0 =>
@@ -100,7 +100,7 @@ public sealed class AutopilotScriptTests : FormedClusterTests
         World.RunFor(Soon * 2);
         RequireOutlook(Visitor, "will be promoted once it is healthy");
         RequireOutlook(Follower, "nothing to do");
-        World.Network.Alter = null;
+        World.Network.Rewrite = null;
         World.RunFor(Duration.Milliseconds(1_500));
         RequireOutlook(Visitor, "will be promoted: healthy for 1s of the required 2s");
         World.RunFor(Cluster.FailureTimeout - config.ServerStabilizationTime);
@@ -143,7 +143,7 @@ public sealed class AutopilotScriptTests : FormedClusterTests
         // Only the last server of a zone is spared.
         Cluster.Start(Follower, Members, static options => options with { Meta = Tag(ServerTraits.ZoneTag, "b") });
         World.RunFor(Soon);
-        World.Network.Alter = null;
+        World.Network.Rewrite = null;
         Cluster.Configure(AutopilotConfig.Default with { EnableRedundancyZones = true });
         World.Kill(other);
         Cluster.Await(

@@ -34,14 +34,14 @@ internal sealed class DiscoveryCluster : ScriptedCluster
             StateMachine = static () => new NoStateMachine(),
             UpgradedStateMachine = static () => new NotesMachine(),
             FatalCommand = NotesMachine.Fatal,
-        }, Profile.Bare);
+        }, Profile.Unchecked);
         foreach (SimServer server in World.Servers)
         {
             World.Wipe(server.Number);
             server.Code.IsNewInstalled = true;
         }
 
-        World.Network.Rerouted = (server, address) => Rerouted.Add((server, address));
+        World.Network.OnReroute = (server, address) => Rerouted.Add((server, address));
         _usual = [.. Enumerable.Range(0, Size).Select(server => World.At(server).Options)];
     }
 
@@ -109,12 +109,12 @@ internal sealed class DiscoveryCluster : ScriptedCluster
 
     /// <summary>Replaces all announcements from now on. The function also gets the sender and the receiver.</summary>
     public void AlterAnnouncements(Func<int, ServerAddress, Announcement, Announcement> change) =>
-        World.Network.Alter = (from, sent) => sent.Message.Body is Announcement said
+        World.Network.Rewrite = (from, sent) => sent.Message.Body is Announcement said
             ? sent with { Message = ServerMessage.Of(change(from, sent.ToAddress, said)) }
             : sent;
 
     /// <summary>Replaces the stats of a server from now on.</summary>
-    public void AlterStats(int server, Func<StatsReply, StatsReply> change) => World.Network.Alter = (from, sent) =>
+    public void AlterStats(int server, Func<StatsReply, StatsReply> change) => World.Network.Rewrite = (from, sent) =>
         from == server && sent.Message.Body is StatsReply reply ? sent with { Message = ServerMessage.Of(change(reply)) } : sent;
 
     /// <summary>Lets a random time pass, so that the timers of the servers are in any phase.</summary>

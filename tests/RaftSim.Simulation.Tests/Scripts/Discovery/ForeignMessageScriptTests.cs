@@ -27,11 +27,11 @@ public sealed class ForeignMessageScriptTests : FormedClusterTests
         foreach (Func<Envelope, Envelope> change in changes)
         {
             LogIndex last = World.Status(Follower).LastIndex;
-            World.Network.Alter = (from, sent) => from == Leader && sent.ToAddress == World.AddressOf(Follower)
+            World.Network.Rewrite = (from, sent) => from == Leader && sent.ToAddress == World.AddressOf(Follower)
                 && sent.Message.Kind == ServerMessageKind.Raft ? change(sent) : sent;
             Cluster.Ask<CommandReply>(Leader, Note("not for it"));
             Cluster.Forbid(() => World.Status(Follower).LastIndex != last, DiscoveryCluster.Soon, "a follower takes the entry");
-            World.Network.Alter = null;
+            World.Network.Rewrite = null;
             Cluster.Await(() => World.Status(Follower).LastIndex == World.Status(Leader).LastIndex, Cluster.Interval * 2,
                 "a follower does not catch up");
         }
@@ -74,7 +74,7 @@ public sealed class ForeignMessageScriptTests : FormedClusterTests
 
     private void Announce(int to, IEnumerable<int> crowd)
     {
-        World.Loop.Take(World.At(to), [.. crowd.Select(one => ServerInput.Received(new Envelope
+        World.Loop.Submit(World.At(to), [.. crowd.Select(one => ServerInput.Received(new Envelope
         {
             From = new($"c{one}"),
             FromDisk = new(1, (ulong)one),

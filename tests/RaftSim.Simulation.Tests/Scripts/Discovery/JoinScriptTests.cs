@@ -53,7 +53,7 @@ public sealed class JoinScriptTests : FormedClusterTests
             () => World.Network.Move(Follower, name, name),
         ]);
         World.Network.Move(Visitor, name, name);
-        World.Network.HasMoreRecords = true;
+        World.Network.HasMoreDnsRecords = true;
         SimRequest request = World.Request(Visitor, new JoinRequest([name]));
         while (records.TryDequeue(out Action? next))
         {
@@ -100,7 +100,7 @@ public sealed class JoinScriptTests : FormedClusterTests
         // A follower passes the server on to the leader, whose reason must be in the reply.
         Cluster.AlterAnnouncements(static (from, _, said) => from == Visitor ? said with { Name = "" } : said);
         RequireReply(World.Request(Visitor, new JoinRequest([World.AddressOf(Follower)])), 0, "must have 1 to 256 characters");
-        World.Network.Alter = null;
+        World.Network.Rewrite = null;
         string name = new('n', NameLengthMax);
         StartJoining(Leader, name + "n");
         Cluster.AwaitReport(Leader, Refusal(EventAction.AddServer, ReasonCode.None), name, Soon);
@@ -126,7 +126,7 @@ public sealed class JoinScriptTests : FormedClusterTests
         Cluster.AwaitReport(Leader, Refusal(EventAction.AddServer, ReasonCode.OlderRelease), $"s{Follower} {Why}", Soon);
         Cluster.AwaitReport(Visitor, Refusal(EventAction.JoinCluster, ReasonCode.Rejected), $"s{Follower} {Why}", Soon);
         Cluster.Forbid(() => Cluster.IsConfigured(Visitor, Leader), Cluster.Interval * 2, "the server is admitted");
-        World.Network.Alter = null;
+        World.Network.Rewrite = null;
         AwaitAdmission(Leader, Cluster.Interval * 2);
     }
 

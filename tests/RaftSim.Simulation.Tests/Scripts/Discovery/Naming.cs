@@ -25,24 +25,24 @@ internal static class Naming
             ServerLabel? named = isUnique ? label : null;
             foreach (string name in (string[])[label.Node, label.Node.Split('.')[0]])
             {
-                Means(name, named, new ServerChoice(name, labels, toRemove: true));
-                Means(name, named, new ServerChoice(name, [nameless, .. labels]));
-                Means(name, null, new ServerChoice(name, [nameless, .. labels], toRemove: true));
+                Means(name, named, new ServerSelector(name, labels, toRemove: true));
+                Means(name, named, new ServerSelector(name, [nameless, .. labels]));
+                Means(name, null, new ServerSelector(name, [nameless, .. labels], toRemove: true));
             }
 
             ServerLabel first = labels.First(other => string.Equals(other.Id, label.Id, StringComparison.Ordinal));
-            Means(label.Id, first, new ServerChoice(label.Id, labels, toRemove: true));
-            Means(label.Address, label, new ServerChoice(label.Address, [nameless, .. labels], toRemove: true));
+            Means(label.Id, first, new ServerSelector(label.Id, labels, toRemove: true));
+            Means(label.Address, label, new ServerSelector(label.Address, [nameless, .. labels], toRemove: true));
         }
 
         foreach (string text in (string[])["", "absent", nameless.Node])
         {
-            Assert.True(new ServerChoice(text, [nameless, .. labels], toRemove: true).IsUnknown, $"\"{text}\" means a server");
+            Assert.True(new ServerSelector(text, [nameless, .. labels], toRemove: true).IsUnknown, $"\"{text}\" means a server");
         }
 
         RequireOffers([nameless, .. labels]);
 
-        void Means(string text, ServerLabel? meant, ServerChoice choice) => Assert.True(
+        void Means(string text, ServerLabel? meant, ServerSelector choice) => Assert.True(
             choice.Server == meant && !choice.IsUnknown,
             $"{text} means {choice.Server?.Id ?? "none"}, not {meant?.Id ?? "several"}");
     }
@@ -50,14 +50,14 @@ internal static class Naming
     // An error offers only texts that mean one server each: its name if that is enough, otherwise its id.
     private static void RequireOffers(ServerLabel[] labels)
     {
-        string problem = new ServerChoice("absent", labels).Problem;
+        string problem = new ServerSelector("absent", labels).Problem;
         IEnumerable<string> offers = labels.Select(label => label.Node.Split('.') is [var name, _]
             && labels.Count(other => other.Node.Equals(label.Node, StringComparison.Ordinal)) == 1
                 ? name
                 : $"{label.Id} at {label.Address}");
         Assert.True(problem.Split("no such server; the servers are ") is [_, var list]
             && new SortedSet<string>(offers, StringComparer.Ordinal).SetEquals(list.Split(", ")), $"the error is {problem}");
-        problem = new ServerChoice(labels[1].Node, labels, toRemove: true).Problem;
+        problem = new ServerSelector(labels[1].Node, labels, toRemove: true).Problem;
         Assert.True(problem.Contains($"{labels[0].Address} (name unknown)", StringComparison.Ordinal)
             && problem.Contains($"{labels[1].Address} ({labels[1].Node.Split('.')[0]})", StringComparison.Ordinal),
             $"the error is {problem}");

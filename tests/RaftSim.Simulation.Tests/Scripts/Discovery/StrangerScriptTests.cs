@@ -21,8 +21,8 @@ public sealed class StrangerScriptTests : FormedClusterTests
     [Fact]
     public void An_admitted_stranger_fails_the_world()
     {
-        SimWorld world = StrangerFaults.WorldOf(1, static options => options with { WaitToJoin = true });
-        Assert.Throws<SimulationFailedException>(() => StrangerFaults.RequireRefusal(world, asked: 1));
+        SimWorld world = ForeignClusterFaults.WorldOf(1, static options => options with { WaitToJoin = true });
+        Assert.Throws<SimulationFailedException>(() => ForeignClusterFaults.RequireRejection(world, target: 1));
         Assert.Equal("strangers", world.Result.Violation!.Checker);
     }
 

@@ -41,7 +41,7 @@ public sealed class CrowdScriptTests
             "a busy leader does not refuse a forwarded write");
 
         // The world would search this list for each reply.
-        cluster.World.At(Leader).Open.Clear();
+        cluster.World.At(Leader).PendingRequests.Clear();
         cluster.World.RunFor(cluster.Options.RequestTimeout);
         cluster.RequireError(cluster.Send(Leader, query), Duration.Zero, ServerErrorKind.Busy, "waiting for the state machine");
         Assert.True(cluster.World.Status(Leader).LastIndex == last, "a refused write is in the log");
@@ -58,10 +58,11 @@ public sealed class CrowdScriptTests
 
         Assert.True(!latest.IsOver, $"caller {Limit} gets {latest.Reply}");
         SimHost host = cluster.World.Callers.Hosts[Leader];
-        Assert.True(host.Objection(last)?.Kind == ServerErrorKind.Busy, $"the host takes more than {Limit} callers");
-        Assert.True(host.Objection(last is WaitRequest ? Count : new WatchRequest(default)) is null, "watches share their limit");
-        host.End(latest);
-        Assert.True(host.Objection(last) is null, "the host keeps the place of a caller that has given up");
+        Assert.True(host.RejectionReason(last)?.Kind == ServerErrorKind.Busy, $"the host takes more than {Limit} callers");
+        Assert.True(
+            host.RejectionReason(last is WaitRequest ? Count : new WatchRequest(default)) is null, "watches share their limit");
+        host.StopWaiting(latest);
+        Assert.True(host.RejectionReason(last) is null, "the host keeps the place of a caller that has given up");
         cluster.RequireError(cluster.Send(Leader, last), Duration.Zero, ServerErrorKind.Busy);
     }
 }

@@ -84,18 +84,18 @@ public sealed class OperatorScriptTests
             cluster.World.RunFor(cluster.Random.Between(Hop, Soon));
             measured.Add((Now(), 1 + (long)cluster.Random.Below(3), cluster.Random.Between(Hop, Soon)));
             commits.Add(measured[^1].Count, measured[^1].Latency, Now());
-            CommitFigures? shown = Figures();
+            CommitStats? shown = Figures();
             Duration span = shown?.Span ?? Duration.Zero;
             List<(MonoTime At, long Count, Duration Latency)> recent = measured.FindAll(one => Now() - one.At <= span);
             Duration total = new(recent.Sum(static one => one.Count * one.Latency.Nanos));
             Duration longest = new(recent.Select(static one => one.Latency.Nanos).DefaultIfEmpty().Max());
             bool isRight = span <= Duration.Seconds(10) && (span == Now() - began || span >= Duration.Milliseconds(9_750))
-                && shown == new CommitFigures(span, recent.Sum(static one => one.Count), total, longest);
+                && shown == new CommitStats(span, recent.Sum(static one => one.Count), total, longest);
             Assert.True(isRight, $"{Now() - began} after its election, the leader shows {shown}");
         }
 
         MonoTime Now() => cluster.World.At(Leader).TimeAt(cluster.World.Timeline.Now);
 
-        CommitFigures? Figures() => cluster.Ask<AutopilotExplanationReply>(Leader, new GetAutopilotExplanationRequest()).Commits;
+        CommitStats? Figures() => cluster.Ask<AutopilotExplanationReply>(Leader, new GetAutopilotExplanationRequest()).Commits;
     }
 }

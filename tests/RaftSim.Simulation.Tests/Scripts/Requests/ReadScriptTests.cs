@@ -113,7 +113,7 @@ public sealed class ReadScriptTests
         TimedCluster cluster = new(seed);
         cluster.Form(static options => options with { ReadLease = true });
         Job job = new();
-        cluster.World.Calls.WantTenure(Leader, job);
+        cluster.World.Calls.RequestLeadershipSession(Leader, job);
         for (int i = 0; i < 20; i++)
         {
             cluster.ReplyTo<QueryReply>(cluster.Send(Leader, Count), Hop / 2);
@@ -121,7 +121,7 @@ public sealed class ReadScriptTests
         }
 
         cluster.Loses = static (_, _, _) => true;
-        cluster.Await(() => !job.IsInterested, cluster.Options.ElectionTimeout, "a tenure without a majority does not end");
+        cluster.Await(() => !job.IsActive, cluster.Options.ElectionTimeout, "a tenure without a majority does not end");
         MonoTime now = cluster.World.At(Leader).TimeAt(cluster.World.Timeline.Now);
         Assert.True(now == job.Until, $"a tenure until {job.Until} ends at {now}");
     }
@@ -149,16 +149,16 @@ public sealed class ReadScriptTests
         cluster.RequireNotes(1);
     }
 
-    private sealed class Job : ITenureHolder
+    private sealed class Job : ILeadershipSessionHolder
     {
-        public bool IsInterested { get; private set; } = true;
+        public bool IsActive { get; private set; } = true;
 
         public MonoTime Until { get; private set; }
 
-        public void Begin(ulong fencingNumber, MonoTime until) => Until = until;
+        public void Begin(ulong fencingToken, MonoTime until) => Until = until;
 
         public void Extend(MonoTime until) => Until = until;
 
-        public void End() => IsInterested = false;
+        public void End() => IsActive = false;
     }
 }

@@ -38,8 +38,8 @@ public sealed class RecordScriptTests
         TimedCluster cluster = new(seed);
         cluster.Form();
         RequireSteps(cluster, Leader, isComplete: true, Complete);
-        RequireSteps(cluster, Leader, isComplete: false, ReadOwn, AskLeaderBriefly, Complete);
-        RequireSteps(cluster, cluster.Follower, isComplete: true, AskLeaderBriefly, Complete);
+        RequireSteps(cluster, Leader, isComplete: false, ReadLocal, ReadLeaderWithTimeout, Complete);
+        RequireSteps(cluster, cluster.Follower, isComplete: true, ReadLeaderWithTimeout, Complete);
         bool isShortened = cluster.Random.Chance(1, 2);
         cluster.Loses = static (_, _, _) => true;
         for (int i = 0; i < (isShortened ? 3 : 1); i++)
@@ -53,7 +53,7 @@ public sealed class RecordScriptTests
         cluster.AwaitLeader();
         cluster.Loses = static (_, to, _) => to == Leader;
         cluster.Restart(Leader);
-        RequireSteps(cluster, Leader, isComplete: false, AskLeader);
+        RequireSteps(cluster, Leader, isComplete: false, ReadLeader);
         cluster.Loses = null;
         cluster.ReplyTo<QueryReply>(cluster.Send(Leader, Count), Soon);
         if (!isShortened)
@@ -64,13 +64,13 @@ public sealed class RecordScriptTests
 
         cluster.Loses = static (_, _, _) => true;
         cluster.Await(() => cluster.World.Status(Leader).Leader.IsNone, cluster.Options.ElectionTimeout * 3, "the leader stays");
-        RequireSteps(cluster, Leader, isComplete: false, ReadOwn, Complete);
+        RequireSteps(cluster, Leader, isComplete: false, ReadLocal, Complete);
     }
 
     private static void RequireSteps(TimedCluster cluster, int server, bool isComplete, params CatchUpStep[] expected)
     {
         AgentReply agent = cluster.ReplyTo<AgentReply>(cluster.Send(server, new GetAgentRequest()), Soon);
-        CatchUpStep[] steps = [.. new RecordCopy<RecordSet>("", RecordSet.None) { IsComplete = isComplete }.CatchUp(agent)];
+        CatchUpStep[] steps = [.. new RecordCache<RecordSet>("", RecordSet.None) { IsComplete = isComplete }.CatchUp(agent)];
         Assert.True(steps.SequenceEqual(expected), $"server {server} checks a token with the steps {string.Join(", ", steps)}, "
             + $"not {string.Join(", ", expected)}");
     }

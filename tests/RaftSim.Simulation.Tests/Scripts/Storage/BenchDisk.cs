@@ -67,7 +67,7 @@ internal sealed class BenchDisk : IDisk
     }
 
     /// <summary>Returns what a loss of power could leave of a server's folder.</summary>
-    public FolderContent AfterCrash(ServerId id)
+    public DataDirectoryCopy AfterCrash(ServerId id)
     {
         SimDisk copy = new(_random, new SimDiskOptions(), static (_, _) => { });
         copy.CopyFrom(Content, _random);

@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Tests.Scripts;
 /// <summary>Judges what a starting server and <c>raftsim storage</c> say about a forged folder.</summary>
 internal sealed class FolderVerdicts(ForgedFolder folder)
 {
-    private readonly FolderContent _content = new(folder.Files, folder.Id);
+    private readonly DataDirectoryCopy _content = new(folder.Files, folder.Id);
 
     /// <summary>Requires a refusal by the tool, and by a server unless it would notice the damage only after its start.</summary>
     /// <param name="expected">The place, and parts of the rule with "…" between them.</param>

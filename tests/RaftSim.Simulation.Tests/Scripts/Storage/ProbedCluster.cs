@@ -43,7 +43,7 @@ internal sealed class ProbedCluster : ScriptedCluster
         foreach (SimServer server in World.Servers)
         {
             World.Wipe(server.Number);
-            (server.StateFolder, server.Code.IsNewInstalled) = (new TallyFolder(() => World.Now), true);
+            (server.StateDirectory, server.Code.IsNewInstalled) = (new TallyStateDirectory(() => World.Now), true);
             Start(server.Number);
         }
 
@@ -85,7 +85,7 @@ internal sealed class ProbedCluster : ScriptedCluster
     }
 
     /// <summary>Returns the files of a state on disk.</summary>
-    public TallyFolder Files(int server) => (TallyFolder)World.At(server).StateFolder!;
+    public TallyStateDirectory Files(int server) => (TallyStateDirectory)World.At(server).StateDirectory!;
 
     public RaftStatus Status(int server) => World.Status(server);
 
@@ -98,7 +98,7 @@ internal sealed class ProbedCluster : ScriptedCluster
     public int Fetched(int server) => Events(server, EventAction.FetchSnapshot, EventPhase.Done).Length;
 
     /// <summary>Returns the stored snapshot of a server, as <c>raftsim storage</c> finds it.</summary>
-    public SnapshotReading? Stored(int server) => FolderContent.Of(World.At(server)).Inspect().Snapshot;
+    public SnapshotReading? Stored(int server) => DataDirectoryCopy.Of(World.At(server)).Inspect().Snapshot;
 
     public bool HasUnfinished(int server) => World.At(server).Disk.Files.Any(SnapshotFormat.IsUnfinished);
 

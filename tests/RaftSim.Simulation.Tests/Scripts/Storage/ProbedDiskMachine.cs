@@ -8,7 +8,8 @@ namespace RaftSim.Simulation.Tests.Scripts;
 /// <param name="probe">Has the state, and counts the calls.</param>
 /// <param name="files">The files.</param>
 /// <param name="syncDelay">How long it takes to sync in the background; zero if <see cref="Persist"/> syncs.</param>
-internal sealed class ProbedDiskMachine(ProbedMachine probe, TallyFolder files, Duration syncDelay = default) : IDiskStateMachine
+internal sealed class ProbedDiskMachine(
+    ProbedMachine probe, TallyStateDirectory files, Duration syncDelay = default) : IDiskStateMachine
 {
     public LogIndex? DurableIndex => syncDelay > Duration.Zero ? files.DurableIndex : null;
 

@@ -30,14 +30,15 @@ internal sealed class StateStreams(Prng random)
         SyncFolder();
     }
 
-    private static StateMachineRunner OpenOnDisk(ProbedMachine probe, TallyFolder files, Action<string>? syncFolder = null)
+    private static StateMachineRunner OpenOnDisk(
+        ProbedMachine probe, TallyStateDirectory files, Action<string>? syncFolder = null)
     {
-        StateMachineRunner runner = new(new(new ProbedDiskMachine(probe, files))) { SyncFolder = syncFolder };
+        StateMachineRunner runner = new(new(new ProbedDiskMachine(probe, files))) { SyncDirectory = syncFolder };
         runner.CarryOut(new(1, SnapshotOpKind.Open));
         return runner;
     }
 
-    private static TallyFolder NewFiles() => new(static () => Duration.Zero);
+    private static TallyStateDirectory NewFiles() => new(static () => Duration.Zero);
 
     // Fills a new sink with the runner's own state.
     private static void BeginRestore(StateMachineRunner runner)
@@ -91,7 +92,7 @@ internal sealed class StateStreams(Prng random)
     // A state machine may rename files, so its folder is synced whenever it may have stored a state.
     private static void SyncFolder()
     {
-        (int syncs, TallyFolder files) = (0, NewFiles());
+        (int syncs, TallyStateDirectory files) = (0, NewFiles());
         StateMachineRunner runner = OpenOnDisk(new(), files, _ => syncs++);
         BeginRestore(runner);
         runner.CarryOut(new(3, SnapshotOpKind.CommitRestore) { Checkpoint = Checkpoint });

@@ -13,7 +13,7 @@ internal sealed class UnfitStart
 {
     private readonly Prng _random;
     private readonly ProbedCluster _cluster;
-    private readonly TallyFolder.Transaction? _older;
+    private readonly TallyStateDirectory.Transaction? _older;
 
     // The cluster has used version 1 of the state machine, and has dropped its log.
     public UnfitStart(Prng random, Duration? syncDelay)
@@ -53,7 +53,7 @@ internal sealed class UnfitStart
 
     public void SpoilState()
     {
-        TallyFolder.Transaction state = _cluster.Files(0).Last!;
+        TallyStateDirectory.Transaction state = _cluster.Files(0).Last!;
         SnapshotReading stub = _cluster.Stored(0)!;
         string reach = $"the state on disk must reach index {stub.Snapshot.Last.Index}, but ";
         RequireStop("cannot be opened: the state machine failed", new() { CodeVersion = 1, FailsAt = MachineCall.Open });
@@ -86,7 +86,7 @@ internal sealed class UnfitStart
         _cluster.RequireCaughtUp(Soon);
     }
 
-    private void Put(TallyFolder.Transaction? state)
+    private void Put(TallyStateDirectory.Transaction? state)
     {
         _cluster.Files(0).Wipe();
         if (state is not null)
@@ -109,7 +109,7 @@ internal sealed class UnfitStart
         _cluster.World.RunFor(Soon);
     }
 
-    private void RequireStopWith(string cause, TallyFolder.Transaction? state)
+    private void RequireStopWith(string cause, TallyStateDirectory.Transaction? state)
     {
         Put(state);
         RequireStop(cause);

@@ -63,7 +63,7 @@ public sealed class TranscriptTests
             static config => config with { EnableRedundancyZones = true, DisableUpgradeMigration = true }, newcomers: 3);
         cluster.Step("three zones start", 3);
         cluster.Step("newer servers join while upgrades are off", 20, static world => world.Admit());
-        cluster.Step("a standby reports an old term", 10, static world => world.Network.Alter = static (from, sent) =>
+        cluster.Step("a standby reports an old term", 10, static world => world.Network.Rewrite = static (from, sent) =>
             from == 5 && sent.Message.Body is StatsReply reply
                 ? sent with { Message = ServerMessage.Of(reply with { Stats = reply.Stats with { LastTerm = new(1) } }) }
                 : sent);
@@ -71,7 +71,7 @@ public sealed class TranscriptTests
             world.Node(0).State.Autopilot! with { DisableUpgradeMigration = false, EnableCustomUpgrades = true }, null)));
         cluster.Step("the standby recovers, and transfers fail", 55, static world =>
         {
-            world.Network.Alter = null;
+            world.Network.Rewrite = null;
             world.Network.Rule = static (_, _, sent) =>
                 sent.Message.Raft.Kind == RaftMessageKind.TimeoutNow ? Verdict.Drop : Verdict.Keep;
         });

@@ -13,58 +13,58 @@ internal static class EvaluationRun
     // Rejects duplicate properties, because it would be ambiguous which value applies.
     private static readonly JsonDocumentOptions _strict = new() { AllowDuplicateProperties = false };
 
-    private static readonly JsonWriterOptions _plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonWriterOptions _writerOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Evaluates every line. An invalid line yields an error object, and the exit code is then 1.</summary>
     public static async Task<int> RunAsync(string? name, string? file, Terminal terminal)
     {
         EvaluationTable table = EvaluationTable.Find(name);
-        using StreamReader? opened = file is null ? null : Open(file, terminal.Folder);
+        using StreamReader? opened = file is null ? null : Open(file, terminal.CurrentDirectory);
         TextReader input = opened ?? terminal.In;
-        long number = 0;
-        int exit = 0;
+        long lineNumber = 0;
+        int exitCode = 0;
         while (await input.ReadLineAsync() is { } line)
         {
-            number++;
+            lineNumber++;
             if (string.IsNullOrWhiteSpace(line))
             {
                 continue;
             }
 
-            Answered answered = Answer(table, line, number);
-            await terminal.Out.WriteLineAsync(answered.Json);
+            LineResult result = EvaluateLine(table, line, lineNumber);
+            await terminal.Out.WriteLineAsync(result.Json);
             await terminal.Out.FlushAsync();
-            if (answered.Told.Length > 0)
+            if (result.Diagnostic.Length > 0)
             {
-                await terminal.Error.WriteLineAsync(answered.Told);
+                await terminal.Error.WriteLineAsync(result.Diagnostic);
             }
 
-            exit = answered.IsRefused ? 1 : exit;
+            exitCode = result.IsError ? 1 : exitCode;
         }
 
-        return exit;
+        return exitCode;
     }
 
-    private static Answered Answer(EvaluationTable table, string line, long number)
+    private static LineResult EvaluateLine(EvaluationTable table, string line, long lineNumber)
     {
         try
         {
             using JsonDocument document = Parse(line);
             string note = "";
-            string answer = Write(json => note = table.Answer(new Given(document.RootElement), json));
-            return new(answer, note.Length > 0 ? $"note: line {number}: {note}" : "", IsRefused: false);
+            string result = Write(json => note = table.Evaluate(new JsonInput(document.RootElement), json));
+            return new(result, note.Length > 0 ? $"note: line {lineNumber}: {note}" : "", IsError: false);
         }
         catch (UsageException e)
         {
-            string problem = $"line {number}: {e.Message.ReplaceLineEndings(" ")}";
-            return new(Write(json => WriteError(json, problem)), $"error: {problem}", IsRefused: true);
+            string problem = $"line {lineNumber}: {e.Message.ReplaceLineEndings(" ")}";
+            return new(Write(json => WriteError(json, problem)), $"error: {problem}", IsError: true);
         }
     }
 
     private static string Write(Action<Utf8JsonWriter> write)
     {
         using MemoryStream bytes = new();
-        using (Utf8JsonWriter json = new(bytes, _plain))
+        using (Utf8JsonWriter json = new(bytes, _writerOptions))
         {
             write(json);
         }
@@ -88,23 +88,23 @@ internal static class EvaluationRun
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            throw new UsageException($"{GoText.Quote(Given.Shorten(line.Trim()))}: must be JSON: {Reason(e)}", e);
+            throw new UsageException($"{GoText.Quote(JsonInput.Truncate(line.Trim()))}: must be JSON: {Reason(e)}", e);
         }
     }
 
     // Removes the framework's line number: every line is parsed separately, so the number is always the same.
     private static string Reason(Exception e)
     {
-        int place = e.Message.IndexOf(" LineNumber: ", StringComparison.Ordinal);
-        string reason = (place < 0 ? e.Message : e.Message[..place]).TrimEnd('.');
+        int suffixStart = e.Message.IndexOf(" LineNumber: ", StringComparison.Ordinal);
+        string reason = (suffixStart < 0 ? e.Message : e.Message[..suffixStart]).TrimEnd('.');
         return e is JsonException { BytePositionInLine: { } position } ? $"{reason} (byte {position + 1})" : reason;
     }
 
-    private static StreamReader Open(string file, string folder)
+    private static StreamReader Open(string file, string directory)
     {
         try
         {
-            return File.OpenText(OptionFile.PathOf(file, folder));
+            return File.OpenText(OptionFile.PathOf(file, directory));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
@@ -112,5 +112,5 @@ internal static class EvaluationRun
         }
     }
     // Json goes to stdout. Diagnostic goes to stderr, and is empty if there is nothing to report.
-    private readonly record struct Answered(string Json, string Told, bool IsRefused);
+    private readonly record struct LineResult(string Json, string Diagnostic, bool IsError);
 }

@@ -4,23 +4,23 @@ namespace RaftSim.Cli.Commands.Evaluation;
 
 /// <summary>An autopilot function that <c>--table</c> can select for evaluation.</summary>
 /// <param name="Name">The name of the table.</param>
-/// <param name="What">A short description for help and error messages.</param>
-/// <param name="Answer">
+/// <param name="Description">A short description for help and error messages.</param>
+/// <param name="Evaluate">
 /// Writes the result for an input as one JSON object. Returns a note for the user, or an empty string.
 /// </param>
-internal sealed record EvaluationTable(string Name, string What, Func<Given, Utf8JsonWriter, string> Answer)
+internal sealed record EvaluationTable(string Name, string Description, Func<JsonInput, Utf8JsonWriter, string> Evaluate)
 {
     /// <summary>All tables.</summary>
     public static IReadOnlyList<EvaluationTable> All { get; } =
     [
-        new("next-state", "the full autopilot state for the given inputs", StateAnswers.NextState),
-        new("stable-promoter", "which servers are promoted", PromotionAnswers.StablePromoter),
-        new("reconcile", "the promotions, demotions and leadership transfer of one round", RoundAnswers.Reconcile),
-        new("policy", "the changes that the full policy requires: zones, replicas, versions", PolicyAnswers.Policy),
-        new("prune-dead-servers", "which dead servers a round removes, and how", RoundAnswers.PruneDeadServers),
-        new("failure-tolerance", "how many voters may fail", StateAnswers.FailureTolerance),
-        new("voter-order", "in which order voters are listed", StateAnswers.VoterOrder),
-        new("is-healthy", "whether a server is healthy", StateAnswers.IsHealthy),
+        new("next-state", "the full autopilot state for the given inputs", StateEvaluator.NextState),
+        new("stable-promoter", "which servers are promoted", PromotionEvaluator.StablePromoter),
+        new("reconcile", "the promotions, demotions and leadership transfer of one round", RoundEvaluator.Reconcile),
+        new("policy", "the changes that the full policy requires: zones, replicas, versions", PolicyEvaluator.Policy),
+        new("prune-dead-servers", "which dead servers a round removes, and how", RoundEvaluator.PruneDeadServers),
+        new("failure-tolerance", "how many voters may fail", StateEvaluator.FailureTolerance),
+        new("voter-order", "in which order voters are listed", StateEvaluator.VoterOrder),
+        new("is-healthy", "whether a server is healthy", StateEvaluator.IsHealthy),
     ];
 
     /// <summary>The names of all tables, for help and error messages.</summary>

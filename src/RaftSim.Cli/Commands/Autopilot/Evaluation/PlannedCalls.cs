@@ -10,17 +10,17 @@ namespace RaftSim.Cli.Commands.Evaluation;
 /// </summary>
 internal static class PlannedCalls
 {
-    private const string AskMembership = "RemoveFailedServer";
+    private const string RemoveFailedOp = "RemoveFailedServer";
 
     /// <summary>
     /// Writes the calls up to and including the first one that aborts the round. Returns its error, or an empty string.
     /// </summary>
     public static string Write(
-        Utf8JsonWriter json, ReconcilePlan plan, AutopilotState? state, Given failures, string name = "calls")
+        Utf8JsonWriter json, ReconcilePlan plan, AutopilotState? state, JsonInput failures, string name = "calls")
     {
         json.WriteStartArray(name);
-        string ended = "";
-        foreach (AutopilotAction action in plan.Actions.TakeWhile(_ => ended.Length == 0))
+        string roundError = "";
+        foreach (AutopilotAction action in plan.Actions.TakeWhile(_ => roundError.Length == 0))
         {
             string op = Op(action.Kind);
             string id = action.Server.ToString();
@@ -31,12 +31,12 @@ internal static class PlannedCalls
             {
                 json.WriteString("address", state!.Find(action.Server)!.Server.Address.ToString());
             }
-            else if (op is AskMembership)
+            else if (op is RemoveFailedOp)
             {
                 json.WriteString("name", action.Name);
             }
 
-            string failure = Failure(failures, op, id);
+            string failure = InjectedError(failures, op, id);
             if (failure.Length > 0)
             {
                 json.WriteString("fails_with", failure);
@@ -45,11 +45,11 @@ internal static class PlannedCalls
             json.WriteEndObject();
 
             // The membership layer removes servers in the background, so a failure there does not end the round.
-            ended = op is AskMembership ? "" : failure;
+            roundError = op is RemoveFailedOp ? "" : failure;
         }
 
         json.WriteEndArray();
-        return ended;
+        return roundError;
     }
 
     private static string Op(AutopilotActionKind kind) => kind switch
@@ -57,22 +57,22 @@ internal static class PlannedCalls
         AutopilotActionKind.Promote => "AddVoter",
         AutopilotActionKind.Demote => "DemoteVoter",
         AutopilotActionKind.RemoveStale => "RemoveServer",
-        AutopilotActionKind.RemoveFailed => AskMembership,
+        AutopilotActionKind.RemoveFailed => RemoveFailedOp,
         _ => "LeadershipTransferToServer",
     };
 
-    private static string Failure(Given failures, string op, string id)
+    private static string InjectedError(JsonInput failures, string op, string id)
     {
-        if (failures.IsText)
+        if (failures.IsString)
         {
-            return op is AskMembership ? "" : failures.Text();
+            return op is RemoveFailedOp ? "" : failures.AsString();
         }
 
-        foreach (Given call in failures.Items())
+        foreach (JsonInput call in failures.Items())
         {
-            string error = call["fails_with"].Text();
-            if (call["op"].Text() is var ofOp && (ofOp.Length == 0 || string.Equals(ofOp, op, StringComparison.Ordinal))
-                && call["id"].Text() is var ofId && (ofId.Length == 0 || string.Equals(ofId, id, StringComparison.Ordinal)))
+            string error = call["fails_with"].AsString();
+            if (call["op"].AsString() is var ofOp && (ofOp.Length == 0 || string.Equals(ofOp, op, StringComparison.Ordinal))
+                && call["id"].AsString() is var ofId && (ofId.Length == 0 || string.Equals(ofId, id, StringComparison.Ordinal)))
             {
                 return error;
             }

@@ -34,7 +34,7 @@ internal static class StateJson
     {
         json.WriteStartObject();
         WriteServer(json, state.Server);
-        json.WriteString("State", GivenServers.States.Of(state.State));
+        json.WriteString("State", ServerReader.States.NameOf(state.State));
         json.WriteStartObject("Stats");
         json.WriteNumber("LastContact", state.Stats.LastContact.Nanos);
         json.WriteNumber("LastTerm", state.Stats.LastTerm.Value);
@@ -53,12 +53,12 @@ internal static class StateJson
         json.WriteString("ID", server.Id.ToString());
         json.WriteString("Name", server.Name);
         json.WriteString("Address", server.Address.ToString());
-        json.WriteString("NodeStatus", GivenServers.Statuses.Of(server.NodeStatus));
+        json.WriteString("NodeStatus", ServerReader.Statuses.NameOf(server.NodeStatus));
         json.WriteString("Version", server.Version);
         WriteTags(json, server.Meta);
         json.WriteNumber("RaftVersion", server.RaftVersion);
         json.WriteBoolean("IsLeader", server.IsLeader);
-        json.WriteString("NodeType", GivenServers.Types.Of(server.NodeType));
+        json.WriteString("NodeType", ServerReader.Types.NameOf(server.NodeType));
         json.WriteNull("Ext");
         json.WriteEndObject();
     }

@@ -27,7 +27,7 @@ internal sealed class Suggestions(RootCommand root, SuggestDirective directive) 
 
         // Skips the name of the program.
         int start = line.IndexOf(' ', StringComparison.Ordinal);
-        foreach (string word in start < 0 ? [] : After(line[start..]))
+        foreach (string word in start < 0 ? [] : Complete(line[start..]))
         {
             parseResult.InvocationConfiguration.Output.WriteLine(word);
         }
@@ -35,20 +35,20 @@ internal sealed class Suggestions(RootCommand root, SuggestDirective directive) 
         return 0;
     }
 
-    private IEnumerable<string> After(string line)
+    private IEnumerable<string> Complete(string line)
     {
         string word = line[(line.LastIndexOf(' ') + 1)..];
         int equals = word.IndexOf('=', StringComparison.Ordinal);
         if (word.StartsWith('-') && equals > 0)
         {
             string option = word[..(equals + 1)];
-            return After($"{line[..^word.Length]}{word[..equals]} {word[(equals + 1)..]}").Select(value => option + value);
+            return Complete($"{line[..^word.Length]}{word[..equals]} {word[(equals + 1)..]}").Select(value => option + value);
         }
 
-        string normal = new OneDash(root).NormalizeLine(line);
+        string normalized = new SingleDashOptions(root).NormalizeLine(line);
         string[] words =
         [
-            .. root.Parse(normal).GetCompletions(normal.Length).Select(static item => item.InsertText ?? item.Label)
+            .. root.Parse(normalized).GetCompletions(normalized.Length).Select(static item => item.InsertText ?? item.Label)
                 .Where(static name => name.Length > 2 && name[0] != '/').Distinct(StringComparer.Ordinal),
         ];
 
@@ -59,8 +59,8 @@ internal sealed class Suggestions(RootCommand root, SuggestDirective directive) 
         }
 
         // Suggests options only if no subcommand or value matches, because those must be typed first.
-        string[] fitting = [.. words.Where(name => name.StartsWith(word, StringComparison.Ordinal))];
-        string[] others = [.. fitting.Where(static name => name[0] != '-')];
-        return others.Length > 0 ? others : fitting;
+        string[] matches = [.. words.Where(name => name.StartsWith(word, StringComparison.Ordinal))];
+        string[] nonOptions = [.. matches.Where(static name => name[0] != '-')];
+        return nonOptions.Length > 0 ? nonOptions : matches;
     }
 }

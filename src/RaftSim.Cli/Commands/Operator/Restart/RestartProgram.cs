@@ -14,7 +14,7 @@ internal sealed class RestartProgram
     private readonly Terminal _terminal;
 
     // On Unix, the shell arguments that precede the server name.
-    private readonly string[] _words;
+    private readonly string[] _args;
 
     /// <summary>Resolves the program up front, so that a wrong name fails before any server is restarted.</summary>
     public RestartProgram(string command, Terminal terminal)
@@ -22,23 +22,23 @@ internal sealed class RestartProgram
         (_command, _terminal) = (command, terminal);
 
         // Only a shell can run a script without a #! line.
-        _words = IsLine || OperatingSystem.IsWindows() ? ["-c", command, "raftsim"] : ["-c", "exec \"$@\"", "raftsim", Find()];
+        _args = IsInline || OperatingSystem.IsWindows() ? ["-c", command, "raftsim"] : ["-c", "exec \"$@\"", "raftsim", Locate()];
     }
 
-    private bool IsLine => Unquoted.Contains(Placeholder, StringComparison.Ordinal);
+    private bool IsInline => Normalized.Contains(Placeholder, StringComparison.Ordinal);
 
-    private string Unquoted => _command.Replace("${1}", Placeholder, StringComparison.Ordinal);
+    private string Normalized => _command.Replace("${1}", Placeholder, StringComparison.Ordinal);
 
     /// <summary>Returns the command for a server, as the user would type it.</summary>
-    public string For(string server) =>
-        IsLine ? Unquoted.Replace(Placeholder, server, StringComparison.Ordinal) : $"{_command} {server}";
+    public string CommandFor(string server) =>
+        IsInline ? Normalized.Replace(Placeholder, server, StringComparison.Ordinal) : $"{_command} {server}";
 
     /// <summary>Runs the command. It is never killed, because that could leave a server stopped or half upgraded.</summary>
     public async Task RunAsync(string server, TimeSpan timeout, CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
-        using Process process = new() { StartInfo = StartOf(server) };
-        process.StartInfo.WorkingDirectory = _terminal.Folder;
+        using Process process = new() { StartInfo = CreateStartInfo(server) };
+        process.StartInfo.WorkingDirectory = _terminal.CurrentDirectory;
         try
         {
             process.Start();
@@ -46,30 +46,30 @@ internal sealed class RestartProgram
         }
         catch (Win32Exception e)
         {
-            throw new UsageException($"{For(server)} cannot be started: {e.Message}", e);
+            throw new UsageException($"{CommandFor(server)} cannot be started: {e.Message}", e);
         }
         catch (TimeoutException e)
         {
             throw new UsageException(
-                $"{For(server)} did not end within {(Duration)timeout}, and still runs as process {process.Id}", e);
+                $"{CommandFor(server)} did not end within {(Duration)timeout}, and still runs as process {process.Id}", e);
         }
 
         if (process.ExitCode != 0)
         {
-            throw new UsageException($"{For(server)} failed with exit code {process.ExitCode}; check that {server} runs");
+            throw new UsageException($"{CommandFor(server)} failed with exit code {process.ExitCode}; check that {server} runs");
         }
     }
 
     // The Windows shell has no positional parameters, so the name is interpolated. Validating it prevents command injection.
-    private ProcessStartInfo StartOf(string server)
+    private ProcessStartInfo CreateStartInfo(string server)
     {
         if (!OperatingSystem.IsWindows())
         {
-            return new(Shell, [.. _words, server]);
+            return new(Shell, [.. _args, server]);
         }
 
-        return server.All(static letter => char.IsLetterOrDigit(letter) || letter is '-' or '_' or '.')
-            ? WindowsShell.StartOf(For(server), _terminal)
+        return server.All(static c => char.IsLetterOrDigit(c) || c is '-' or '_' or '.')
+            ? WindowsShell.StartInfoOf(CommandFor(server), _terminal)
             : throw new UsageException($"\"{server}\": on Windows, a name must be letters, digits, '-', '_' and '.'");
     }
 
@@ -77,12 +77,12 @@ internal sealed class RestartProgram
         || (File.GetUnixFileMode(path) & (UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute))
             != UnixFileMode.None);
 
-    private string Find()
+    private string Locate()
     {
-        string[] folders = _command.Contains('/', StringComparison.Ordinal) ? [""] : _terminal.Variable("PATH")?.Split(':') ?? [];
-        string here = Path.Combine(_terminal.Folder, _command);
-        return folders.Select(folder => Path.Combine(_terminal.Folder, folder, _command)).FirstOrDefault(IsExecutable)
-            ?? throw new UsageException($"COMMAND \"{_command}\": " + (File.Exists(here), IsExecutable(here)) switch
+        string[] dirs = _command.Contains('/', StringComparison.Ordinal) ? [""] : _terminal.Variable("PATH")?.Split(':') ?? [];
+        string localPath = Path.Combine(_terminal.CurrentDirectory, _command);
+        return dirs.Select(dir => Path.Combine(_terminal.CurrentDirectory, dir, _command)).FirstOrDefault(IsExecutable)
+            ?? throw new UsageException($"COMMAND \"{_command}\": " + (File.Exists(localPath), IsExecutable(localPath)) switch
             {
                 (_, true) => $"is not in PATH; did you mean \"./{_command}\"?",
                 (true, _) => "must be executable; chmod +x makes it so",

@@ -23,8 +23,8 @@ internal sealed class RollingRestart(
     private const int TransfersMax = 3;
     private const int VotersMin = 3;
 
-    private static readonly TimeSpan _poll = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan _silence = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan _logWaitAfter = TimeSpan.FromSeconds(5);
 
     private readonly List<string> _finished = [.. skipped.Distinct(StringComparer.Ordinal)];
     private TimeSpan _healthInterval;
@@ -41,20 +41,20 @@ internal sealed class RollingRestart(
     /// <summary>The server being restarted, or next in line; <see langword="null"/> before the first restart.</summary>
     public string? Current { get; private set; }
 
-    private RestartServer[] Waiting => [.. servers.Where(server => !_finished.Contains(server.Name, StringComparer.Ordinal))];
+    private RestartServer[] Pending => [.. servers.Where(server => !_finished.Contains(server.Name, StringComparer.Ordinal))];
 
     /// <summary>Checks the cluster once, and prints what <see cref="RunAsync"/> would do.</summary>
     public async Task PrintStepsAsync()
     {
-        ClusterLook look = await CheckToStopAsync();
-        foreach (RestartServer server in InOrder(look))
+        ClusterObservation cluster = await CheckSafeToStopAsync();
+        foreach (RestartServer server in InOrder(cluster))
         {
-            if (SuccessorOf(server, look) is { } successor)
+            if (SuccessorOf(server, cluster) is { } successor)
             {
-                Say(server.Name, $"would transfer leadership to {NameOf(successor)}");
+                Log(server.Name, $"would transfer leadership to {NameOf(successor)}");
             }
 
-            Say(server.Name, $"would run {program.For(server.Name)}, and wait until it is back at {server.Api.Address}");
+            Log(server.Name, $"would run {program.CommandFor(server.Name)}, and wait until it is back at {server.Api.Address}");
         }
 
         await terminal.Out.WriteLineAsync("The cluster is ready. Nothing was restarted, because this is a dry run.");
@@ -64,33 +64,33 @@ internal sealed class RollingRestart(
     public async Task RunAsync()
     {
         // Waiting does not help a cluster that has too few servers.
-        ClusterLook look = await servers[0].Api.LookAsync(cancellation);
-        if (look.Peers.Count < VotersMin)
+        ClusterObservation cluster = await servers[0].Api.ObserveAsync(cancellation);
+        if (cluster.Peers.Count < VotersMin)
         {
-            RequireMajority(look);
+            RequireMajority(cluster);
         }
 
-        int count = Waiting.Length;
-        while (Waiting.Length > 0)
+        int count = Pending.Length;
+        while (Pending.Length > 0)
         {
-            look = await AwaitTurnAsync();
-            RestartServer server = InOrder(look)[0];
-            await RestartAsync(server, look);
+            cluster = await PrepareNextAsync();
+            RestartServer server = InOrder(cluster)[0];
+            await RestartAsync(server, cluster);
             _finished.Add(server.Name);
-            Current = Waiting.Length > 0 ? InOrder(look)[0].Name : server.Name;
+            Current = Pending.Length > 0 ? InOrder(cluster)[0].Name : server.Name;
         }
 
         await terminal.Out.WriteLineAsync(count == 1 ? "1 server was restarted." : $"{count} servers were restarted.");
     }
 
-    private static bool Leads(RestartServer server, ClusterLook look) => look.Named(server.Label.Node).IsLeader;
+    private static bool IsLeader(RestartServer server, ClusterObservation cluster) => cluster.ByName(server.Label.Node).IsLeader;
 
     // The leader may change at any time, so the order is decided again before each restart.
-    private RestartServer[] InOrder(ClusterLook look) => [.. Waiting.OrderBy(server => Leads(server, look))];
+    private RestartServer[] InOrder(ClusterObservation cluster) => [.. Pending.OrderBy(server => IsLeader(server, cluster))];
 
     // A server that has been restarted is preferred, because it has the new version.
-    private RaftPeer? SuccessorOf(RestartServer server, ClusterLook look) => Leads(server, look)
-        ? look.Peers.Where(static peer => peer is { IsVoter: true, IsLeader: false })
+    private RaftPeer? SuccessorOf(RestartServer server, ClusterObservation cluster) => IsLeader(server, cluster)
+        ? cluster.Peers.Where(static peer => peer is { IsVoter: true, IsLeader: false })
             .OrderByDescending(peer => _finished.Contains(NameOf(peer), StringComparer.Ordinal)).FirstOrDefault()
         : null;
 
@@ -99,16 +99,16 @@ internal sealed class RollingRestart(
         ?? peer.Name;
 
     // Waits until the cluster can tolerate losing the next server, and transfers leadership away from that server if needed.
-    private async Task<ClusterLook> AwaitTurnAsync()
+    private async Task<ClusterObservation> PrepareNextAsync()
     {
         string? failure = null;
         for (int transfers = 0; ; transfers++)
         {
-            ClusterLook look = await AwaitAsync("cluster", CheckToStopAsync, wasWell: Current is not null);
-            RestartServer server = InOrder(look)[0];
-            if (SuccessorOf(server, look) is not { } successor)
+            ClusterObservation cluster = await PollAsync("cluster", CheckSafeToStopAsync, wasHealthy: Current is not null);
+            RestartServer server = InOrder(cluster)[0];
+            if (SuccessorOf(server, cluster) is not { } successor)
             {
-                return look;
+                return cluster;
             }
 
             if (transfers == TransfersMax)
@@ -117,127 +117,127 @@ internal sealed class RollingRestart(
                     + (failure is null ? "" : $": {failure}"));
             }
 
-            Say(server.Name, $"transferring leadership to {NameOf(successor)}");
+            Log(server.Name, $"transferring leadership to {NameOf(successor)}");
             failure = await server.Api.TransferAsync(successor.Id, cancellation);
         }
     }
 
-    private async Task RestartAsync(RestartServer server, ClusterLook before)
+    private async Task RestartAsync(RestartServer server, ClusterObservation before)
     {
-        string? start = await server.Api.StartAsync(cancellation);
-        long began = terminal.Time.GetTimestamp();
+        string? startMarker = await server.Api.GetStartMarkerAsync(cancellation);
+        long startedAt = terminal.Time.GetTimestamp();
         Current = server.Name;
-        Say(server.Name, $"running {program.For(server.Name)}");
+        Log(server.Name, $"running {program.CommandFor(server.Name)}");
         Task running = program.RunAsync(server.Name, Timeout, cancellation);
 
         // If a server reports no start time, the only evidence of a restart is that its port was seen closed.
         bool hasRestarted = false;
-        while (start is null && !hasRestarted && !running.IsCompleted)
+        while (startMarker is null && !hasRestarted && !running.IsCompleted)
         {
             hasRestarted = await server.Api.IsDownAsync(cancellation);
-            await Task.Delay(_poll / 5, terminal.Time, cancellation);
+            await Task.Delay(_pollInterval / 5, terminal.Time, cancellation);
         }
 
         await running;
-        ServerSelf? self = null;
-        ClusterLook after = await AwaitAsync(server.Name, CheckBackAsync, wasWell: false);
-        double seconds = terminal.Time.GetElapsedTime(began).TotalSeconds;
+        AgentInfo? self = null;
+        ClusterObservation after = await PollAsync(server.Name, CheckRejoinedAsync, wasHealthy: false);
+        double seconds = terminal.Time.GetElapsedTime(startedAt).TotalSeconds;
         string role = after.PeerOf(self!).IsVoter ? "voting" : "without a vote";
-        Say(server.Name, string.Create(
+        Log(server.Name, string.Create(
             CultureInfo.InvariantCulture, $"back after {seconds:0}s with version {self!.Version}: healthy, caught up, {role}"));
 
-        async Task<ClusterLook> CheckBackAsync()
+        async Task<ClusterObservation> CheckRejoinedAsync()
         {
-            hasRestarted = hasRestarted || (start is null
-                ? await server.Api.IsDownAsync(cancellation) || await server.Api.StartAsync(cancellation) is not null
-                : !string.Equals(await server.Api.StartAsync(cancellation), start, StringComparison.Ordinal));
+            hasRestarted = hasRestarted || (startMarker is null
+                ? await server.Api.IsDownAsync(cancellation) || await server.Api.GetStartMarkerAsync(cancellation) is not null
+                : !string.Equals(await server.Api.GetStartMarkerAsync(cancellation), startMarker, StringComparison.Ordinal));
             self = hasRestarted
                 ? await server.SelfAsync(cancellation)
                 : throw new UsageException($"{server.Name} has not restarted, although the command has succeeded");
-            ClusterLook look = await CheckWellAsync();
-            RaftPeer[] demoted = [.. before.Peers.Where(peer => !look.Named(peer.Name).IsVoter && peer.IsVoter)];
+            ClusterObservation cluster = await CheckHealthyAsync();
+            RaftPeer[] demoted = [.. before.Peers.Where(peer => !cluster.ByName(peer.Name).IsVoter && peer.IsVoter)];
 
             // With zones or during an upgrade, autopilot may permanently move the vote to another server.
-            return look.Voters < before.Voters && demoted is [var first, ..]
+            return cluster.Voters < before.Voters && demoted is [var first, ..]
                 ? throw new UsageException($"{NameOf(first)} does not vote again yet")
-                : look;
+                : cluster;
         }
     }
 
-    private async Task<ClusterLook> CheckToStopAsync()
+    private async Task<ClusterObservation> CheckSafeToStopAsync()
     {
-        ClusterLook look = await CheckWellAsync();
-        RequireMajority(look);
-        return look;
+        ClusterObservation cluster = await CheckHealthyAsync();
+        RequireMajority(cluster);
+        return cluster;
     }
 
-    private void RequireMajority(ClusterLook look)
+    private void RequireMajority(ClusterObservation cluster)
     {
-        if (!AllowsOutage && look.Voters < VotersMin && Waiting.Any(server => look.Named(server.Label.Node).IsVoter))
+        if (!AllowsOutage && cluster.Voters < VotersMin && Pending.Any(server => cluster.ByName(server.Label.Node).IsVoter))
         {
-            throw new UsageException($"the cluster cannot lose a voter, because it has only {look.Voters}; "
+            throw new UsageException($"the cluster cannot lose a voter, because it has only {cluster.Voters}; "
                 + $"{RollingRestartCommand.AllowOutage} accepts that writes pause");
         }
     }
 
     // The leader's health report may be stale, so each server is also queried directly.
-    private async Task<ClusterLook> CheckWellAsync()
+    private async Task<ClusterObservation> CheckHealthyAsync()
     {
         // Prefers another server: the one just restarted may not know the cluster yet, and could not report what is wrong.
-        RestartServer asked = servers.MinBy(server => string.Equals(server.Name, Current, StringComparison.Ordinal))!;
-        ClusterLook look = await asked.Api.LookAsync(cancellation);
+        RestartServer queried = servers.MinBy(server => string.Equals(server.Name, Current, StringComparison.Ordinal))!;
+        ClusterObservation cluster = await queried.Api.ObserveAsync(cancellation);
         foreach (RestartServer server in servers)
         {
-            ServerSelf self = await server.SelfAsync(cancellation);
-            RaftPeer peer = look.PeerOf(self);
+            AgentInfo self = await server.SelfAsync(cancellation);
+            RaftPeer peer = cluster.PeerOf(self);
             _healthInterval = peer.IsLeader || _healthInterval == default ? self.HealthInterval : _healthInterval;
-            if (self.Applied < look.LastIndex)
+            if (self.AppliedIndex < cluster.LastIndex)
             {
                 throw new UsageException($"{server.Name} has not caught up with the leader");
             }
         }
 
-        return look.Unhealthy is { } unhealthy
+        return cluster.Unhealthy is { } unhealthy
             ? throw new UsageException($"{NameOf(unhealthy)} is not healthy; raftsim operator autopilot explain shows why")
-            : look;
+            : cluster;
     }
 
     // Polls until the check has passed continuously for longer than the leader's health check interval. If it has not failed
     // since the previous wait succeeded (wasHealthy), a single pass is enough.
-    private async Task<ClusterLook> AwaitAsync(string subject, Func<Task<ClusterLook>> check, bool wasWell)
+    private async Task<ClusterObservation> PollAsync(string subject, Func<Task<ClusterObservation>> check, bool wasHealthy)
     {
-        long began = terminal.Time.GetTimestamp();
-        long? wellSince = null;
+        long startedAt = terminal.Time.GetTimestamp();
+        long? healthySince = null;
         HashSet<string> reported = new(StringComparer.Ordinal);
         while (true)
         {
             try
             {
-                ClusterLook look = await check();
-                wellSince ??= terminal.Time.GetTimestamp();
-                if (wasWell || terminal.Time.GetElapsedTime(wellSince.Value) >= _healthInterval * 1.5)
+                ClusterObservation cluster = await check();
+                healthySince ??= terminal.Time.GetTimestamp();
+                if (wasHealthy || terminal.Time.GetElapsedTime(healthySince.Value) >= _healthInterval * 1.5)
                 {
-                    return look;
+                    return cluster;
                 }
             }
             catch (UsageException e)
             {
-                (wasWell, wellSince) = (false, null);
-                TimeSpan waited = terminal.Time.GetElapsedTime(began);
+                (wasHealthy, healthySince) = (false, null);
+                TimeSpan waited = terminal.Time.GetElapsedTime(startedAt);
                 if (waited >= Timeout)
                 {
                     throw new UsageException($"after {(Duration)Timeout}, {e.Message}", e);
                 }
 
-                if (waited >= _silence && reported.Add(e.Message))
+                if (waited >= _logWaitAfter && reported.Add(e.Message))
                 {
-                    Say(subject, $"waiting: {e.Message}");
+                    Log(subject, $"waiting: {e.Message}");
                 }
             }
 
-            await Task.Delay(_poll, terminal.Time, cancellation);
+            await Task.Delay(_pollInterval, terminal.Time, cancellation);
         }
     }
 
-    private void Say(string subject, string text) => terminal.Out.WriteLine(PlainText.Cell($"{subject}: {text}"));
+    private void Log(string subject, string message) => terminal.Out.WriteLine(PlainText.Cell($"{subject}: {message}"));
 }

@@ -55,7 +55,7 @@ internal static class RollingRestartCommand
 
     private static async Task<int> RunAsync(ParseResult parsed, Terminal terminal)
     {
-        TimeSpan timeout = TimeoutOf(parsed.GetValue<string?>("--timeout") ?? "2m");
+        TimeSpan timeout = ParseTimeout(parsed.GetValue<string?>("--timeout") ?? "2m");
         RestartProgram program = new(parsed.GetRequiredValue<string>("command"), terminal);
         CancellationToken interrupted = terminal.CatchInterruption();
         using ServerFinder finder = new(parsed, terminal);
@@ -64,7 +64,7 @@ internal static class RollingRestartCommand
         {
             IReadOnlyList<RestartServer> servers = await finder.FindAsync(parsed.GetValue<string[]>("server") ?? [], interrupted);
             IEnumerable<string> skipped = (parsed.GetValue<string[]>(Skip) ?? []).SelectMany(static list => list.Split(','))
-                .Select(word => new ServerChoice(word, servers.Select(static server => server.Label)).Require($"{Skip} ").Name);
+                .Select(name => new ServerSelector(name, servers.Select(static server => server.Label)).Require($"{Skip} ").Name);
             run = new(servers, skipped, program, terminal, interrupted)
             {
                 Timeout = timeout,
@@ -83,7 +83,7 @@ internal static class RollingRestartCommand
         }
     }
 
-    private static TimeSpan TimeoutOf(string text) =>
+    private static TimeSpan ParseTimeout(string text) =>
         Duration.TryParse(text, out Duration timeout, out _) && timeout > Duration.Zero && timeout <= TimeSpan.FromDays(1)
             ? timeout.ToTimeSpan()
             : throw new UsageException($"--timeout \"{text}\": must be a positive duration such as 90s or 5m, at most 24h");

@@ -8,23 +8,23 @@ namespace RaftSim.Cli.Commands.Restart;
 /// <see cref="UsageException"/>.
 /// </summary>
 /// <param name="client">The client for the address.</param>
-/// <param name="plain">A fallback client without TLS, if the server may not have TLS yet.</param>
-internal sealed class ServerApi(ApiLink client, ApiLink? plain)
+/// <param name="plaintext">A fallback client without TLS, if the server may not have TLS yet.</param>
+internal sealed class ServerApi(EndpointClient client, EndpointClient? plaintext)
 {
     private const string StartMetric = "process_start_time_seconds ";
 
     // Longer than the server's own timeouts: it reports "no leader" after 4.5 s, and times out a change after 10 s.
-    private static readonly TimeSpan _readLimit = TimeSpan.FromSeconds(6);
-    private static readonly TimeSpan _changeLimit = TimeSpan.FromSeconds(12);
+    private static readonly TimeSpan _readTimeout = TimeSpan.FromSeconds(6);
+    private static readonly TimeSpan _writeTimeout = TimeSpan.FromSeconds(12);
 
     /// <summary>The server's HTTP URL.</summary>
     public string Address => client.Address.Url;
 
     /// <summary>Queries <c>/v1/agent/self</c>.</summary>
-    public Task<ServerSelf> SelfAsync(CancellationToken cancellation) => ReadAsync("/v1/agent/self", ServerSelf.Of, cancellation);
+    public Task<AgentInfo> SelfAsync(CancellationToken cancellation) => ReadAsync("/v1/agent/self", AgentInfo.Read, cancellation);
 
     /// <summary>Returns the Raft configuration and the health, as the leader knows them.</summary>
-    public async Task<ClusterLook> LookAsync(CancellationToken cancellation)
+    public async Task<ClusterObservation> ObserveAsync(CancellationToken cancellation)
     {
         RaftConfiguration raft = await ReadAsync(RaftConfiguration.Path, RaftConfiguration.Read, cancellation);
         ClusterHealth health = await ReadAsync(ClusterHealth.Path, ClusterHealth.Read, cancellation);
@@ -37,12 +37,12 @@ internal sealed class ServerApi(ApiLink client, ApiLink? plain)
 
     /// <summary>Whether the server's port refuses connections.</summary>
     public async Task<bool> IsDownAsync(CancellationToken cancellation) =>
-        (await SendAsync(HttpMethod.Get, "/v1/agent/self", cancellation)).Status is ApiReply.NotSent;
+        (await SendAsync(HttpMethod.Get, "/v1/agent/self", cancellation)).Status is ApiResponse.NotSent;
 
     /// <summary>
     /// Returns an opaque value that changes with each start of the server; <see langword="null"/> if it reports none.
     /// </summary>
-    public async Task<string?> StartAsync(CancellationToken cancellation)
+    public async Task<string?> GetStartMarkerAsync(CancellationToken cancellation)
     {
         if ((await SelfAsync(cancellation)).StartTime is { } time)
         {
@@ -50,49 +50,49 @@ internal sealed class ServerApi(ApiLink client, ApiLink? plain)
         }
 
         // Earlier releases report only the process start time, and only as a Prometheus metric.
-        ApiReply reply = await SendAsync(HttpMethod.Get, "/v1/metrics?format=prometheus", cancellation);
-        return reply.Status is 200 or 415
-            ? reply.Body.Split('\n').FirstOrDefault(static line => line.StartsWith(StartMetric, StringComparison.Ordinal))
-            : throw Failure(reply);
+        ApiResponse response = await SendAsync(HttpMethod.Get, "/v1/metrics?format=prometheus", cancellation);
+        return response.Status is 200 or 415
+            ? response.Body.Split('\n').FirstOrDefault(static line => line.StartsWith(StartMetric, StringComparison.Ordinal))
+            : throw ToException(response);
     }
 
     /// <summary>Transfers leadership to a server. Returns the failure reason, or <see langword="null"/> on success.</summary>
     public async Task<string?> TransferAsync(string id, CancellationToken cancellation)
     {
         string path = "/v1/operator/raft/transfer-leadership?id=" + Uri.EscapeDataString(id);
-        ApiReply reply = await SendAsync(HttpMethod.Put, path, cancellation);
-        return reply.Status is 200 ? null : Failure(reply).Message;
+        ApiResponse response = await SendAsync(HttpMethod.Put, path, cancellation);
+        return response.Status is 200 ? null : ToException(response).Message;
     }
 
     private async Task<T> ReadAsync<T>(string path, Func<JsonFields, T> read, CancellationToken cancellation)
         where T : class
     {
-        ApiReply reply = await SendAsync(HttpMethod.Get, path, cancellation);
-        return reply.TryRead(read)
-            ?? throw (reply.IsAnswer ? new($"{Address}{path} did not respond like a RaftSim server") : Failure(reply));
+        ApiResponse response = await SendAsync(HttpMethod.Get, path, cancellation);
+        return response.TryRead(read)
+            ?? throw (response.HasResult ? new($"{Address}{path} did not respond like a RaftSim server") : ToException(response));
     }
 
-    private async Task<ApiReply> SendAsync(HttpMethod method, string path, CancellationToken cancellation)
+    private async Task<ApiResponse> SendAsync(HttpMethod method, string path, CancellationToken cancellation)
     {
-        TimeSpan limit = method == HttpMethod.Get ? _readLimit : _changeLimit;
-        ApiReply reply = await client.ExchangeAsync(method, path, null, limit, cancellation);
+        TimeSpan timeout = method == HttpMethod.Get ? _readTimeout : _writeTimeout;
+        ApiResponse response = await client.ExchangeAsync(method, path, null, timeout, cancellation);
 
         // A TLS server responds to a plaintext request with 400, which would mask the TLS error.
-        return reply.Status is ApiReply.NotSent && plain is not null
-            && await plain.ExchangeAsync(method, path, null, limit, cancellation) is { Status: > 0 and not 400 } other
-            ? other
-            : reply;
+        return response.Status is ApiResponse.NotSent && plaintext is not null
+            && await plaintext.ExchangeAsync(method, path, null, timeout, cancellation) is { Status: > 0 and not 400 } fallback
+            ? fallback
+            : response;
     }
 
     // Strips the hint to try another server: a rolling restart needs a response from each one.
-    private UsageException Failure(ApiReply reply)
+    private UsageException ToException(ApiResponse response)
     {
-        string problem = reply.Problem.Split("; to ask another server")[0];
-        return new(reply.Status switch
+        string problem = response.ErrorMessage.Split("; to ask another server")[0];
+        return new(response.Status switch
         {
             403 => $"{Address}: {problem}; {ApiOptions.TokenOption} must give a management token",
             > 0 => $"{Address}: {problem}",
-            _ when plain is null && problem.Contains("TLS failed", StringComparison.Ordinal) =>
+            _ when plaintext is null && problem.Contains("TLS failed", StringComparison.Ordinal) =>
                 $"{problem.TrimEnd('.')}; if the server has no TLS yet, add {RollingRestartCommand.TlsUpgrade}",
             _ => problem,
         });

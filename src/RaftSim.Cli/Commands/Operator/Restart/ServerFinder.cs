@@ -19,9 +19,9 @@ internal sealed class ServerFinder(ParseResult parsed, Terminal terminal) : IDis
     /// <param name="cancellation">Cancels the requests.</param>
     public async Task<IReadOnlyList<RestartServer>> FindAsync(string[] arguments, CancellationToken cancellation)
     {
-        OperatorClient general = Keep(ApiOptions.Connect(parsed, terminal));
-        await general.ChooseServerAsync(cancellation);
-        bool usesTls = IsSecure(general.Address) || ApiOptions.MentionsTls(parsed, terminal);
+        OperatorClient defaultClient = Track(ApiOptions.Connect(parsed, terminal));
+        await defaultClient.ChooseServerAsync(cancellation);
+        bool usesTls = IsSecure(defaultClient.Address) || ApiOptions.HasTlsSettings(parsed, terminal);
         (string Word, ServerApi? Api)[] named =
         [
             .. arguments.Select(argument => argument.Split('=', 2) switch
@@ -31,19 +31,19 @@ internal sealed class ServerFinder(ParseResult parsed, Terminal terminal) : IDis
                 _ => (argument, (ServerApi?)null),
             }),
         ];
-        ServerApi first = Array.Find(named, static one => one.Api is not null).Api ?? WithFallback(general);
-        ServerSelf self = await first.SelfAsync(cancellation);
-        ClusterLook look = await first.LookAsync(cancellation);
-        ServerLabel asked = LabelOf(look.PeerOf(self));
-        ServerLabel[] all = [.. look.Peers.Select(LabelOf)];
+        ServerApi first = Array.Find(named, static item => item.Api is not null).Api ?? WithFallback(defaultClient);
+        AgentInfo self = await first.SelfAsync(cancellation);
+        ClusterObservation cluster = await first.ObserveAsync(cancellation);
+        ServerLabel queried = LabelOf(cluster.PeerOf(self));
+        ServerLabel[] all = [.. cluster.Peers.Select(LabelOf)];
 
         List<RestartServer> servers = [];
-        foreach ((ServerLabel label, ServerApi? given) in named.Length > 0
-            ? named.Select(one => (new ServerChoice(one.Word, all).Require(""), one.Api))
+        foreach ((ServerLabel label, ServerApi? explicitApi) in named.Length > 0
+            ? named.Select(item => (new ServerSelector(item.Word, all).Require(""), item.Api))
             : all.Select(static label => (label, (ServerApi?)null)))
         {
             RestartServer server = label.Name.Length > 0
-                ? new(label, given ?? (label == asked ? first : await GuessAsync(label)))
+                ? new(label, explicitApi ?? (label == queried ? first : await GuessAsync(label)))
                 : throw new UsageException($"the leader has not heard from the server at {label.Address}");
             await server.SelfAsync(cancellation);
             servers.Add(servers.Exists(other => other.Label == label)
@@ -62,9 +62,9 @@ internal sealed class ServerFinder(ParseResult parsed, Terminal terminal) : IDis
         {
             try
             {
-                string address = AddressBeside(peer.Address, asked.Address, new(first.Address));
+                string address = InferHttpAddress(peer.Address, queried.Address, new(first.Address));
                 string[] peers = await Connect(peer.Name, address, isAnonymous: true).PeersAsync(cancellation);
-                return peers.Contains(look.Leader.Address, StringComparer.Ordinal)
+                return peers.Contains(cluster.Leader.Address, StringComparer.Ordinal)
                     ? Connect(peer.Name, address)
                     : throw new UsageException($"{address} belongs to another cluster");
             }
@@ -81,11 +81,11 @@ internal sealed class ServerFinder(ParseResult parsed, Terminal terminal) : IDis
 
     private static bool IsSecure(string address) => address.StartsWith("https:", StringComparison.OrdinalIgnoreCase);
 
-    private static string AddressBeside(string raft, string askedRaft, Uri askedHttp) =>
-        Uri.TryCreate("tcp://" + raft, UriKind.Absolute, out Uri? own)
-        && Uri.TryCreate("tcp://" + askedRaft, UriKind.Absolute, out Uri? asked)
-            ? $"{askedHttp.Scheme}://{(string.Equals(own.Host, asked.Host, StringComparison.Ordinal) ? askedHttp : own).Host}"
-                + $":{own.Port - asked.Port + askedHttp.Port}"
+    private static string InferHttpAddress(string raft, string knownRaft, Uri knownHttp) =>
+        Uri.TryCreate("tcp://" + raft, UriKind.Absolute, out Uri? peer)
+        && Uri.TryCreate("tcp://" + knownRaft, UriKind.Absolute, out Uri? queried)
+            ? $"{knownHttp.Scheme}://{(string.Equals(peer.Host, queried.Host, StringComparison.Ordinal) ? knownHttp : peer).Host}"
+                + $":{peer.Port - queried.Port + knownHttp.Port}"
             : throw new UsageException($"its Raft address {raft} has no host and port");
 
     private ServerApi Connect(string name, string address, bool isBare = false, bool isAnonymous = false) =>
@@ -101,23 +101,23 @@ internal sealed class ServerFinder(ParseResult parsed, Terminal terminal) : IDis
             throw new UsageException($"{Option}: needs --ca-cert, and an address with https in place of {client.Address}");
         }
 
-        bool mayBePlain = IsSecure(client.Address) && (isMixed || (isBare && !client.Servers.Current.HasSecrets));
-        OperatorClient? plain = mayBePlain ? Open(Option, "http" + client.Address["https".Length..], isAnonymous) : null;
-        return new(client.Servers.Current, plain?.Servers.Current);
+        bool allowsPlaintext = IsSecure(client.Address) && (isMixed || (isBare && !client.Servers.Current.HasCredentials));
+        OperatorClient? plaintext = allowsPlaintext ? Open(Option, "http" + client.Address["https".Length..], isAnonymous) : null;
+        return new(client.Servers.Current, plaintext?.Servers.Current);
     }
 
     private OperatorClient Open(string source, string address, bool isAnonymous)
     {
-        OperatorClient client = Keep(ApiOptions.Connect(parsed, terminal, source, address));
+        OperatorClient client = Track(ApiOptions.Connect(parsed, terminal, source, address));
         if (isAnonymous)
         {
-            client.Servers.Current.Anonymize();
+            client.Servers.Current.ClearCredentials();
         }
 
         return client;
     }
 
-    private OperatorClient Keep(OperatorClient client)
+    private OperatorClient Track(OperatorClient client)
     {
         _clients.Add(client);
         return client;
@@ -133,9 +133,9 @@ internal sealed record RestartServer(ServerLabel Label, ServerApi Api)
     public string Name => Label.Name;
 
     /// <summary>Queries <c>/v1/agent/self</c>, and verifies that the response comes from the expected server.</summary>
-    public async Task<ServerSelf> SelfAsync(CancellationToken cancellation)
+    public async Task<AgentInfo> SelfAsync(CancellationToken cancellation)
     {
-        ServerSelf self = await Api.SelfAsync(cancellation);
+        AgentInfo self = await Api.SelfAsync(cancellation);
         return string.Equals(self.Name, Name, StringComparison.Ordinal)
             ? self
             : throw new UsageException($"the server at {Api.Address} is {self.Name}, not {Name}");

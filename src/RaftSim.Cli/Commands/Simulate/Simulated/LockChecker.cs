@@ -5,21 +5,21 @@ namespace RaftSim.Cli.Commands.Simulated;
 
 /// <summary>A successful request as its client observed it. Times are global virtual time, not any server's clock.</summary>
 /// <param name="Path">The variable.</param>
-/// <param name="What">The operation, as worded in violation messages.</param>
+/// <param name="Operation">The operation, as worded in violation messages.</param>
 /// <param name="LockId">The lock under which the operation ran; <see langword="null"/> for none.</param>
 /// <param name="Index">The index in the reply.</param>
 /// <param name="Restores">The number of restores before it.</param>
-/// <param name="AskedAt">When the request was sent.</param>
-/// <param name="AnsweredAt">When the reply arrived.</param>
-internal sealed record Sight(
-    string Path, string What, string? LockId, LogIndex Index, int Restores, Duration AskedAt, Duration AnsweredAt)
+/// <param name="SentAt">When the request was sent.</param>
+/// <param name="RepliedAt">When the reply arrived.</param>
+internal sealed record LockObservation(
+    string Path, string Operation, string? LockId, LogIndex Index, int Restores, Duration SentAt, Duration RepliedAt)
 {
     /// <summary>The lock that the client acquired or renewed.</summary>
     public LockTerms? Grant { get; init; }
 
     /// <inheritdoc/>
-    public override string ToString() => $"{What} {(LockId is null ? "without a lock" : $"by {LockId}")} at index {Index} "
-        + $"(sent at {AskedAt.Rounded()}, replied at {AnsweredAt.Rounded()})";
+    public override string ToString() => $"{Operation} {(LockId is null ? "without a lock" : $"by {LockId}")} at index {Index} "
+        + $"(sent at {SentAt.Rounded()}, replied at {RepliedAt.Rounded()})";
 }
 
 /// <summary>
@@ -41,60 +41,60 @@ internal sealed class LockChecker
     /// <summary>The liveness property that an abandoned lock is eventually freed.</summary>
     public const string LocksEnd = "locks-end";
 
-    private const string Writer = "writer";
+    private const string WriterKey = "writer";
 
     // Exceeds the lifetime of any lock. Older observations are dropped, so that checking takes linear time.
-    private static readonly Duration _memory = Duration.Seconds(90);
+    private static readonly Duration _retention = Duration.Seconds(90);
 
-    private readonly List<Sight> _seen = [];
+    private readonly List<LockObservation> _history = [];
     private readonly Dictionary<string, Duration> _releasedAt = new(StringComparer.Ordinal);
 
     /// <summary>Returns the items that a client writes, which record its lock id.</summary>
-    public static Dictionary<string, string> ItemsOf(string lockId) => new(StringComparer.Ordinal) { [Writer] = lockId };
+    public static Dictionary<string, string> ItemsOf(string lockId) => new(StringComparer.Ordinal) { [WriterKey] = lockId };
 
     /// <summary>Returns the lock id of a variable if the holder wrote its items, otherwise null.</summary>
     public static string? OwnerOf(Variable? variable) =>
-        variable?.Items?.GetValueOrDefault(Writer) is { } id
+        variable?.Items?.GetValueOrDefault(WriterKey) is { } id
         && string.Equals(variable.Lock?.Terms.Id, id, StringComparison.Ordinal)
             ? id
             : null;
 
     /// <summary>Records that a holder sent a release, and no longer relies on its lock.</summary>
-    public void Released(string lockId, Duration at) => _releasedAt.TryAdd(lockId, at);
+    public void RecordRelease(string lockId, Duration at) => _releasedAt.TryAdd(lockId, at);
 
     /// <summary>Checks an observation against earlier ones, which may have higher log indexes.</summary>
-    /// <param name="sight">The new observation.</param>
-    /// <param name="reached">Receives the name of each case that was checked, for coverage.</param>
-    public void Judge(Sight sight, Action<string> reached)
+    /// <param name="observation">The new observation.</param>
+    /// <param name="onCovered">Receives the name of each case that was checked, for coverage.</param>
+    public void Check(LockObservation observation, Action<string> onCovered)
     {
-        _seen.RemoveAll(old => old.AnsweredAt + _memory < sight.AnsweredAt);
-        foreach (Sight other in _seen)
+        _history.RemoveAll(old => old.RepliedAt + _retention < observation.RepliedAt);
+        foreach (LockObservation other in _history)
         {
-            if (string.Equals(other.Path, sight.Path, StringComparison.Ordinal) && other.Restores == sight.Restores
-                && !string.Equals(other.LockId, sight.LockId, StringComparison.Ordinal))
+            if (string.Equals(other.Path, observation.Path, StringComparison.Ordinal) && other.Restores == observation.Restores
+                && !string.Equals(other.LockId, observation.LockId, StringComparison.Ordinal))
             {
-                Require(other, sight, reached);
-                Require(sight, other, reached);
+                CheckPair(other, observation, onCovered);
+                CheckPair(observation, other, onCovered);
             }
         }
 
-        _seen.Add(sight);
+        _history.Add(observation);
     }
 
-    private void Require(Sight held, Sight later, Action<string> reached)
+    private void CheckPair(LockObservation held, LockObservation later, Action<string> onCovered)
     {
         if (held.Grant is not { } terms || later.Index < held.Index)
         {
             return;
         }
 
-        if (_releasedAt.TryGetValue(terms.Id, out Duration releasedAt) && releasedAt <= later.AnsweredAt)
+        if (_releasedAt.TryGetValue(terms.Id, out Duration releasedAt) && releasedAt <= later.RepliedAt)
         {
-            reached("a lock was released");
+            onCovered("a lock was released");
             return;
         }
 
-        Duration age = later.AnsweredAt - held.AskedAt;
+        Duration age = later.RepliedAt - held.SentAt;
         if (age < (terms.Ttl * 2) + terms.Delay)
         {
             string withinTtl = later.Grant is null ? LockedWrites : OneHolder;
@@ -104,6 +104,6 @@ internal sealed class LockChecker
                     + $"{later}");
         }
 
-        reached("a lock expired");
+        onCovered("a lock expired");
     }
 }

@@ -19,7 +19,7 @@ internal static class VariableWorld
     public static SimOptions Adjust(SimOptions options) => options with
     {
         StateMachine = static () => new VariableStore(),
-        Workload = Workload.Of(MakeCommand, MakeQuery) with { Caller = static () => new LockCallers() },
+        Workload = Workload.Of(MakeCommand, MakeQuery) with { Caller = static () => new LockClients() },
     };
 
     /// <summary>Picks a random element.</summary>

@@ -15,7 +15,7 @@ internal sealed class CertificateAuthority(X509Certificate2 certificate) : IDisp
     private const int SerialBytes = 16;
 
     // Certificates are backdated by this much, because other machines' clocks may be behind.
-    private static readonly TimeSpan _tolerance = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan _clockSkew = TimeSpan.FromMinutes(10);
 
     /// <summary>Creates a self-signed CA.</summary>
     public static CertificatePair Create(string name, int days, DateTimeOffset now)
@@ -26,19 +26,19 @@ internal sealed class CertificateAuthority(X509Certificate2 certificate) : IDisp
         request.CertificateExtensions.Add(
             new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
-        using X509Certificate2 certificate = request.CreateSelfSigned(now - _tolerance, now.AddDays(days));
+        using X509Certificate2 certificate = request.CreateSelfSigned(now - _clockSkew, now.AddDays(days));
         return Pair(certificate, key);
     }
 
     /// <summary>Loads a CA from the certificate and key files that two options specify.</summary>
-    public static CertificateAuthority Open(GivenValue certificate, GivenValue key, string folder)
+    public static CertificateAuthority Open(SourcedValue certificate, SourcedValue key, string directory)
     {
-        X509Certificate2Collection all = PemOptions.Certificates(certificate, folder);
-        bool maySign = all[0].Extensions.OfType<X509BasicConstraintsExtension>().Any(static one => one.CertificateAuthority)
+        X509Certificate2Collection all = PemOptions.Certificates(certificate, directory);
+        bool canSign = all[0].Extensions.OfType<X509BasicConstraintsExtension>().Any(static one => one.CertificateAuthority)
             && all[0].Extensions.OfType<X509KeyUsageExtension>()
                 .All(static one => one.KeyUsages.HasFlag(X509KeyUsageFlags.KeyCertSign));
-        return maySign
-            ? new(PemOptions.KeyFor(all, certificate, key, folder))
+        return canSign
+            ? new(PemOptions.KeyFor(all, certificate, key, directory))
             : throw new UsageException(
                 $"{certificate.Source} {certificate.Value}: must be a certificate authority; {all[0].Subject} "
                 + "may not sign certificates");
@@ -78,14 +78,15 @@ internal sealed class CertificateAuthority(X509Certificate2 certificate) : IDisp
             request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromSubjectKeyIdentifier(identifier));
         }
 
-        DateTimeOffset wanted = now.AddDays(days);
-        DateTimeOffset last = new(certificate.NotAfter);
-        DateTimeOffset from = now - _tolerance;
-        DateTimeOffset first = new(certificate.NotBefore);
-        if (last <= now || first >= wanted)
+        DateTimeOffset requestedEnd = now.AddDays(days);
+        DateTimeOffset caNotAfter = new(certificate.NotAfter);
+        DateTimeOffset from = now - _clockSkew;
+        DateTimeOffset caNotBefore = new(certificate.NotBefore);
+        if (caNotAfter <= now || caNotBefore >= requestedEnd)
         {
             throw new UsageException(
-                $"the CA {certificate.Subject} is valid only from {TlsChain.Text(first)} to {TlsChain.Text(last)}");
+                $"the CA {certificate.Subject} is valid only from {TlsChain.FormatTime(caNotBefore)} to "
+                    + $"{TlsChain.FormatTime(caNotAfter)}");
         }
 
         // The CA's key may use a different algorithm than the new key.
@@ -96,8 +97,8 @@ internal sealed class CertificateAuthority(X509Certificate2 certificate) : IDisp
             rsa is null
                 ? X509SignatureGenerator.CreateForECDsa(ecdsa!)
                 : X509SignatureGenerator.CreateForRSA(rsa, RSASignaturePadding.Pkcs1),
-            from > first ? from : first,
-            wanted < last ? wanted : last,
+            from > caNotBefore ? from : caNotBefore,
+            requestedEnd < caNotAfter ? requestedEnd : caNotAfter,
             RandomNumberGenerator.GetBytes(SerialBytes));
         return Pair(issued, key);
     }

@@ -1,19 +1,19 @@
 namespace RaftSim.Cli.Certificates;
 
 /// <summary>A certificate and its key in a directory: <c>NAME.pem</c> and <c>NAME-key.pem</c>, as Nomad names them.</summary>
-internal sealed record CertificateFiles(string Folder, string Name)
+internal sealed record CertificateFiles(string DirectoryPath, string Name)
 {
     /// <summary>The base name of the CA's files.</summary>
-    public const string Authority = "nomad-agent-ca";
+    public const string CaName = "nomad-agent-ca";
 
     /// <summary>Returns the base name of a certificate's files.</summary>
     public static string NameOf(string role, string region) => $"{region}-{role}-nomad";
 
     /// <summary>The file with the certificate.</summary>
-    public string Certificate => OptionFile.PathOf(Name + ".pem", Folder);
+    public string Certificate => OptionFile.PathOf(Name + ".pem", DirectoryPath);
 
     /// <summary>The file with the key.</summary>
-    public string Key => OptionFile.PathOf(Name + "-key.pem", Folder);
+    public string Key => OptionFile.PathOf(Name + "-key.pem", DirectoryPath);
 
     /// <summary>Writes both files. Throws <see cref="UsageException"/> if one of them exists.</summary>
     public void Write(CertificatePair pair)
@@ -42,6 +42,6 @@ internal sealed record CertificateFiles(string Folder, string Name)
     }
 
     /// <summary>Loads these files as a CA.</summary>
-    public CertificateAuthority OpenAuthority() =>
-        CertificateAuthority.Open(new("--tls", Certificate), new("--tls", Key), Folder);
+    public CertificateAuthority OpenCa() =>
+        CertificateAuthority.Open(new("--tls", Certificate), new("--tls", Key), DirectoryPath);
 }

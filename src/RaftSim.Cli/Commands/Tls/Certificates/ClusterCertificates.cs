@@ -8,22 +8,22 @@ internal static class ClusterCertificates
     private const int Days = 3_650;
 
     /// <summary>Returns TLS options for the certificate files in a directory, generating any that are missing.</summary>
-    public static TlsOptions Make(string folder, string region, DateTimeOffset now)
+    public static TlsOptions GetOrCreate(string directory, string region, DateTimeOffset now)
     {
-        PrivateFiles.CreateFolder(folder);
-        CertificateFiles authority = new(folder, CertificateFiles.Authority);
-        if (!File.Exists(authority.Certificate))
+        PrivateFiles.CreateDirectory(directory);
+        CertificateFiles ca = new(directory, CertificateFiles.CaName);
+        if (!File.Exists(ca.Certificate))
         {
-            authority.Write(CertificateAuthority.Create("raftsim cluster", Days, now));
+            ca.Write(CertificateAuthority.Create("raftsim cluster", Days, now));
         }
 
-        CertificateFiles server = new(folder, CertificateFiles.NameOf("server", region));
+        CertificateFiles server = new(directory, CertificateFiles.NameOf("server", region));
         if (!File.Exists(server.Certificate))
         {
-            using CertificateAuthority signer = authority.OpenAuthority();
+            using CertificateAuthority signer = ca.OpenCa();
             server.Write(signer.Issue("server", region, [], [], Days, now));
         }
 
-        return new() { CaFile = authority.Certificate, CertFile = server.Certificate, KeyFile = server.Key };
+        return new() { CaFile = ca.Certificate, CertFile = server.Certificate, KeyFile = server.Key };
     }
 }

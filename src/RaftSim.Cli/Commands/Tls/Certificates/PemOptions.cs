@@ -8,11 +8,11 @@ namespace RaftSim.Cli.Certificates;
 internal static class PemOptions
 {
     /// <summary>Returns the certificates of a file, at least one.</summary>
-    public static X509Certificate2Collection Certificates(GivenValue file, string folder) =>
-        OptionFile.Use(file.Source, file.Value, folder, static path => new TlsPemFile(path).Certificates());
+    public static X509Certificate2Collection Certificates(SourcedValue file, string directory) =>
+        OptionFile.Use(file.Source, file.Value, directory, static path => new TlsPemFile(path).Certificates());
 
     /// <summary>Returns the first certificate, combined with its private key from the key file.</summary>
     public static X509Certificate2 KeyFor(
-        X509Certificate2Collection certificates, GivenValue file, GivenValue key, string folder) =>
-        OptionFile.Use(key.Source, key.Value, folder, path => new TlsPemFile(path).KeyFor(certificates, file.Value));
+        X509Certificate2Collection certificates, SourcedValue file, SourcedValue key, string directory) =>
+        OptionFile.Use(key.Source, key.Value, directory, path => new TlsPemFile(path).KeyFor(certificates, file.Value));
 }

@@ -52,7 +52,7 @@ internal static class EvaluateCases
             In = new StringReader(lines),
             Out = output,
             Error = error,
-            Folder = AppContext.BaseDirectory,
+            CurrentDirectory = AppContext.BaseDirectory,
         };
         int exit = await CommandLine.RunAsync(["autopilot", "evaluate", "--table", table], terminal);
         return (exit, output.ToString(), error.ToString());

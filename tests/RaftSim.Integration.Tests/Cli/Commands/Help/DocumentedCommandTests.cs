@@ -11,7 +11,7 @@ namespace RaftSim.Integration.Tests.Cli;
 public sealed partial class DocumentedCommandTests
 {
     private static readonly RootCommand _root =
-        CommandLine.CreateRoot(new Terminal { Out = TextWriter.Null, Error = TextWriter.Null, Folder = "." });
+        CommandLine.CreateRoot(new Terminal { Out = TextWriter.Null, Error = TextWriter.Null, CurrentDirectory = "." });
 
     [Fact]
     public void Examples_of_help_are_understood()
@@ -51,8 +51,9 @@ public sealed partial class DocumentedCommandTests
     {
         Match program = Program().Match(line);
         string command = End().Replace(line[(program.Index + program.Length)..], "").Replace('\'', '"');
-        ParseResult parsed = _root.Parse(new OneDash(_root).Normalize([.. CommandLineParser.SplitCommandLine(command)]));
-        return program.Success && parsed.Errors.Count > 0 ? [$"{line}: {Mistakes.Explain(parsed)}"] : [];
+        ParseResult parsed =
+            _root.Parse(new SingleDashOptions(_root).Normalize([.. CommandLineParser.SplitCommandLine(command)]));
+        return program.Success && parsed.Errors.Count > 0 ? [$"{line}: {ParseErrors.Explain(parsed)}"] : [];
     }
 
     private static IEnumerable<Command> Below(Command command) =>

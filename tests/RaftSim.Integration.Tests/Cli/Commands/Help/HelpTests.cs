@@ -11,7 +11,7 @@ namespace RaftSim.Integration.Tests.Cli;
 public sealed class HelpTests
 {
     private static readonly RootCommand _root =
-        CommandLine.CreateRoot(new Terminal { Out = TextWriter.Null, Error = TextWriter.Null, Folder = "." });
+        CommandLine.CreateRoot(new Terminal { Out = TextWriter.Null, Error = TextWriter.Null, CurrentDirectory = "." });
 
     [Theory]
     [InlineData("help", "--help")]
@@ -52,14 +52,14 @@ public sealed class HelpTests
     [Fact]
     public void Help_names_every_option_and_few_come_first()
     {
-        GroupedHelp help = new(new Terminal { Out = TextWriter.Null, Error = TextWriter.Null, Folder = "." });
+        GroupedHelp help = new(new Terminal { Out = TextWriter.Null, Error = TextWriter.Null, CurrentDirectory = "." });
         Assert.All(Below(_root), command =>
         {
             using StringWriter text = new(CultureInfo.InvariantCulture);
             help.Print(text, command);
             string[] words = text.ToString().Split(' ', ',', '\r', '\n');
             Assert.All(command.Options.Where(static option => !option.Hidden), option => Assert.Contains(option.Name, words));
-            Assert.True(HelpOptions.Of(command).Usual.Count <= 12, $"{Mistakes.PathOf(command)} needs examples");
+            Assert.True(HelpOptions.Of(command).Common.Count <= 12, $"{ParseErrors.PathOf(command)} needs examples");
         });
     }
 

@@ -31,7 +31,7 @@ public sealed class EngineTests : IDisposable
 
         await StartAsync(engine, cluster);
 
-        Assert.Equal(engine, EngineMark.Read(emptied) ?? Engines.Builtin);
+        Assert.Equal(engine, EngineMarker.Read(emptied) ?? Engines.Builtin);
     }
 
     [Theory]

@@ -101,7 +101,7 @@ public sealed class SimulateCommandTests : IDisposable
         SimulationResult result = request.Run(SimWorld.Swarm(8, servers: 5, faults: FaultPlan.None), _ => { });
         Assert.Equal("repeatable", result.Violation?.Checker);
         Assert.EndsWith(" --faults none --twice", result.ReplayCommand, StringComparison.Ordinal);
-        Assert.EndsWith(" --faults none --twice", request.Describe(8), StringComparison.Ordinal);
+        Assert.EndsWith(" --faults none --twice", request.CommandFor(8), StringComparison.Ordinal);
     }
 
     [Fact]

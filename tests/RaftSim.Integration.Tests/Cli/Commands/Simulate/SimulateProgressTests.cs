@@ -36,8 +36,8 @@ public sealed class SimulateProgressTests : IDisposable
         using ManualResetEventSlim isTold = new();
         SimWorld world = SimWorld.Swarm(8, servers: 3);
         await using Lines told = new();
-        Terminal terminal = Leaping(default, told) with { Time = new Leaps(TimeSpan.FromSeconds(10), SeedWorker.HangsAfter) };
-        Task<SimulationResult?> run = Task.Run(() => LoneRun.Run(world, _ => Wait(world, isTold), "again", terminal));
+        Terminal terminal = Leaping(default, told) with { Time = new Leaps(TimeSpan.FromSeconds(10), SeedWorker.HangTimeout) };
+        Task<SimulationResult?> run = Task.Run(() => SingleRun.Run(world, _ => Wait(world, isTold), "again", terminal));
 
         Assert.Matches("^seed 8: 0s simulated in [0-9]+ s$", await told.WaitForAsync("seed 8: "));
         isTold.Set();
@@ -52,7 +52,7 @@ public sealed class SimulateProgressTests : IDisposable
             using Process process = OperatingSystem.IsWindows() ? Process.Start("cmd", "/c exit") : Process.Start("true");
             while (!process.HasExited)
             {
-                Assert.InRange(FreshProcess.Computed(process), 0, TimeSpan.TicksPerMinute);
+                Assert.InRange(FreshProcess.CpuTicks(process), 0, TimeSpan.TicksPerMinute);
             }
         }
     }
@@ -65,7 +65,7 @@ public sealed class SimulateProgressTests : IDisposable
         await using Lines told = new();
         Terminal terminal = Leaping(TimeSpan.FromMinutes(10), told);
 
-        Assert.Null(LoneRun.Run(world, _ => Wait(world, isTold), "again", terminal));
+        Assert.Null(SingleRun.Run(world, _ => Wait(world, isTold), "again", terminal));
         isTold.Set();
         Assert.Contains(
             "FAILED after 0s: hangs: a step has not finished within 60s\nreplay: again\n",
@@ -86,11 +86,11 @@ public sealed class SimulateProgressTests : IDisposable
                 IsRange = true,
                 ResultsFile = results,
             };
-        SimulationResult failure = request.Run(request.World(7), _ => { });
+        SimulationResult failure = request.Run(request.CreateWorld(7), _ => { });
         await using Lines told = new();
-        SeedRange range = new(request, null, Leaping(TimeSpan.FromMinutes(10), told), workers: 2)
+        SeedRangeRunner range = new(request, null, Leaping(TimeSpan.FromMinutes(10), told), workers: 2)
         {
-            RunSeed = (worker, seed) => seed == 7 ? Fail() : Hang(worker, request.World(seed)),
+            RunSeed = (worker, seed) => seed == 7 ? Fail() : Hang(worker, request.CreateWorld(seed)),
         };
 
         Assert.Equal(1, range.Run());
@@ -145,10 +145,10 @@ public sealed class SimulateProgressTests : IDisposable
     {
         SeedWorker worker = new(new Leaps(TimeSpan.FromMinutes(10)));
         worker.Watch(SimWorld.Swarm(8, servers: 3));
-        Assert.False(worker.Hangs());
+        Assert.False(worker.IsHung());
         worker.Watch(SimWorld.Swarm(8, servers: 3));
-        Assert.False(worker.Hangs());
-        Assert.True(worker.Hangs());
+        Assert.False(worker.IsHung());
+        Assert.True(worker.IsHung());
     }
 
     // A run that hardly gets any processor time does not count as hanging. One that computes without progress
@@ -161,7 +161,7 @@ public sealed class SimulateProgressTests : IDisposable
     [InlineData(600, 0, true)]
     public void A_run_on_a_busy_machine_does_not_hang(int waited, int computed, bool isOver) => Assert.Equal(
         isOver,
-        Patience.IsOver(TimeSpan.FromMinutes(1), TimeSpan.FromSeconds(waited), TimeSpan.FromSeconds(computed)));
+        HangDetector.IsHung(TimeSpan.FromMinutes(1), TimeSpan.FromSeconds(waited), TimeSpan.FromSeconds(computed)));
 
     [Fact]
     public void A_fresh_process_that_prints_nothing_is_abandoned()
@@ -194,7 +194,7 @@ public sealed class SimulateProgressTests : IDisposable
     {
         Out = told,
         Error = told,
-        Folder = _folder.Path,
+        CurrentDirectory = _folder.Path,
         Time = new Leaps(leap),
     };
 

@@ -63,7 +63,7 @@ public sealed class StatusScreenTests
                     Build = $"1.{random.Next(9)}.0-a-very-long-name-of-a-build+ent",
                 }),
             ];
-            StatusAnswers answers = AnswersOf(servers);
+            StatusResponses answers = AnswersOf(servers);
             string[] lines = Screen(run % 4 > 0 ? answers : answers with { Leader = "", Health = null }).TrimEnd().Split('\n');
             Assert.InRange(lines.Length, 4, 23);
             Assert.All(lines, static line => Assert.True(line.Length <= 80, line));
@@ -84,7 +84,7 @@ public sealed class StatusScreenTests
     [Fact]
     public void The_health_report_is_enough()
     {
-        StatusAnswers answers = AnswersOf(new("n1"), new("n2"), new("n3") { Status = "failed", IsHealthy = false });
+        StatusResponses answers = AnswersOf(new("n1"), new("n2"), new("n3") { Status = "failed", IsHealthy = false });
         Assert.Equal(Screen(answers), Screen(answers with { Raft = null, Members = null }));
     }
 
@@ -106,7 +106,7 @@ public sealed class StatusScreenTests
     [Fact]
     public void Equal_plans_share_a_line()
     {
-        StatusAnswers answers = AnswersOf(new("n1"), new("n2"), new("n3")) with
+        StatusResponses answers = AnswersOf(new("n1"), new("n2"), new("n3")) with
         {
             Explanation = JsonFields.Parse("""
                 {"Problem":"","Servers":[
@@ -128,25 +128,25 @@ public sealed class StatusScreenTests
         FakeServer[] servers = [new("n1"), new("n2") { Status = "failed", IsHealthy = false }];
         new Fuzz(BytesPerByte: 1_000, FixedBytes: 2 << 20) { Count = 300 }.Json([RepliesOf(servers)], text =>
         {
-            StatusAnswers answers = Read(servers, Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)));
+            StatusResponses answers = Read(servers, Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)));
             _ = Screen(answers);
             return answers.Raft is null ? "no configuration" : null;
         });
     }
 
-    private static string Screen(StatusAnswers answers, bool isWhole = false)
+    private static string Screen(StatusResponses answers, bool isWhole = false)
     {
         using StringWriter text = new(CultureInfo.InvariantCulture) { NewLine = "\n" };
-        new StatusScreen(new Terminal { Out = text, Error = text, Folder = "." }, isWhole).Print(new(answers));
+        new StatusScreen(new Terminal { Out = text, Error = text, CurrentDirectory = "." }, isWhole).Print(new(answers));
         return text.ToString();
     }
 
     // The first server leads.
-    private static StatusAnswers AnswersOf(params FakeServer[] servers) => Read(servers, RepliesOf(servers));
+    private static StatusResponses AnswersOf(params FakeServer[] servers) => Read(servers, RepliesOf(servers));
 
-    private static StatusAnswers Read(FakeServer[] servers, string replies)
+    private static StatusResponses Read(FakeServer[] servers, string replies)
     {
-        ApiReply all = new(200, "", replies);
+        ApiResponse all = new(200, "", replies);
         return new()
         {
             Leader = $"{servers[0].Id}:1",

@@ -26,7 +26,7 @@ public sealed class LongLogTests : IDisposable
         ]);
         using (DataFolder folder = DataFolder.OpenToRead(_folder.Path))
         {
-            Assert.Empty(folder.ReadOutline(static _ => { }).State.Entries);
+            Assert.Empty(folder.ReadPaged(static _ => { }).State.Entries);
         }
 
         JsonNode shown = JsonNode.Parse(await RunAsync("inspect", "--json", "--entries=500..600"))!;

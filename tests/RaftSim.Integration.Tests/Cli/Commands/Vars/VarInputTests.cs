@@ -89,7 +89,8 @@ public sealed class VarInputTests : IDisposable
     [InlineData(true, Hcl, "items = { \"a b\" = \"\\xc3\\xa9\\U0001F600\\101 ${ \"\\n\" } \\x24{\", \"true\" = 1 }")]
     [InlineData(false, """{"Path":"a","Items":{"k":"${\"\u0000\u2028","":"\ud83d\ude00"}}""", """{"Lock":{"TTL":"15s"}}""")]
     public void Any_specification_is_read_or_refused(bool isHcl, string first, string second) =>
-        new Fuzz(BytesPerByte: 1_000, FixedBytes: 2 << 20) { Count = 1_500, LineMax = 1_500 }.Texts([first, second], text =>
+        new Fuzz(BytesPerByte: 1_000, FixedBytes: 2 << 20) { Count = 1_500, ErrorLengthMax = 1_500 }.Texts(
+            [first, second], text =>
         {
             VarData read;
             try
@@ -99,11 +100,11 @@ public sealed class VarInputTests : IDisposable
             }
             catch (FormatException e)
             {
-                return CommandLine.LineOf(e.Message);
+                return CommandLine.FormatError(e.Message);
             }
 
-            Assert.Equal(Items(read), Items(VarInput.Parse(VarText.Hcl(read), isHcl: true)));
-            Assert.Equal(Items(read), Items(VarInput.Parse(VarText.Json(read, "  "), isHcl: false)));
+            Assert.Equal(Items(read), Items(VarInput.Parse(VarFormatter.Hcl(read), isHcl: true)));
+            Assert.Equal(Items(read), Items(VarInput.Parse(VarFormatter.Json(read, "  "), isHcl: false)));
             return null;
         });
 

@@ -27,10 +27,10 @@ public sealed class WhatIfDoubtTests : IDisposable
     {
         Queue<string> left = new(reports.Split("; "));
 
-        SignsOfLife signs = await SignsOfLife.AwaitAsync(_ => Task.FromResult<ClusterHealth?>(
+        LivenessProbe signs = await LivenessProbe.RunAsync(_ => Task.FromResult<ClusterHealth?>(
             new(true, 1, [.. (left.Count > 1 ? left.Dequeue() : left.Peek()).Split(' ').Select(Server)])));
 
-        Assert.Equal((silent, isComplete), (string.Concat(signs.Silent), signs.IsComplete));
+        Assert.Equal((silent, isComplete), (string.Concat(signs.Unresponsive), signs.IsComplete));
 
         static PeerHealth Server(string figures, int id) => PeerHealth.Read(JsonFields.Parse($$"""
             {"ID":"{{id}}","Leader":{{(id == 0 ? "true" : "false")}},"Voter":true,"SerfStatus":"alive",

@@ -38,7 +38,7 @@ public sealed class WhatIfEditTests
         "10s add 1 zone z0;50s stop s0;1m20s add 1 zone z1;2m0s stop s1;2m30s")]
     public void An_option_changes_the_steps(string question, string options, string expected)
     {
-        AskedQuestion asked = Ask(question, options);
+        WhatIfScenario asked = Ask(question, options);
         string steps = string.Concat(asked.Lines.Select(static line => $"{line.At} {line.Text};"));
         Assert.Equal(expected, $"{steps}{asked.Scenario.Duration}");
     }
@@ -58,9 +58,11 @@ public sealed class WhatIfEditTests
             "--product nomad-enterprise --timing raft_multiplier=5 --timing leave_on_terminate=true").Scenario.ToString(),
         StringComparison.Ordinal);
 
-    private static AskedQuestion Ask(string question, string options)
+    private static WhatIfScenario Ask(string question, string options)
     {
-        RootCommand root = CommandLine.CreateRoot(new Terminal { Out = TextWriter.Null, Error = TextWriter.Null, Folder = "." });
-        return new WhatIfSubject("q.txt", question.Replace(';', '\n')).Ask(WhatIfArguments.Of(root.Parse($"what-if {options}")));
+        RootCommand root =
+            CommandLine.CreateRoot(new Terminal { Out = TextWriter.Null, Error = TextWriter.Null, CurrentDirectory = "." });
+        return new WhatIfSubject("q.txt", question.Replace(';', '\n'))
+            .BuildScenario(WhatIfArguments.Of(root.Parse($"what-if {options}")));
     }
 }

@@ -1,0 +1,31 @@
+using BenchmarkDotNet.Columns;
+using BenchmarkDotNet.Configs;
+using BenchmarkDotNet.Diagnosers;
+using BenchmarkDotNet.Exporters;
+using BenchmarkDotNet.Jobs;
+using BenchmarkDotNet.Loggers;
+using BenchmarkDotNet.Toolchains.InProcess.Emit;
+using BenchmarkDotNet.Validators;
+
+namespace RaftSim.Benchmarks;
+
+/// <summary>
+/// Runs a few iterations of each benchmark, so that all of them together take minutes. They run in this process: an
+/// iteration takes milliseconds, and a separate process for each row would take longer than the row itself.
+/// </summary>
+internal sealed class ShortRunConfig : ManualConfig
+{
+    public ShortRunConfig()
+    {
+        // A mutator changes the job that the command line names, and adds none.
+        AddJob(Job.Default.WithWarmupCount(5).WithIterationCount(15).AsDefault());
+        AddJob(Job.Default.WithToolchain(InProcessEmitToolchain.Instance).AsMutator());
+        AddValidator(JitOptimizationsValidator.FailOnError);
+        AddDiagnoser(new MemoryDiagnoser(new MemoryDiagnoserConfig(displayGenColumns: false)));
+        AddColumnProvider(DefaultColumnProviders.Instance);
+        AddColumn(StatisticColumn.Median, new PerSecondColumn());
+        HideColumns(Column.StdDev);
+        AddLogger(ConsoleLogger.Default);
+        AddExporter(MarkdownExporter.GitHub);
+    }
+}

@@ -1,0 +1,29 @@
+namespace RaftSim.Race;
+
+/// <summary>A three-process cluster under benchmark.</summary>
+internal interface ICluster : IAsyncDisposable
+{
+    /// <summary>The name in the results.</summary>
+    string Name { get; }
+
+    /// <summary>The named client modes for writing through a member, each with its measurement function.</summary>
+    IReadOnlyList<(string Mode, Func<int, int, TimeSpan, Task<Load>> Measure)> WriteModes { get; }
+
+    /// <summary>The named client modes for linearizable reads through a member, each with its measurement function.</summary>
+    IReadOnlyList<(string Mode, Func<int, int, TimeSpan, Task<Load>> Measure)> ReadModes { get; }
+
+    /// <summary>Starts all members. Returns when one of them leads.</summary>
+    Task StartAsync();
+
+    /// <summary>Returns the index of the leader, or -1 if there is no leader.</summary>
+    Task<int> LeaderAsync();
+
+    /// <summary>Writes one value through a member over gRPC. Returns when the write is committed; throws if it fails.</summary>
+    Task WriteAsync(int member, CancellationToken cancellation);
+
+    /// <summary>Kills a member like SIGKILL does.</summary>
+    void Kill(int member);
+
+    /// <summary>Starts a killed member again.</summary>
+    void Restart(int member);
+}

@@ -1,0 +1,94 @@
+using RaftSim.Cli.Syntax;
+using RaftSim.Simulation;
+using RaftSim.Simulation.Scenarios;
+
+namespace RaftSim.Cli.Advisor;
+
+/// <summary>The source lines of a what-if scenario: those of a file, then those that options add or replace.</summary>
+internal sealed class ScenarioSource
+{
+    private readonly string _source;
+    private readonly List<string> _lines;
+    private readonly int _fileLineCount;
+    private readonly List<(string Option, string Value)> _options = [];
+
+    /// <summary>Starts from a scenario's source text.</summary>
+    /// <param name="source">The origin of the text, for error messages.</param>
+    /// <param name="text">The text; empty for none.</param>
+    public ScenarioSource(string source, string text)
+    {
+        _source = source;
+        _lines = [.. text.ReplaceLineEndings("\n").TrimEnd('\n').Split('\n')];
+        _fileLineCount = _lines.Count;
+    }
+
+    /// <summary>A one-line description: the first comment of the text, or else its lines; then the options.</summary>
+    public string Title
+    {
+        get
+        {
+            string first = _lines.Find(static line => line.Trim().Length > 0)?.Trim() ?? "";
+            string comment = first.StartsWith('#') ? first.TrimStart('#').Trim() : "";
+            string lines = string.Join("; ", _lines.Skip(comment.Length > 0 ? _fileLineCount : 0)
+                .Select(static line => line.Split('#')[0].Trim()).Where(static line => line.Length > 0));
+            return Join(comment, lines);
+        }
+    }
+
+    /// <summary>Joins two parts of a title, either of which may be empty.</summary>
+    public static string Join(string title, string more) =>
+        title.Length == 0 || more.Length == 0 ? title + more : $"{title.TrimEnd('.')}; {more}";
+
+    /// <summary>Adds the line of an option, if it was given.</summary>
+    /// <param name="option">The option.</param>
+    /// <param name="value">Its value; null when it was not given.</param>
+    /// <param name="line">The line.</param>
+    /// <param name="replaces">The leading keyword of the file's lines that it replaces.</param>
+    public void Add(string option, string? value, string line, string? replaces = null)
+    {
+        if (value is null)
+        {
+            return;
+        }
+
+        if (value.ReplaceLineEndings("\n").AsSpan().ContainsAny('\n', '#'))
+        {
+            throw new UsageException($"{option} {value}: must be one line, without #");
+        }
+
+        for (int i = 0; replaces is not null && i < _fileLineCount; i++)
+        {
+            string first = _lines[i].Split((char[]?)null, 2, StringSplitOptions.RemoveEmptyEntries).FirstOrDefault() ?? "";
+            _lines[i] = string.Equals(first, replaces, StringComparison.OrdinalIgnoreCase) ? "" : _lines[i];
+        }
+
+        _lines.Add(line);
+        _options.Add((option, value));
+    }
+
+    /// <summary>Parses the scenario. An error names the position in the text, or the option.</summary>
+    /// <param name="cluster">The target cluster; null to use the one in the text.</param>
+    public SimScenario Read(SimScenario? cluster)
+    {
+        if (SimScenario.TryRead(string.Join('\n', _lines), cluster, out SimScenario scenario, out ScenarioMistake? error))
+        {
+            return scenario;
+        }
+
+        if (error!.Line > _fileLineCount)
+        {
+            (string option, string value) = _options[error.Line - _fileLineCount - 1];
+            throw new UsageException($"{option} {value}: {Explain(error)}");
+        }
+
+        throw new UsageException($"{_source}: {Describe(error)}");
+    }
+
+    /// <summary>Formats a parse error: the position and the violated rule, or a suggestion for a mistyped word.</summary>
+    public static string Describe(ScenarioMistake error) => ParseErrors.Nearest(error.Word, error.Choices) is { } suggestion
+        ? $"{error.Place}: \"{error.Word}\": did you mean \"{suggestion}\"?"
+        : error.ToString();
+
+    private static string Explain(ScenarioMistake error) =>
+        ParseErrors.Nearest(error.Word, error.Choices) is { } suggestion ? $"did you mean \"{suggestion}\"?" : error.Rule;
+}

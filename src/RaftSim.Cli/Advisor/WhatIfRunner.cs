@@ -1,0 +1,89 @@
+using RaftSim.Simulation;
+using RaftSim.Simulation.Stories;
+using Spectre.Console;
+
+namespace RaftSim.Cli.Advisor;
+
+/// <summary>Runs scenarios under many seeds, on every core, and reports the progress. It catches Ctrl+C.</summary>
+internal sealed class WhatIfRunner(Terminal terminal)
+{
+    private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan _reportInterval = TimeSpan.FromSeconds(5);
+
+    private readonly CancellationToken _interruption = terminal.CatchInterruption();
+    private long _reportedAt = terminal.Time.GetTimestamp();
+
+    /// <summary>Whether Ctrl+C has prevented a run, or ended one.</summary>
+    public bool IsInterrupted { get; private set; }
+
+    /// <summary>Returns the reports of the runs that were completed, in the order of the seeds.</summary>
+    /// <param name="scenarioOf">Returns the scenario for a seed.</param>
+    /// <param name="seeds">The seeds. They are started in this order.</param>
+    /// <param name="label">The progress label; empty for the main scenario.</param>
+    /// <param name="failFast">Whether the first run that fails cancels the others.</param>
+    public RunStory[] Run(
+        Func<ulong, SimScenario> scenarioOf, IReadOnlyList<ulong> seeds, string label, bool failFast = false)
+    {
+        using CancellationTokenSource end = CancellationTokenSource.CreateLinkedTokenSource(_interruption);
+        RunStory?[] reports = new RunStory?[seeds.Count];
+        int started = 0;
+        int done = 0;
+        int workers = Math.Min(Environment.ProcessorCount, seeds.Count);
+        Task task = Task.WhenAll(Enumerable.Range(0, workers).Select(_ => Task.Factory.StartNew(
+            Work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)));
+        ShowProgress(task, () => Volatile.Read(ref done), seeds.Count, label);
+        task.GetAwaiter().GetResult();
+        IsInterrupted |= _interruption.IsCancellationRequested && done < seeds.Count;
+        return [.. reports.OfType<RunStory>()];
+
+        void Work()
+        {
+            try
+            {
+                while (!end.IsCancellationRequested && Interlocked.Increment(ref started) - 1 is int run && run < seeds.Count)
+                {
+                    RunStory report = scenarioOf(seeds[run]).RunReport(
+                        () => end.IsCancellationRequested, seeds[run], isChecked: seeds.Count == 1);
+                    reports[run] = report;
+                    Interlocked.Increment(ref done);
+                    if (failFast && WhatIfOutcome.Fails(report))
+                    {
+                        end.Cancel();
+                    }
+                }
+            }
+            catch (OperationCanceledException) when (end.IsCancellationRequested)
+            {
+                // A cancelled run has no report.
+            }
+        }
+    }
+
+    /// <summary>Returns whether the cluster survives and meets all expectations under every seed.</summary>
+    public bool Passes(Func<ulong, SimScenario> scenarioOf, IReadOnlyList<ulong> seeds, string label) =>
+        Run(scenarioOf, seeds, label, failFast: true).Count(static report => !WhatIfOutcome.Fails(report)) == seeds.Count;
+
+    private void ShowProgress(Task task, Func<int> done, int count, string label)
+    {
+        if (terminal.ErrorDisplay is { } screen && Task.WaitAny([task], _pollInterval) < 0)
+        {
+            screen.Progress().AutoClear(true).Start(context =>
+            {
+                ProgressTask bar = context.AddTask(Markup.Escape(label.Length == 0 ? "runs" : label), maxValue: count);
+                while (Task.WaitAny([task], _pollInterval) < 0)
+                {
+                    bar.Value = done();
+                }
+            });
+        }
+
+        while (Task.WaitAny([task], _pollInterval) < 0)
+        {
+            if (terminal.Time.GetElapsedTime(_reportedAt) >= _reportInterval)
+            {
+                terminal.Error.WriteLine($"{label}{(label.Length == 0 ? "" : ": ")}{done()} of {count} runs");
+                _reportedAt = terminal.Time.GetTimestamp();
+            }
+        }
+    }
+}

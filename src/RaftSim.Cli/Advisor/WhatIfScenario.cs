@@ -1,0 +1,52 @@
+using System.CommandLine;
+using System.Globalization;
+using RaftSim.Cli.Commands.WhatIf;
+using RaftSim.Simulation;
+using RaftSim.Simulation.Scenarios;
+
+namespace RaftSim.Cli.Advisor;
+
+/// <summary>A parsed what-if scenario that is ready to run.</summary>
+/// <param name="Arguments">The command line that defines it.</param>
+/// <param name="Title">A one-line description.</param>
+/// <param name="Scenario">The scenario to simulate.</param>
+internal sealed record WhatIfScenario(WhatIfArguments Arguments, string Title, SimScenario Scenario)
+{
+    /// <summary>The product that is simulated.</summary>
+    public Product Product => Scenario.Cluster.Product;
+
+    /// <summary>The number of initial servers.</summary>
+    public int InitialSize => Scenario.ServerCount - Scenario.Cluster.Added;
+
+    /// <summary>The indexes of the initial servers that are up and may vote.</summary>
+    public int[] LiveVoters =>
+        [.. Enumerable.Range(0, InitialSize).Where(server => Scenario.Cluster.At(server) is { IsDead: false, IsVoter: true })];
+
+    /// <summary>The zones of the initial servers, sorted by name.</summary>
+    public string[] Zones =>
+        [.. Scenario.Cluster.ZonesOf(InitialSize).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)];
+
+    /// <summary>The timed lines, in order of time.</summary>
+    public IEnumerable<TimedLine> Lines => Scenario.Steps.Select(static step => new TimedLine(step.At, step.Text));
+
+    /// <summary>Whether the scenario has any timed steps or faults.</summary>
+    public bool HasEvents => Scenario.Steps.Count > 0 || Scenario.Faults.ToString() is not "none";
+
+    /// <summary>Returns the command that replays one seed.</summary>
+    public WhatIfArguments Replay(ulong seed) =>
+        Arguments.Without(WhatIfOptions.Seeds).With(WhatIfOptions.Seed, seed.ToString(CultureInfo.InvariantCulture));
+
+    /// <summary>Returns the scenario as modified by an option.</summary>
+    /// <param name="option">The option, for error messages.</param>
+    /// <param name="change">A description of the change, for the title.</param>
+    /// <param name="template">Everything except the timed lines.</param>
+    /// <param name="lines">The timed lines.</param>
+    public WhatIfScenario Modify(Option option, string change, SimScenario template, IEnumerable<TimedLine> lines)
+    {
+        string text = $"{template with { Steps = [] }}{string.Join('\n', lines)}";
+        string source = option is Option<bool> ? option.Name : $"{option.Name} {Arguments.ValueOf(option)}";
+        return SimScenario.TryRead(text, null, out SimScenario changed, out ScenarioMistake? error)
+            ? this with { Title = ScenarioSource.Join(Title, change), Scenario = changed }
+            : throw new UsageException($"{source}: {error!.Text}: {error.Rule}");
+    }
+}

@@ -1,0 +1,87 @@
+using System.Globalization;
+using RaftSim.Cli.Commands;
+using RaftSim.Simulation;
+using RaftSim.Simulation.Campaigns;
+
+namespace RaftSim.Cli.Campaigns;
+
+/// <summary>
+/// The final checks of a campaign beyond invariant violations: missing seeds, fault and state coverage, and timing requirements.
+/// </summary>
+internal static class CampaignChecks
+{
+    // With at least this many seeds, each kind of fault must have been injected in some world.
+    private const ulong CoverageSeedsMin = 300;
+
+    // A report names at most this many ranges of missing seeds.
+    private const int ShownRangesMax = 5;
+
+    /// <summary>Reports requested seeds that have no result, such as those that hung; returns the exit code.</summary>
+    public static int RequireSeeds(CampaignRecord record, Action<string> report)
+    {
+        SeedSet missing = record.Missing;
+        if (missing.Ranges.Count == 0)
+        {
+            return 0;
+        }
+
+        CultureInfo culture = CultureInfo.InvariantCulture;
+        string some = Join(missing.Ranges.Take(ShownRangesMax).Select(range =>
+            string.Create(culture, $"{range.First}{(range.First == range.Last ? "" : $"..{range.Last}")}")));
+        string more = missing.Ranges.Count > ShownRangesMax ? ", and others" : "";
+        report(string.Create(
+            culture, $"FAILED: results of {missing.Count} of {record.Requested.Count} seeds are missing: {some}{more}"));
+        return 1;
+    }
+
+    /// <summary>
+    /// Reports faults never injected, states never reached and violated timing requirements; returns the exit code.
+    /// </summary>
+    public static int CheckCoverage(SimulationRequest request, SimCampaign campaign, Action<string> report)
+    {
+        // If a fault was never injected in this many worlds, the run has not shown that the cluster survives it. With a custom
+        // number of servers or zones, some of the swarm's fault kinds cannot be injected.
+        bool isDefaultShape = request is { Servers: null, Zones: null };
+        IReadOnlyList<FaultKind> neverInjected =
+            campaign.Worlds >= CoverageSeedsMin && (isDefaultShape || !request.Faults.IsSwarm)
+            ? campaign.NeverStruck(request.Faults.Kinds)
+            : [];
+        if (neverInjected.Count > 0)
+        {
+            report(
+                $"FAILED: faults that never occurred in any of these worlds: {Join(neverInjected.Select(FaultCounts.NameOf))}");
+        }
+
+        // The same holds for a state that none of a very large number of worlds has reached.
+        IReadOnlyList<SimState> unreached = isDefaultShape
+            ? campaign.Reached.OwedBy(campaign.Worlds, request.Faults, request.Duration)
+            : [];
+        if (unreached.Count > 0)
+        {
+            report(
+                $"FAILED: states that were never reached in any of these worlds: {Join(unreached.Select(StatesReached.NameOf))}");
+        }
+
+        string[] breaches = [.. request.Requirements.Select(requirement => requirement.Breach(campaign.Times)).OfType<string>()];
+        foreach (string breach in breaches)
+        {
+            report($"FAILED: {breach}");
+        }
+
+        return neverInjected.Count == 0 && unreached.Count == 0 && breaches.Length == 0 ? 0 : 1;
+    }
+
+    /// <summary>Prints how many worlds were not required to recover; prints nothing if all were.</summary>
+    public static void PrintUnrecoverable(SimCampaign campaign, TextWriter output)
+    {
+        if (campaign.Unrecoverable > 0)
+        {
+            output.WriteLine(string.Create(
+                CultureInfo.InvariantCulture,
+                $"{campaign.Unrecoverable} of {campaign.Worlds} worlds lost more disks than a cluster can tolerate, ")
+                + "so their recovery was not checked");
+        }
+    }
+
+    private static string Join(IEnumerable<string> names) => string.Join(", ", names);
+}

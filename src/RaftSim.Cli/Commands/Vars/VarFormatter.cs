@@ -1,0 +1,170 @@
+using System.Globalization;
+using System.Text;
+using System.Text.RegularExpressions;
+using RaftSim.Cli.Output;
+using RaftSim.Client;
+using RaftSim.Server;
+
+namespace RaftSim.Cli.Commands.Vars;
+
+/// <summary>Prints variables in the output formats of Nomad's commands.</summary>
+internal static partial class VarFormatter
+{
+    private static readonly Comparer<byte[]> _byBytes = Comparer<byte[]>.Create(static (a, b) => a.AsSpan().SequenceCompareTo(b));
+
+    // Invisible characters, and a ${ after which HCL would ignore escapes or miss the end of the string.
+    [GeneratedRegex(@"[\p{Z}\p{Cf}-[ ]]|\$(?=\{(?![\w .-]*\}))", RegexOptions.None, matchTimeoutMilliseconds: -1)]
+    private static partial Regex SpecialInHcl { get; }
+
+    [GeneratedRegex(@"^(?!(true|false)\z)[\p{L}_][\p{L}\d_.-]*\z", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: -1)]
+    private static partial Regex HclName { get; }
+
+    /// <summary>Returns the writer for values: verbatim if output is redirected, escaped on a terminal.</summary>
+    public static TextWriter ValueWriter(Terminal terminal) =>
+        terminal.Display is null ? PlainText.Unwrap(terminal.Out) : terminal.Out;
+
+    /// <summary>Prints a variable as json, hcl or table. Any other format prints nothing.</summary>
+    public static void Print(Terminal terminal, VarData variable, string format)
+    {
+        if (format switch { "json" => Json(variable, "  "), "hcl" => Hcl(variable), _ => null } is { } text)
+        {
+            ValueWriter(terminal).WriteLine(text);
+        }
+        else if (format is "table")
+        {
+            terminal.Out.WriteLine(Table(variable));
+        }
+    }
+
+    /// <summary>Returns a variable as a list entry. Nomad's <c>var list</c> sorts the JSON members by name.</summary>
+    public static object ListEntry(VarData variable) => Ordered(MembersOf(variable));
+
+    /// <summary>
+    /// Formats a variable, <see cref="Members"/> or an array as JSON in Go's layout; on one line if the indent is empty.
+    /// </summary>
+    public static string Json(object? value, string indent, string margin = "")
+    {
+        string inner = margin + indent;
+        (string line, string space) = indent.Length == 0 ? ("", "") : ("\n", " ");
+        return value switch
+        {
+            VarData variable => Json(MembersOf(variable), indent, margin),
+            Members { Count: 0 } => "{}",
+            Members all => Join("{}", all.Keys.Select(name => $"{Quote(name)}:{space}{Json(all[name], indent, inner)}")),
+            object[] all => all is [] ? "[]" : Join("[]", all.Select(element => Json(element, indent, inner))),
+            string text => Quote(text),
+            bool flag => flag ? "true" : "false",
+            _ => (value as IFormattable)?.ToString(null, CultureInfo.InvariantCulture) ?? "null",
+        };
+
+        string Join(string brackets, IEnumerable<string> parts) =>
+            $"{brackets[0]}{line}{inner}{string.Join($",{line}{inner}", parts)}{line}{margin}{brackets[1]}";
+    }
+
+    /// <summary>Formats a variable as an HCL specification that round-trips through <c>var put</c>.</summary>
+    public static string Hcl(VarData variable)
+    {
+        (string Key, string Value)[] items =
+            [.. Sorted(variable).Select(static item => (HclName.IsMatch(item.Key) ? item.Key : HclString(item.Key), item.Value))];
+        int width = items.Select(static item => Encoding.UTF8.GetByteCount(item.Key)).DefaultIfEmpty().Max();
+        return string.Create(CultureInfo.InvariantCulture, $$"""
+
+            namespace    = {{HclString(variable.Namespace ?? "")}}
+            path         = {{HclString(variable.Path ?? "")}}
+            create_index = {{variable.CreateIndex}}  # Set by server
+            modify_index = {{variable.ModifyIndex}}  # Set by server; consulted for check-and-set
+            create_time  = {{variable.CreateTime}}   # Set by server
+            modify_time  = {{variable.ModifyTime}}   # Set by server
+
+            items = {
+            {{string.Concat(items.Select(item => $"  {item.Key.PadLeft(width)} = {HclString(item.Value)}\n"))}}}
+
+            """);
+    }
+
+    /// <summary>Formats Unix nanoseconds as an RFC 3339 local time.</summary>
+    public static string Time(long nanos) => DateTime.UnixEpoch.AddTicks(nanos / TimeSpan.NanosecondsPerTick).ToLocalTime()
+        .ToString("yyyy-MM-dd'T'HH:mm:sszzz", CultureInfo.InvariantCulture).Replace("+00:00", "Z", StringComparison.Ordinal);
+
+    private static string Table(VarData variable)
+    {
+        List<(string Key, string Value)> metadata =
+            [("Namespace", variable.Namespace ?? ""), ("Path", variable.Path ?? ""), ("Create Time", Time(variable.CreateTime))];
+        if (variable.ModifyTime != variable.CreateTime)
+        {
+            metadata.Add(("Modify Time", Time(variable.ModifyTime)));
+        }
+
+        metadata.Add(("Check Index", variable.ModifyIndex.ToString(CultureInfo.InvariantCulture)));
+        return $"{Pairs(metadata)}\n\nItems\n{Pairs([.. Sorted(variable)])}";
+    }
+
+    private static string Pairs(List<(string Key, string Value)> pairs)
+    {
+        int width = pairs.Select(static pair => Shown(pair.Key).Length).DefaultIfEmpty().Max();
+        return string.Join('\n', pairs.Select(pair => $"{Shown(pair.Key).PadRight(width)} = {Shown(pair.Value)}"));
+
+        static string Shown(string text) => text.Trim() is { Length: > 0 } shown ? shown : "<none>";
+    }
+
+    private static string[] KeysOf(VarData variable) =>
+        [.. (variable.Items?.Keys ?? []).OrderBy(static key => Encoding.UTF8.GetBytes(key), _byBytes)];
+
+    private static IEnumerable<(string Key, string Value)> Sorted(VarData variable) =>
+        KeysOf(variable).Select(key => (key, variable.Items![key] ?? ""));
+
+    private static Members MembersOf(VarData variable)
+    {
+        Members items = [];
+        Array.ForEach(KeysOf(variable), key => items[key] = variable.Items![key] ?? "");
+        Members all = new()
+        {
+            ["Namespace"] = variable.Namespace, ["Path"] = variable.Path,
+            ["CreateIndex"] = variable.CreateIndex, ["ModifyIndex"] = variable.ModifyIndex,
+            ["CreateTime"] = variable.CreateTime, ["ModifyTime"] = variable.ModifyTime,
+            ["Items"] = variable.Items is null ? null : items,
+        };
+        if (variable.Lock is { } held)
+        {
+            all["Lock"] = new Members { ["ID"] = held.ID, ["TTL"] = held.TTL, ["LockDelay"] = held.LockDelay };
+        }
+
+        return all;
+    }
+
+    private static Members Ordered(Members all)
+    {
+        Members ordered = [];
+        foreach (string name in all.Keys.Where(name => all[name] is not null).Order(StringComparer.Ordinal))
+        {
+            ordered[name] = all[name] is Members inner ? Ordered(inner) : all[name];
+        }
+
+        return ordered;
+    }
+
+    // Escapes what Go escapes.
+    private static string Quote(string text)
+    {
+        StringBuilder quoted = new("\"");
+        foreach (char character in text)
+        {
+            _ = "\"\\\b\f\n\r\t".IndexOf(character, StringComparison.Ordinal) switch
+            {
+                >= 0 and int at => quoted.Append('\\').Append("\"\\bfnrt"[at]),
+                _ when character is < ' ' or '<' or '>' or '&' or '\u2028' or '\u2029' => quoted.Append(Escape(character)),
+                _ => quoted.Append(character),
+            };
+        }
+
+        return quoted.Append('"').ToString();
+    }
+
+    private static string HclString(string text) =>
+        SpecialInHcl.Replace(GoText.Quote(text), static found => Escape(found.Value[0]));
+
+    private static string Escape(char character) => string.Create(CultureInfo.InvariantCulture, $"\\u{(int)character:x4}");
+
+    /// <summary>The members of a JSON object.</summary>
+    public sealed class Members() : OrderedDictionary<string, object?>(StringComparer.Ordinal);
+}

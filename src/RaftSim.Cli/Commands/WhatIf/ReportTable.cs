@@ -1,0 +1,46 @@
+using System.Globalization;
+using RaftSim.Simulation.Stories;
+
+namespace RaftSim.Cli.Commands.WhatIf;
+
+/// <summary>The report of a run, formatted as a table.</summary>
+/// <param name="Heading">Identifies the run.</param>
+/// <param name="Lines">The lines.</param>
+/// <param name="TimesOf">Returns a line's time range across all runs that have its events; null for a single-run report.</param>
+internal sealed record ReportTable(string Heading, IReadOnlyList<StoryLine> Lines, Func<StoryLine, TimeRange>? TimesOf)
+{
+    /// <summary>The titles of the columns.</summary>
+    public string[] Titles => ["Time", .. TimesOf is null ? [] : (string[])["Range"], "Health", "Tolerance", "What happens"];
+
+    /// <summary>The column with the health.</summary>
+    public int HealthColumn => Titles.Length - 3;
+
+    /// <summary>The cells of each line.</summary>
+    public IEnumerable<string[]> Rows => Lines.Select(line => (string[])
+    [
+        TimeOf(line.At),
+        .. TimesOf is null ? [] : (string[])[TimesOf(line).ToString()],
+        LabelOf(line.Health),
+        ToleranceOf(line),
+        line.Text,
+    ]);
+
+    /// <summary>Formats a time for a report.</summary>
+    public static string TimeOf(Duration time) => RunStory.Round(time).ToString();
+
+    /// <summary>Returns the label of a health state.</summary>
+    public static string LabelOf(StoryHealth health) => health switch
+    {
+        StoryHealth.Healthy => "healthy",
+        StoryHealth.Unhealthy => "unhealthy",
+        _ => "no leader",
+    };
+
+    private static string ToleranceOf(StoryLine line) => line switch
+    {
+        { Health: StoryHealth.NoLeader } => "-",
+        _ when line.RealTolerance < line.FailureTolerance =>
+            string.Create(CultureInfo.InvariantCulture, $"{line.FailureTolerance} (really {line.RealTolerance})"),
+        _ => line.FailureTolerance.ToString(CultureInfo.InvariantCulture),
+    };
+}

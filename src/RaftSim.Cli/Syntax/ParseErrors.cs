@@ -1,0 +1,105 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
+using Fastenshtein;
+using RaftSim.Cli.Api;
+using RaftSim.Cli.Output;
+
+namespace RaftSim.Cli.Syntax;
+
+/// <summary>Describes a command-line parse error in one line, with a "did you mean" suggestion.</summary>
+internal static class ParseErrors
+{
+    /// <summary>Whether a command line has errors. Missing arguments are not errors when help is requested.</summary>
+    public static bool HasErrors(ParseResult parsed) => UnknownIn(parsed) is not null || parsed.Errors.Any(error =>
+        parsed.Action is not GroupedHelp || error.SymbolResult is not ArgumentResult { Tokens.Count: 0, Parent: CommandResult });
+
+    /// <summary>Returns the explanation, without a full stop.</summary>
+    public static string Explain(ParseResult parsed)
+    {
+        Command command = parsed.CommandResult.Command;
+        string help = $"{PathOf(command)} --help shows the usage";
+        if (UnknownIn(parsed) is not { } unknown)
+        {
+            return parsed.Errors[0].SymbolResult is OptionResult { Tokens.Count: 0 } option
+                ? $"{option.Option.Name}: needs a value; {help}"
+                : $"{parsed.Errors[0].Message.TrimEnd('.')}; {help}";
+        }
+
+        if (unknown.Split('=')[0].TrimStart('-') is "t" && command.Options.Any(static option => option.Name is "--json"))
+        {
+            return $"\"{unknown}\": templates are not supported; --json prints all the data";
+        }
+
+        string? suggestion = Nearest(unknown, command);
+        string name = unknown.Split('=')[0];
+        bool hasToken = name.Length < unknown.Length && Nearest(name, [ApiOptions.TokenOption]) is not null;
+        string shown = hasToken ? $"{name}={Secrets.Mask}" : unknown;
+        return $"\"{shown}\": no such command or option; " + (suggestion is null ? help : $"did you mean \"{suggestion}\"?");
+    }
+
+    /// <summary>Returns a command as users type it.</summary>
+    public static string PathOf(Command command) => command.Parents.OfType<Command>().FirstOrDefault() is { } parent
+        ? $"{PathOf(parent)} {command.Name}"
+        : "raftsim";
+
+    /// <summary>
+    /// Finds the name that is most similar to a misspelt one; returns <see langword="null"/> if none is similar.
+    /// </summary>
+    public static string? Nearest(string typed, IEnumerable<string> names)
+    {
+        string word = typed.TrimStart('-');
+        return names.Select(name => (Name: name, Distance: Distance(word, name.TrimStart('-'))))
+            .Where(static name => name.Distance <= 1 + (name.Name.TrimStart('-').Length / 5))
+            .OrderBy(static name => name.Distance).ThenBy(static name => name.Name, StringComparer.Ordinal)
+            .Select(static name => name.Name)
+            .FirstOrDefault();
+    }
+
+    /// <summary>Finds a similar subcommand, or else a command of this name that belongs to another one.</summary>
+    public static string? NearestCommand(string typed, Command command) => Nearest(typed, command.Subcommands.Select(NameOf))
+        ?? Descendants(RootOf(command)).Where(other => string.Equals(other.Name, typed, StringComparison.Ordinal))
+            .Select(PathOf).FirstOrDefault();
+
+    // The parser accepts an unknown option as a positional argument if the command takes any. After -- it really is one.
+    private static string? UnknownIn(ParseResult parsed)
+    {
+        IEnumerable<Token> arguments =
+            parsed.CommandResult.Children.OfType<ArgumentResult>().SelectMany(static one => one.Tokens);
+        return parsed.Tokens.TakeWhile(static token => token.Type != TokenType.DoubleDash).Intersect(arguments)
+            .Select(static token => token.Value).FirstOrDefault(static word => word is ['-', _, ..])
+            ?? (parsed.Errors.Count > 0 && parsed.UnmatchedTokens is [string first, ..] ? first : null);
+    }
+
+    private static string? Nearest(string typed, Command command)
+    {
+        IEnumerable<string> options = command.Options.Where(static option => !option.Hidden).Select(NameOf).Append("--help");
+        if (typed.StartsWith('-'))
+        {
+            return Nearest(typed.Split('=')[0], options);
+        }
+
+        // The user may have typed an option without its dashes.
+        return options.FirstOrDefault(name => string.Equals(name, "--" + typed, StringComparison.Ordinal))
+            ?? NearestCommand(typed, command);
+    }
+
+    // A prefix of the name, or one of its hyphen-separated words, is a closer match than a misspelling.
+    private static int Distance(string typed, string name)
+    {
+        bool isPart = typed.Length > 1
+            && (name.StartsWith(typed, StringComparison.Ordinal) || name.Split('-').Contains(typed, StringComparer.Ordinal));
+
+        // A transposition counts as one edit, not two.
+        bool isSwapped = typed.Length == name.Length && typed.Length > 3 && typed.Order().SequenceEqual(name.Order());
+        int distance = Levenshtein.Distance(typed, name);
+        return isPart || (isSwapped && distance == 2) ? 1 : distance;
+    }
+
+    private static string NameOf(Symbol symbol) => symbol.Name;
+
+    private static Command RootOf(Command command) =>
+        command.Parents.OfType<Command>().FirstOrDefault() is { } parent ? RootOf(parent) : command;
+
+    private static IEnumerable<Command> Descendants(Command command) =>
+        command.Subcommands.SelectMany(static sub => Descendants(sub).Prepend(sub));
+}

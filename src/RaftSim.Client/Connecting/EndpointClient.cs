@@ -1,0 +1,245 @@
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Text;
+
+namespace RaftSim.Client;
+
+/// <summary>
+/// Sends individual requests to one address, without retries, and turns failures into error messages. Thread-safe.
+/// </summary>
+internal sealed class EndpointClient : IDisposable
+{
+    private readonly ClusterClientOptions _options;
+    private readonly ApiCertificates _certificates;
+    private readonly ReconnectingHandler _handler;
+    private readonly HttpClient _http;
+
+    // Concurrency limits, indexed by RequestClass.
+    private readonly SemaphoreSlim[] _slots = [new(32), new(16), new(BlockingQueries.ConcurrencyMax)];
+    private readonly string _root;
+    private readonly string _parameters;
+    private readonly List<string> _secrets = [];
+
+    public EndpointClient(ApiAddress address, ClusterClientOptions options, ApiCertificates certificates)
+    {
+        (Address, _options, _certificates) = (address, options, certificates);
+        _root = address.SocketFile is null ? address.Url : "http://localhost";
+        _parameters = Parameter("region", options.Region) + Parameter("namespace", options.Namespace);
+        Uri? proxy = new ProxyRules(options.Defaults).ProxyFor(new(_root));
+        _handler = new(options.Handler ?? (() => CreateHandler(proxy)));
+        _http = new(_handler) { Timeout = Timeout.InfiniteTimeSpan };
+        SetCredentials(options.Resolve(NomadEnvironment.Token), address.Credentials ?? options.HttpAuth);
+
+        static string Parameter(string name, string? value) => value is null ? "" : $"&{name}={Uri.EscapeDataString(value)}";
+    }
+
+    public ApiAddress Address { get; }
+
+    /// <summary>The connect timeout. A write that fails with it was definitely not applied.</summary>
+    public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>Whether requests carry a token or basic auth credentials.</summary>
+    public bool HasCredentials => _secrets.Count > 0;
+
+    private string AddressHint =>
+        _options.IsInteractive ? $"; to ask another server, use {_options.NameOf(NomadEnvironment.Address)}" : "";
+
+    /// <summary>Creates a request for a path, which may include a query string.</summary>
+    public HttpRequestMessage RequestFor(HttpMethod method, string path)
+    {
+        bool needsQuery = _parameters.Length > 0 && !path.Contains('?', StringComparison.Ordinal);
+        return new(method, _root + path + (needsQuery ? "?" + _parameters[1..] : _parameters));
+    }
+
+    /// <summary>Returns a response as soon as its headers have arrived.</summary>
+    public Task<HttpResponseMessage> OpenAsync(HttpRequestMessage request, CancellationToken cancellation) =>
+        _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation);
+
+    /// <summary>
+    /// Sends a request with a timeout, and returns the response or the failure. After a transient failure, the next request uses
+    /// a new connection.
+    /// </summary>
+    public async Task<ApiResponse> ExchangeAsync(
+        HttpMethod method, string path, string? body, TimeSpan attemptTimeout, CancellationToken cancellation,
+        RequestClass requestClass = RequestClass.Ordinary)
+    {
+        using CancellationTokenSource timeout = new(attemptTimeout, _options.Time);
+        using CancellationTokenSource linked = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
+        using HttpRequestMessage request = RequestFor(method, path);
+        WriteContent? write = method == HttpMethod.Get ? null : new(body);
+        request.Content = write;
+        int generation = _handler.Generation;
+        ApiResponse result;
+        try
+        {
+            result = await SendAsync(request, _slots[(int)requestClass], linked.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            result = new(
+                write is { IsSent: false } ? ApiResponse.NotSent : ApiResponse.NoResponse,
+                FormattableString.Invariant(
+                    $"{Address.Url} did not respond within {attemptTimeout.TotalSeconds:0.#} seconds{AddressHint}"));
+        }
+        catch (HttpRequestException e)
+        {
+            result = ToResponse(e);
+        }
+
+        if (result.IsTransient)
+        {
+            _handler.Reconnect(generation);
+        }
+
+        return result;
+    }
+
+    /// <summary>Converts an HTTP response.</summary>
+    public ApiResponse ToResponse(HttpResponseMessage response, byte[] content)
+    {
+        int status = (int)response.StatusCode;
+        string body = Encoding.UTF8.GetString(content);
+
+        // These responses come from a proxy or a stopped server of `raftsim cluster`, and only mean that the server is
+        // unavailable.
+        bool isUnavailable = status is >= 502 and <= 504 || body.EndsWith(" is not running", StringComparison.Ordinal);
+        string problem =
+            status is 200 ? "" : $"Unexpected response code: {status} ({Redact(body)}){(isUnavailable ? AddressHint : "")}";
+        return new(status, problem, body, response.Headers) { Address = Address.Url };
+    }
+
+    /// <summary>Converts a transport failure.</summary>
+    public ApiResponse ToResponse(HttpRequestException failure)
+    {
+        bool isUnsent = failure.HttpRequestError is HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError
+            or HttpRequestError.SecureConnectionError or HttpRequestError.ProxyTunnelError;
+        return new(isUnsent ? ApiResponse.NotSent : ApiResponse.NoResponse, Address.Url + failure.InnerException switch
+        {
+            AuthenticationException cause => $" cannot be reached: TLS failed: {cause.GetBaseException().Message}",
+
+            // With TLS 1.3, the server verifies the client certificate only after the client has completed the handshake.
+            IOException when Address.IsSecure => " has closed the connection; it may require a "
+                + $"{_options.NameOf(NomadEnvironment.ClientCert)} from a CA that it trusts{AddressHint}",
+            _ => $" cannot be reached: {failure.GetBaseException().Message.TrimEnd('.')}{AddressHint}",
+        });
+    }
+
+    /// <summary>
+    /// Masks secrets in a response body, because an error page may echo the request headers. Very short secrets are not masked,
+    /// because they would also match parts of words.
+    /// </summary>
+    public string Redact(string body) => _secrets.Where(static secret => secret.Length > ApiAddress.Mask.Length)
+        .Aggregate(body.Trim(), static (text, secret) => text.Replace(secret, ApiAddress.Mask, StringComparison.Ordinal));
+
+    /// <summary>Stops sending credentials.</summary>
+    public void ClearCredentials() => _http.DefaultRequestHeaders.Clear();
+
+    /// <inheritdoc/>
+    public void Dispose() => _http.Dispose();
+
+    private async Task<ApiResponse> SendAsync(HttpRequestMessage request, SemaphoreSlim slots, CancellationToken cancellation)
+    {
+        await slots.WaitAsync(cancellation).ConfigureAwait(false);
+        try
+        {
+            using HttpResponseMessage result = await _http.SendAsync(request, cancellation).ConfigureAwait(false);
+            return ToResponse(result, await result.Content.ReadAsByteArrayAsync(cancellation).ConfigureAwait(false));
+        }
+        finally
+        {
+            slots.Release();
+        }
+    }
+
+    private SocketsHttpHandler CreateHandler(Uri? proxy)
+    {
+        // Limit the connection lifetime, because only a new connection picks up DNS changes.
+        SocketsHttpHandler handler = new()
+        {
+            UseProxy = false,
+            UseCookies = false,
+            ConnectCallback = ConnectAsync,
+            PooledConnectionLifetime = TimeSpan.FromMinutes(2),
+        };
+        if (proxy is not null)
+        {
+            UseProxy(handler, proxy);
+        }
+
+        return handler;
+    }
+
+    private void SetCredentials(SourcedValue? token, string? credentials)
+    {
+        if (token is not null)
+        {
+            _http.DefaultRequestHeaders.Add("X-Nomad-Token", token.Value.AsSpan().ContainsAnyExceptInRange(' ', '~')
+                ? throw new SettingException($"{token.Source}: must be printable ASCII characters")
+                : token.Value);
+            _secrets.Add(token.Value.Trim());
+        }
+
+        if (credentials is not null)
+        {
+            string userPassword = credentials.Contains(':', StringComparison.Ordinal) ? credentials : credentials + ":";
+            string encoded = Convert.ToBase64String(Encoding.UTF8.GetBytes(userPassword));
+            _http.DefaultRequestHeaders.Authorization = new("Basic", encoded);
+            _secrets.AddRange([encoded, userPassword.Split(':', 2)[1]]);
+        }
+    }
+
+    private void UseProxy(SocketsHttpHandler handler, Uri proxy)
+    {
+        string[] credentials = Array.ConvertAll(proxy.UserInfo.Split(':', 2), Uri.UnescapeDataString);
+        handler.UseProxy = true;
+        handler.SslOptions = _certificates.OptionsFor(new Uri(_root).IdnHost);
+        handler.Proxy = new WebProxy($"{proxy.Scheme}://{proxy.Host}:{(proxy.Port < 0 ? 1080 : proxy.Port)}")
+        {
+            Credentials = credentials is [""] ? null : new NetworkCredential(credentials[0], credentials.ElementAtOrDefault(1)),
+        };
+    }
+
+    // Performs the TLS handshake here, because the handler would send the address's host as SNI regardless of the settings. The
+    // handler leaves a stream that already has TLS unchanged. Proxy connections get no TLS here.
+    private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellation)
+    {
+        using CancellationTokenSource timeout = new(ConnectTimeout, _options.Time);
+        using CancellationTokenSource linked = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
+        NetworkStream plain;
+        try
+        {
+            Task<Socket> opening = Address.SocketFile is { } file
+                ? Dialer.OpenAsync(new UnixDomainSocketEndPoint(file), linked.Token)
+                : Dialer.ConnectAsync(context.DnsEndPoint, linked.Token);
+            plain = new(await opening.ConfigureAwait(false), ownsSocket: true);
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            throw new SocketException((int)SocketError.TimedOut);
+        }
+
+        Uri target = context.InitialRequestMessage.RequestUri!;
+        bool isDirect = context.InitialRequestMessage.Method != HttpMethod.Connect && context.DnsEndPoint.Port == target.Port;
+        return target.Scheme is "https" && isDirect
+            ? await HandshakeAsync(plain, target, cancellation).ConfigureAwait(false)
+            : plain;
+    }
+
+    private async Task<Stream> HandshakeAsync(NetworkStream plain, Uri target, CancellationToken cancellation)
+    {
+        SslStream tls = new(plain);
+        try
+        {
+            await tls.AuthenticateAsClientAsync(_certificates.OptionsFor(target.IdnHost), cancellation).ConfigureAwait(false);
+            return tls;
+        }
+        catch
+        {
+            await tls.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+}

@@ -1,0 +1,79 @@
+namespace RaftSim.Server;
+
+/// <summary>
+/// Tracks the pending calls of in-process clients, and decides when their requests are passed to the server. Each batch of
+/// commands costs a message and an fsync on every server, whatever its size. So commands are batched while earlier ones are in
+/// flight, as in Nagle's algorithm (RFC 896). Queries cost no fsync, so they are deferred only while earlier clients are running.
+/// </summary>
+/// <typeparam name="TCaller">The receiver of a reply.</typeparam>
+/// <param name="fullBatchSize">A batch of this size amortizes its fsyncs, so it does not wait for the previous batch.</param>
+/// <param name="hasOtherWork">Returns whether the process has other work to do, which may produce further calls.</param>
+internal sealed class PendingCalls<TCaller>(int fullBatchSize, Func<bool> hasOtherWork)
+    where TCaller : class
+{
+    private readonly Lookup<ulong, (ServerRequest Request, TCaller Caller)> _calls = new();
+
+    // The pending commands, batched or in flight.
+    private int _commands;
+
+    // The blocking queries, which only wait for an index or for events. They do not indicate load, and have a separate limit.
+    private int _blockingQueries;
+
+    /// <summary>The number of pending calls.</summary>
+    public int Count => _calls.Count;
+
+    /// <summary>Returns whether a request is still pending.</summary>
+    public bool Contains(ulong id) => _calls.Contains(id);
+
+    /// <summary>Returns the rejection of a request if too many are already pending.</summary>
+    public ErrorReply? RejectionReason(ServerRequest request)
+    {
+        int count = request is WaitRequest ? _blockingQueries : _calls.Count - _blockingQueries;
+        return count < Limits.PendingRequestsMax ? null : new(ServerErrorKind.Busy, $"{count} requests are already waiting");
+    }
+
+    /// <summary>Chooses the route for a request. Call it before the request is added.</summary>
+    public CallRoute RouteOf(ServerRequest request, bool mayBatch) => request switch
+    {
+        ProposeRequest when mayBatch && (_commands > 0 || hasOtherWork()) => CallRoute.Batched,
+        QueryRequest when mayBatch && (_calls.Count > _blockingQueries || hasOtherWork()) => CallRoute.Deferred,
+        _ => _calls.Count > _blockingQueries ? CallRoute.Posted : CallRoute.Inline,
+    };
+
+    /// <summary>Returns whether this many batched commands should be released now.</summary>
+    public bool IsBatchDue(int batched) => batched > 0 && batched >= Math.Min(_commands, fullBatchSize);
+
+    /// <summary>Adds a call. Its ID must be unique among the requests to this server.</summary>
+    public void Add(ulong id, ServerRequest request, TCaller caller)
+    {
+        Invariant.Require(_calls.Add(id, (request, caller)));
+        UpdateCounts(request, 1);
+    }
+
+    /// <summary>
+    /// Removes a call that has completed or was abandoned, and returns its receiver; null if it is no longer pending.
+    /// </summary>
+    public TCaller? Remove(ulong id)
+    {
+        if (!_calls.TryTake(id, out (ServerRequest Request, TCaller Caller) call))
+        {
+            return null;
+        }
+
+        UpdateCounts(call.Request, -1);
+        return call.Caller;
+    }
+
+    /// <summary>Removes all calls, because the server has stopped, and returns the reply for each.</summary>
+    public (TCaller Caller, ErrorReply Reply)[] RemoveAll(string reason)
+    {
+        _commands = _blockingQueries = 0;
+        return [.. _calls.TakeAll().Select(call => (call.Caller, HostReplies.Stopped(call.Request, reason)))];
+    }
+
+    private void UpdateCounts(ServerRequest request, int delta)
+    {
+        _commands += request is ProposeRequest ? delta : 0;
+        _blockingQueries += request is WaitRequest ? delta : 0;
+    }
+}

@@ -1,0 +1,81 @@
+using RaftSim.Autopilot;
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Runs on the leader and compares state checksums across servers. The leader's checksum has no extra weight. A server is
+/// reported as divergent only when at least half of the voters disagree with it. So a voter that is slow or down never causes a
+/// report about another one.
+/// </summary>
+/// <param name="versionOf">Returns the <see cref="IStateMachine.CodeVersion"/> of a server, if it is known.</param>
+internal sealed class DivergenceDetector(Func<ConfiguredServer, int?>? versionOf = null)
+{
+    private readonly SortedDictionary<ServerId, IReadOnlyList<ChecksumSample>> _samples = [];
+
+    /// <summary>Records the latest samples of a server.</summary>
+    public void Record(ServerId server, IReadOnlyList<ChecksumSample> samples) => _samples[server] = samples;
+
+    /// <summary>Removes all samples, because the term has ended.</summary>
+    public void Clear() => _samples.Clear();
+
+    /// <summary>Evaluates the newest sample of a server that allows a verdict, or returns <see langword="null"/>.</summary>
+    public ChecksumVerdict? Evaluate(ServerId server, Configuration configuration)
+    {
+        if (_samples.Count > configuration.Servers.Length)
+        {
+            _samples.Keys.Where(id => !configuration.Contains(id)).ToList().ForEach(id => _samples.Remove(id));
+        }
+
+        int voters = configuration.VoterCount;
+        foreach (ChecksumSample sample in _samples.GetValueOrDefault(server, []))
+        {
+            List<ChecksumSample> votes = VotesAt(sample.Index, configuration);
+            if (HasMajority(sample, votes, voters))
+            {
+                return new(sample, default);
+            }
+
+            if (votes.Count(vote => vote.AgreesWith(sample) == false) * 2 >= voters)
+            {
+                bool isTie = !votes.Exists(vote => HasMajority(vote, votes, voters));
+                (int own, int other) = VersionsOf(server, sample, configuration);
+                return new(sample, new Divergence(sample.Index, isTie) { OwnVersion = own, OtherVersion = other });
+            }
+        }
+
+        return null;
+    }
+
+    private static bool HasMajority(ChecksumSample sample, List<ChecksumSample> votes, int voters) =>
+        votes.Count(vote => vote.AgreesWith(sample) == true) * 2 > voters;
+
+    // Returns the server's version and that of one that disagrees with it. They are equal unless no such server has its version.
+    private (int Own, int Other) VersionsOf(ServerId server, ChecksumSample sample, Configuration configuration)
+    {
+        int? own = configuration.TryFind(server, out ConfiguredServer configured) ? versionOf?.Invoke(configured) : null;
+        int?[] others =
+        [
+            .. configuration.Servers.ToArray()
+                .Where(other => _samples.GetValueOrDefault(other.Id, [])
+                    .Any(vote => vote.Index == sample.Index && vote.AgreesWith(sample) == false))
+                .Select(other => versionOf?.Invoke(other)),
+        ];
+        return own is null || others.Contains(own) || others.Contains(null) ? default : (own.Value, others[0]!.Value);
+    }
+
+    private List<ChecksumSample> VotesAt(LogIndex index, Configuration configuration)
+    {
+        List<ChecksumSample> votes = [];
+        foreach (ConfiguredServer server in configuration.Servers)
+        {
+            if (server.Suffrage == Suffrage.Voter
+                && _samples.GetValueOrDefault(server.Id, []).FirstOrDefault(sample => sample.Index == index) is { } vote)
+            {
+                votes.Add(vote);
+            }
+        }
+
+        return votes;
+    }
+}

@@ -1,0 +1,37 @@
+using RaftSim.Autopilot;
+
+namespace RaftSim.Server;
+
+/// <summary>Polls this server's checksums from the apply stage, and raises events for divergence found by the leader.</summary>
+internal sealed class LocalChecksums(ThisServer self, Reporter events, IApplyStage apply)
+{
+    private const int IdleRounds = 5;
+
+    public ChecksumReport Latest { get; private set; } = ChecksumReport.Empty;
+
+    /// <summary>Forwards the leader's verdict, if any, and refreshes <see cref="Latest"/>.</summary>
+    public void Poll(ChecksumVerdict? verdict, MonoTime now)
+    {
+        ChecksumReport before = Latest;
+        Latest = apply.PollChecksums(new(verdict, now, self.Options.AutopilotStateInterval * IdleRounds));
+        Divergence divergence = Latest.Divergence;
+        self.IsOutvoted = divergence.IsInMinority;
+        if (divergence.IsDetected
+            && (!before.Divergence.IsDetected || before.Divergence with { At = divergence.At } != divergence))
+        {
+            events.Raise(ServerEventKind.HealthChanged, new(EventAction.CompareState, EventPhase.Done, ReasonCode.StateDiffers),
+                divergence.DescribeFor(self.Options.Name));
+        }
+        else if (!divergence.IsDetected && before.Divergence.IsDetected)
+        {
+            events.Raise(ServerEventKind.HealthChanged, new(EventAction.CompareState, EventPhase.Done),
+                $"the state of {self.Options.Name} no longer shows divergence");
+        }
+
+        if (Latest.Error.Length > 0 && before.Error.Length == 0)
+        {
+            events.Raise(ServerEventKind.Refused, new(EventAction.CompareState, EventPhase.Failed),
+                $"the state machine returned no checksum, so only its results are compared: {Latest.Error}");
+        }
+    }
+}

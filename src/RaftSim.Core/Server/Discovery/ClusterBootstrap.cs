@@ -1,0 +1,88 @@
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>Bootstraps a new cluster from the initial peers. See docs/decisions/0002-forming-a-cluster.md.</summary>
+internal sealed class ClusterBootstrap(
+    ThisServer self, Reporter events, IdGenerator identities, MemberDirectory members, DurableLog log, JoinState joinState)
+{
+    private static readonly Term _bootstrapTerm = new(1);
+
+    private FirstCluster? _first;
+
+    // Whether the formation delay has passed.
+    private bool _hasDelayElapsed;
+
+    /// <summary>
+    /// What the initial peers have announced. Created lazily, because it needs this server's identity, which is known only after
+    /// startup.
+    /// </summary>
+    public FirstCluster First =>
+        _first ??= new(self.Options.Peers, new PeerIdentity(self.Options.Address, self.Id, self.Disk), self.Options.Region);
+
+    /// <summary>
+    /// Whether this server is willing to take part in a bootstrap. A server that follows a leader belongs to a running cluster,
+    /// even if no entry has reached it yet.
+    /// </summary>
+    public bool AgreesToForm => self.IsEmpty && self.Raft.Leader.IsNone && _hasDelayElapsed && !joinState.IsJoining;
+
+    /// <summary>
+    /// Writes the initial configuration if this server is the designated writer and all peers agree. Returns whether it did.
+    /// </summary>
+    public bool TryBegin(bool mayForm, MonoTime now)
+    {
+        _hasDelayElapsed = now - self.StartedAt >= self.Options.FormationDelay;
+        if (log.IsBootstrapping || !self.Cluster.IsNone || !self.IsEmpty || !mayForm || !_hasDelayElapsed
+            || First.TryForm(out _) is not { } configuration || !HasDistinctNames(configuration))
+        {
+            return false;
+        }
+
+        LogEntry[] entries =
+        [
+            new(new LogIndex(1), _bootstrapTerm, EntryKind.Configuration, self.Options.Raft.Codec.Encode(configuration)),
+        ];
+        log.WriteBootstrap(new RecoveredState
+        {
+            Cluster = identities.NewClusterId(),
+            HardState = new HardState(_bootstrapTerm, default),
+            Entries = entries,
+        });
+        return true;
+    }
+
+    /// <summary>Reports a region or peer list mismatch with the sender, which blocks the bootstrap.</summary>
+    public void ReportBlockedReason(in Envelope envelope, Announcement announcement)
+    {
+        if (!string.Equals(announcement.Region, self.Options.Region, StringComparison.Ordinal))
+        {
+            events.ReportRefusal(EventAction.FormCluster, ReasonCode.OtherRegion,
+                $"{announcement.Name} at {envelope.FromAddress} is in region {announcement.Region}, not {self.Options.Region}: "
+                + "it cannot be part of this cluster", envelope.From);
+        }
+        else if (announcement.PeerListHash != First.ListHash)
+        {
+            events.ReportRefusal(EventAction.FormCluster, ReasonCode.OtherPeers,
+                $"{announcement.Name} at {envelope.FromAddress} has a different list of peers than "
+                + string.Join(", ", First.Listed) + ": the cluster cannot form until the lists are the same", envelope.From);
+        }
+    }
+
+    private bool HasDistinctNames(Configuration configuration)
+    {
+        SortedDictionary<string, ServerAddress> owners = new(StringComparer.Ordinal);
+        foreach (ConfiguredServer server in configuration.Servers)
+        {
+            string name = members.NameOf(server);
+            if (!owners.TryAdd(name, server.Address))
+            {
+                events.ReportRefusal(EventAction.FormCluster, ReasonCode.SameName,
+                    $"the servers at {owners[name]} and {server.Address} are both called {name}: the cluster cannot form "
+                    + "until each has a unique name", server.Id);
+                return false;
+            }
+        }
+
+        return true;
+    }
+}

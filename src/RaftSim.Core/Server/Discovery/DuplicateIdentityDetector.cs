@@ -1,0 +1,45 @@
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Detects a server running on a cloned data directory alongside the original. See docs/decisions/0008-one-identity-one-place.md.
+/// </summary>
+internal sealed class DuplicateIdentityDetector(
+    ThisServer self, Reporter events, MemberDirectory members, Announcer announcer, JoinCoordinator joining)
+{
+    /// <summary>Handles a message from another process with this server's id and data directory.</summary>
+    public void Handle(in Envelope envelope, MonoTime now)
+    {
+        if (envelope.FromDisk != self.Disk || envelope.FromAddress.IsSameAs(self.Options.Address)
+            || envelope.Message.Kind != ServerMessageKind.Announcement)
+        {
+            joining.HandleLoopback(envelope);
+            return;
+        }
+
+        // The process with the newer configuration entry is better informed about which of the two is the original.
+        Announcement announcement = (Announcement)envelope.Message.Body!;
+        ConfiguredServer localEntry = members.LocalEntry;
+        RecordDuplicate(envelope.FromAddress,
+            members.Addresses.PreviousAddress(localEntry).IsNone && announcement.AddedAt <= localEntry.AddedAt, now);
+        if (announcement.WantsAnswer)
+        {
+            announcer.Announce(envelope.FromAddress, wantsResponse: false);
+        }
+    }
+
+    /// <summary>Records that another process with this server's id and data directory runs at an address.</summary>
+    public void RecordDuplicate(ServerAddress address, bool isOriginal, MonoTime now)
+    {
+        members.Addresses.RecordDuplicate(members.Table.Heard(self.Id, self.Disk, address, now));
+        members.UpdateDisplaced(now);
+        ReportDuplicate(self.Id, isOriginal ? self.Options.Address : address, isOriginal ? address : self.Options.Address);
+    }
+
+    /// <summary>Reports that two processes share one identity, and that the duplicate is rejected.</summary>
+    public void ReportDuplicate(ServerId id, ServerAddress original, ServerAddress duplicate) =>
+        events.ReportRefusal(EventAction.AddServer, ReasonCode.CopiedFolder,
+            $"server {id} runs at two addresses, {original} and {duplicate}, with copies of one data folder: "
+            + $"the one at {duplicate} is rejected. Stop it, or start it with an empty folder", id);
+}

@@ -1,0 +1,275 @@
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Joins a cluster whose initial peers do not include this server, and invites other servers. For the rules, see
+/// docs/decisions/0009-joining-by-request.md.
+/// </summary>
+internal sealed class JoinCoordinator(
+    ThisServer self, Reporter events, MemberDirectory members, ServerOutbox outbox, Compatibility compatibility,
+        JoinState joinState,
+    Announcer announcer)
+{
+    // Members of the cluster to join, as named by an operator or by other members.
+    private readonly SortedSet<ServerAddress> _contacts = [];
+    private readonly List<JoinAttempt> _attempts = [];
+
+    // The outcomes for the join addresses given at startup, until this server has joined.
+    private JoinAttempt? _startupJoin;
+
+    /// <summary>Whether this server may bootstrap a cluster, because it is not meant to join one.</summary>
+    public bool MayForm =>
+        !self.Options.WaitToJoin && (self.Options.Join.Count == 0 || IsProbing) && !joinState.IsJoining && _attempts.Count == 0;
+
+    // An initial peer with join addresses probes them first, and bootstraps a cluster only if no member responds.
+    private bool IsProbing => self.Options is { IsInitialServer: true, Join.Count: > 0 } && self.IsEmpty && !joinState.IsJoining;
+
+    private bool IsMember => !self.Raft.Leader.IsNone && self.Raft.Configuration.Contains(self.Id);
+
+    /// <summary>Starts joining the addresses given at startup.</summary>
+    public void Start()
+    {
+        if (IsProbing)
+        {
+            return;
+        }
+
+        foreach (ServerAddress address in self.Options.Join)
+        {
+            AddContact(address);
+        }
+
+        if (self.Options.Join.Count > 0)
+        {
+            joinState.BeginJoin();
+            _startupJoin = new JoinAttempt(self.Options.Join);
+        }
+    }
+
+    /// <summary>
+    /// Stops requesting admission once this server is a member. No client waits for the startup join, so this also logs why that
+    /// join is failing.
+    /// </summary>
+    public void Tick(MonoTime now)
+    {
+        if (joinState.TryAbortRejoin(now))
+        {
+            _contacts.Clear();
+        }
+
+        if (IsMember)
+        {
+            joinState.RecordAdmitted();
+        }
+
+        _startupJoin = self.IsEmpty ? _startupJoin : null;
+        if (now - self.StartedAt >= self.Options.FailureTimeout && _startupJoin?.ToReply() is { Joined: 0 } outcome)
+        {
+            events.ReportRefusal(EventAction.JoinCluster, ReasonCode.Unavailable,
+                $"{self.Options.Name} has not joined a cluster yet: {outcome.Error}", default);
+        }
+    }
+
+    /// <summary>Adds a member of the cluster to join. Returns whether it is new.</summary>
+    public bool AddContact(ServerAddress address) =>
+        !address.IsSameAs(self.Options.Address) && _contacts.Count < Limits.ConfigurationServersMax && _contacts.Add(address);
+
+    /// <summary>
+    /// Announces this server to known servers outside the initial peer list. That is how a server that is in no peer list finds
+    /// its cluster, which may have removed it while it was down.
+    /// </summary>
+    public void AnnounceToContacts(bool wantsResponse)
+    {
+        foreach (ServerAddress address in IsProbing ? self.Options.Join : [])
+        {
+            announcer.RequestJoinAsInitialPeer(address);
+        }
+
+        foreach (ServerAddress contact in _contacts)
+        {
+            announcer.Announce(contact, wantsResponse);
+        }
+
+        foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
+        {
+            if (server.Id != self.Id && !members.IsInitialPeer(server.Address) && !_contacts.Contains(server.Address))
+            {
+                announcer.Announce(server.Address, wantsResponse);
+            }
+        }
+    }
+
+    /// <summary>Advances an operator's join request. Returns the reply once it is final.</summary>
+    public JoinReply? Continue(PendingRequest pending, MonoTime now)
+    {
+        JoinAttempt attempt = pending.Join ??= BeginAttempt((JoinRequest)pending.Request, now);
+        JoinIntent intent = IntentAt(now);
+        if (now >= attempt.RetryAt && intent != JoinIntent.None)
+        {
+            attempt.RetryAt = now + self.Options.AnnounceInterval;
+            foreach (ServerAddress address in attempt.PendingAddresses)
+            {
+                announcer.Announce(address, announcer.Build(address) with { WantsAnswer = true, Intent = intent });
+            }
+        }
+
+        attempt.CompleteJoined((id, disk) =>
+            IsMember && self.Raft.Configuration.TryFind(id, out ConfiguredServer server) && server.Disk == disk);
+        return attempt.IsFinal ? Finish(attempt) : null;
+    }
+
+    /// <summary>Ends a join request, and returns the reply for the outcomes so far.</summary>
+    public JoinReply Finish(JoinAttempt attempt)
+    {
+        _attempts.Remove(attempt);
+        return attempt.ToReply();
+    }
+
+    /// <summary>Handles the part of an announcement that concerns joining.</summary>
+    public void HandleAnnouncement(in Envelope envelope, Announcement announcement, MonoTime now)
+    {
+        if (!announcement.AskedAt.IsNone)
+        {
+            HandleResponse(envelope, announcement, now);
+        }
+        else if (announcement.Intent == JoinIntent.Invites)
+        {
+            HandleInvitation(envelope, announcement, now);
+        }
+        else if (joinState.IsJoining && announcement is { Intent: JoinIntent.Unknown, IsEmpty: false })
+        {
+            string text = $"{announcement.Name} at {envelope.FromAddress} runs an older release, "
+                + "which admits only initial peers";
+            RecordFailure(envelope.FromAddress, (ReasonCode.OlderRelease, text), envelope.From, isFinal: false);
+        }
+    }
+
+    /// <summary>Handles a message from this server to itself: a join address may be an alias of its own address.</summary>
+    public void HandleLoopback(in Envelope envelope)
+    {
+        ServerAddress address = envelope.ToAddress;
+        string text = $"{address} is {self.Options.Name} itself";
+        bool isFinal = !outbox.Reroute(address);
+        ForAllJoins(attempt => attempt.RecordFailure(address, text, isFinal));
+    }
+
+    // Decides how this server acts on a join request. A member that has just lost its leader waits for the next one. A removed
+    // server would wait forever, so it requests admission.
+    private JoinIntent IntentAt(MonoTime now)
+    {
+        if (IsMember)
+        {
+            return JoinIntent.Invites;
+        }
+
+        bool mayBeMember = !self.IsEmpty && self.Raft.Configuration.Contains(self.Id) && !members.IsLeaderOverdue(now);
+        return mayBeMember ? JoinIntent.None : JoinIntent.Asks;
+    }
+
+    private JoinAttempt BeginAttempt(JoinRequest request, MonoTime now)
+    {
+        JoinAttempt attempt = new(request.Addresses) { RetryAt = now };
+        _attempts.Add(attempt);
+        return attempt;
+    }
+
+    // Handles the response to an admission request or an invitation.
+    private void HandleResponse(in Envelope envelope, Announcement response, MonoTime now)
+    {
+        ServerAddress target = response.AskedAt;
+        if (compatibility.FindMismatch(envelope, response) is { } mismatch)
+        {
+            RecordFailure(target, mismatch, envelope.From, isFinal: !TryNextDnsRecord(target, envelope));
+            return;
+        }
+
+        if (!response.IsEmpty && IsProbing)
+        {
+            joinState.BeginRejoin(now);
+            AddContact(envelope.FromAddress);
+        }
+        else if (!response.IsEmpty)
+        {
+            joinState.RecordFormerClusterContact(now);
+        }
+
+        if (response.Rejection.Length > 0)
+        {
+            RecordFailure(target, (ReasonCode.Rejected, response.Rejection), envelope.From, isFinal: false);
+            if (!_attempts.Exists(attempt => attempt.Contains(target)))
+            {
+                _attempts.ForEach(attempt => attempt.RecordRejection(response.Rejection));
+            }
+
+            return;
+        }
+
+        PeerIdentity identity = new(target, envelope.From, envelope.FromDisk);
+        ForAllJoins(attempt => attempt.RecordResponse(identity));
+        if (IntentAt(now) != JoinIntent.Asks)
+        {
+            return;
+        }
+
+        if (response.IsEmpty)
+        {
+            string text = $"{response.Name} at {envelope.FromAddress} does not belong to a cluster yet";
+            ForAllJoins(attempt => attempt.RecordFailure(target, text, isFinal: false));
+            TryNextDnsRecord(target, envelope);
+            return;
+        }
+
+        if (response.LeaderAt.IsNone)
+        {
+            _startupJoin?.RecordFailure(target, $"{response.Name} at {envelope.FromAddress} has no known leader", isFinal: false);
+            TryNextDnsRecord(target, envelope);
+        }
+
+        if (_attempts.Count > 0)
+        {
+            joinState.BeginJoin();
+        }
+
+        AddContact(envelope.FromAddress);
+        if (!response.LeaderAt.IsNone && AddContact(response.LeaderAt))
+        {
+            announcer.Announce(response.LeaderAt, wantsResponse: true);
+        }
+    }
+
+    private void HandleInvitation(in Envelope envelope, Announcement invitation, MonoTime now)
+    {
+        if (compatibility.FindMismatch(envelope, invitation) is { } mismatch)
+        {
+            RecordFailure(default, mismatch, envelope.From, isFinal: true);
+        }
+        else if (!invitation.IsEmpty && IntentAt(now) == JoinIntent.Asks)
+        {
+            joinState.BeginJoin();
+            AddContact(envelope.FromAddress);
+            announcer.Announce(envelope.FromAddress, wantsResponse: true);
+        }
+    }
+
+    // Never reroutes the responder's advertised address: there is no better DNS record for it, and its connections may carry
+    // votes.
+    private bool TryNextDnsRecord(ServerAddress target, in Envelope response) =>
+        !target.IsSameAs(response.FromAddress) && outbox.Reroute(target);
+
+    private void ForAllJoins(Action<JoinAttempt> action)
+    {
+        _attempts.ForEach(action);
+        if (_startupJoin is not null)
+        {
+            action(_startupJoin);
+        }
+    }
+
+    private void RecordFailure(ServerAddress target, (ReasonCode Reason, string Text) failure, ServerId subject, bool isFinal)
+    {
+        _attempts.ForEach(attempt => attempt.RecordFailure(target, failure.Text, isFinal));
+        _startupJoin?.RecordResponse(new PeerIdentity(target, subject, default));
+        events.ReportRefusal(EventAction.JoinCluster, failure.Reason, $"cannot join: {failure.Text}", subject);
+    }
+}

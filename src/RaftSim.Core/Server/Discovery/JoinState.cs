@@ -1,0 +1,61 @@
+namespace RaftSim.Server;
+
+/// <summary>Tracks whether this server is requesting admission to a cluster, and why.</summary>
+internal sealed class JoinState(ThisServer self)
+{
+    // Whether an initial peer already belongs to a cluster. A server with an empty data directory then requests admission,
+    // because it may not be in the leader's peer list.
+    private bool _hasFoundCluster;
+
+    // Set while a server with an empty log is joining only because a cluster has sent messages to its predecessor at this
+    // address.
+    private MonoTime? _formerClusterHeardAt;
+    private MonoTime _checkedAt;
+
+    /// <summary>Whether this server has decided to join. This lasts until a leader has it in its configuration.</summary>
+    public bool IsJoining { get; private set; }
+
+    /// <summary>The intent to put in announcements.</summary>
+    public JoinIntent Intent => IsJoining || (self.IsEmpty && _hasFoundCluster) ? JoinIntent.Asks : JoinIntent.None;
+
+    /// <summary>Starts requesting admission, because of the settings, an operator's request or an invitation.</summary>
+    public void BeginJoin() => IsJoining = true;
+
+    /// <summary>
+    /// Starts requesting admission, because a cluster still sends messages to the previous server at this address, or has
+    /// responded to a probe.
+    /// </summary>
+    public void BeginRejoin(MonoTime now) => (IsJoining, _formerClusterHeardAt) = (true, now);
+
+    /// <summary>Records contact with that former cluster.</summary>
+    public void RecordFormerClusterContact(MonoTime now) => _formerClusterHeardAt = _formerClusterHeardAt is null ? null : now;
+
+    /// <summary>
+    /// Stops requesting admission if the former cluster has timed out, and returns whether it did. That cluster may no longer
+    /// exist, or be unable to admit this server, and must not block the initial peers' bootstrap forever. Called with every
+    /// announcement.
+    /// </summary>
+    public bool TryAbortRejoin(MonoTime now)
+    {
+        // A paused server sent no requests, so it got no responses. Timing out for that reason would bootstrap a second cluster.
+        if (now - _checkedAt > self.Options.AnnounceInterval + self.Options.FailureTimeout)
+        {
+            RecordFormerClusterContact(now);
+        }
+
+        _checkedAt = now;
+        _formerClusterHeardAt = self.Cluster.IsNone ? _formerClusterHeardAt : null;
+        bool isSilent = now - _formerClusterHeardAt > self.Options.FailureTimeout * 2;
+        if (isSilent)
+        {
+            (_formerClusterHeardAt, IsJoining) = (null, false);
+        }
+
+        return isSilent;
+    }
+
+    /// <summary>Records that an initial peer already belongs to a cluster.</summary>
+    public void RecordPeerInCluster() => _hasFoundCluster = true;
+
+    public void RecordAdmitted() => IsJoining = false;
+}

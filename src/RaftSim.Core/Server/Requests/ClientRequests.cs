@@ -1,0 +1,69 @@
+namespace RaftSim.Server;
+
+/// <summary>Holds the pending client requests, and sends exactly one reply for each.</summary>
+internal sealed class ClientRequests(Reporter events, ServerOutbox outbox, GracefulLeave departure)
+{
+    /// <summary>
+    /// The stages of requests that are executing on this server. Their outcome depends on the log, the quorum or the state
+    /// machine.
+    /// </summary>
+    public static ReadOnlySpan<PendingStage> InProgress =>
+        [PendingStage.Proposed, PendingStage.Reading, PendingStage.Querying, PendingStage.Transferring, PendingStage.CatchingUp];
+
+    /// <summary>The reply when no leader was found. The message is Nomad's.</summary>
+    public static ErrorReply NoLeader => new(ServerErrorKind.NoLeader, "No cluster leader");
+
+    /// <summary>The reply to a write that may or may not have been executed.</summary>
+    public static ErrorReply OutcomeUnknown => new(ServerErrorKind.OutcomeUnknown,
+        "outcome unknown: the leader did not respond in time, the change may or may not be made");
+
+    public PendingRequests Pending { get; } = new();
+
+    /// <summary>Replies to a pending request and removes it.</summary>
+    public void Complete(PendingRequest pending, ServerReply reply)
+    {
+        Pending.Remove(pending);
+        reply = pending.IsLeave ? departure.Complete(reply) : reply;
+        bool reportsNoEffect = reply is ErrorReply { Kind: not (ServerErrorKind.OutcomeUnknown or ServerErrorKind.SessionGone) };
+        Reply(pending, pending.MayBeApplied && reportsNoEffect ? OutcomeUnknown : reply);
+    }
+
+    /// <summary>Replies to a request that is not pending, locally or through the server that forwarded it.</summary>
+    public void Reply(PendingRequest pending, ServerReply reply)
+    {
+        if (reply is ErrorReply { Kind: ServerErrorKind.Refused } refusal)
+        {
+            reply = refusal with { Text = RefusalMessage.OneLine(refusal.Text) };
+        }
+
+        if (pending.RequestId is ulong requestId)
+        {
+            events.Reply(requestId, reply);
+        }
+        else if (pending.ForwardedBy is { } by)
+        {
+            outbox.Send(by.Id, by.Disk, by.Address, Lane.Bulk,
+                ServerMessage.Of(new ForwardedReply(pending.Command, reply) { Term = by.Term }));
+        }
+    }
+
+    /// <summary>
+    /// Fails all local requests because the server is stopping. Requests that were neither forwarded nor proposed have definitely
+    /// had no effect. Requests forwarded by other servers get no reply: those servers retry on the next leader, or learn the
+    /// outcome from their own log.
+    /// </summary>
+    public void FailAll()
+    {
+        foreach (PendingStage stage in (ReadOnlySpan<PendingStage>)[PendingStage.Waiting, PendingStage.Forwarded, .. InProgress])
+        {
+            foreach (PendingRequest pending in Pending.Of(stage))
+            {
+                if (pending.ForwardedBy is null)
+                {
+                    bool mayBeApplied = stage != PendingStage.Waiting && pending.Request.IsWrite;
+                    Complete(pending, mayBeApplied ? OutcomeUnknown : NoLeader);
+                }
+            }
+        }
+    }
+}

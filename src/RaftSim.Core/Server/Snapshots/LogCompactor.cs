@@ -1,0 +1,151 @@
+using RaftSim.Raft;
+using RaftSim.Storage;
+
+namespace RaftSim.Server;
+
+// Safety argument (each hazard, then what prevents it):
+// 1. Compaction drops entries that the on-disk state lacks. The engine compacts only what a stored snapshot covers. A stub is
+//    written only for a durable checkpoint, and a full snapshot is replaced only by one with at least the same index.
+// 2. A lost or rolled-back state is used. The state must reach the stub's index, or the server does not start.
+// 3. A peer receives a stub. Only a snapshot taken or fetched since the last startup is sent.
+// 4. A follower never catches up. The snapshot and the log after it are retained until the follower has them, unless that log is
+//    larger than two snapshots and the disk is low on space.
+// 5. There is a gap between the stored snapshot and the stored log, which tools report as corruption. If startup finds the state
+//    ahead of the log, the log is not written until the stub is. That stub never waits for anything that needs more entries, such
+//    as the end of a restore.
+
+/// <summary>
+/// Drives log compaction for an on-disk state machine. Usually it stores a stub: a snapshot with only the manifest, which lets
+/// the consensus engine compact its log. A full snapshot is taken when a peer requests one.
+/// </summary>
+internal sealed class LogCompactor(
+    ThisServer self, Reporter events, Applier applier, Checkpoints checkpoints, SnapshotTaker taker, SnapshotSender sender,
+    SnapshotSchedule schedule, SnapshotStore store)
+{
+    // The stub to write once all followers have reached it. It stays fixed, so that they can catch up with it.
+    private Checkpoints.CheckpointInfo? _nextStub;
+    private MonoTime _checkAt;
+
+    // Whether the snapshot in progress is for a peer, and the deadline for that peer to request it.
+    private bool _isForPeer;
+    private MonoTime _awaitedUntil;
+
+    // The bytes committed before the stored snapshot, and the size of the latest full snapshot.
+    private long _bytesAtSnapshot;
+    private long _fullBytes;
+
+    // Startup resumes from a checkpoint without knowing how much of the log precedes it.
+    private LogIndex? _startedAt;
+
+    private LogIndex StoredEnd => store.Current?.Last.Index ?? LogIndex.Zero;
+
+    /// <summary>Starts a stub or a full snapshot if one is due. The store must be idle.</summary>
+    public void BeginIfDue(MonoTime now)
+    {
+        _startedAt ??= self.Raft.SnapshotEnd.Index;
+        if (sender.IsFullSnapshotNeeded && applier.Restores.Current is { } restore)
+        {
+            events.ReportRefusal(EventAction.TakeSnapshot, ReasonCode.None, "a server needs a snapshot, but gets none until "
+                + $"restore {restore.Id} ends: if the majority needs that server, restart {self.Options.Name}", self.Id);
+        }
+
+        if (taker.IsStubPending && taker.IsIdle(now))
+        {
+            BeginStub(checkpoints.Durable!);
+        }
+
+        if (!taker.CanBegin(now))
+        {
+            return;
+        }
+
+        if (sender.IsFullSnapshotNeeded)
+        {
+            (sender.IsFullSnapshotNeeded, _isForPeer) = (false, true);
+            checkpoints.Persist();
+            taker.Begin();
+        }
+        else if (NextStub(now) is { } stub)
+        {
+            BeginStub(stub);
+        }
+    }
+
+    /// <summary>Records that the store has finished a snapshot.</summary>
+    public void HandleStored(MonoTime now)
+    {
+        if (store.Current is { } current && current.Id != taker.Stub)
+        {
+            _bytesAtSnapshot = applier.BytesCommitted;
+            _fullBytes = checked((long)store.CurrentChunks * current.ChunkBytes);
+            _awaitedUntil = _isForPeer ? now + schedule.PeerTimeout : now;
+            sender.MarkFullSnapshotStored();
+        }
+
+        _isForPeer = false;
+    }
+
+    private void BeginStub(Checkpoints.CheckpointInfo stub)
+    {
+        (_nextStub, _bytesAtSnapshot) = (null, stub.Bytes);
+        sender.Withdraw();
+        taker.BeginStub(stub.Checkpoint);
+    }
+
+    private Checkpoints.CheckpointInfo? NextStub(MonoTime now)
+    {
+        if (checkpoints.Durable is not { } durable || durable.Index < StoredEnd)
+        {
+            return null;
+        }
+
+        if (_nextStub is null || _nextStub.Index < StoredEnd)
+        {
+            (_nextStub, _checkAt) = (IsStubWorthwhile(durable) ? durable : null, now);
+        }
+
+        if (_nextStub is null || now < _checkAt)
+        {
+            return null;
+        }
+
+        _checkAt = now + self.Options.HeartbeatInterval;
+        if (!IsAnyBehind(_nextStub.Index, now))
+        {
+            return IsAnyBehind(durable.Index, now) ? _nextStub : durable;
+        }
+
+        return IsLogTooLong(now) ? durable : null;
+    }
+
+    private bool IsStubWorthwhile(Checkpoints.CheckpointInfo durable) =>
+        (store.Current is { } current ? current.Id != taker.Stub : _startedAt > LogIndex.Zero)
+        || (_startedAt > LogIndex.Zero && StoredEnd == _startedAt && durable.Index > StoredEnd)
+        || durable.Index - StoredEnd >= self.Options.SnapshotEntries
+        || durable.Bytes - _bytesAtSnapshot >= self.Options.SnapshotBytes;
+
+    private bool IsLogTooLong(MonoTime now)
+    {
+        long bytes = applier.BytesCommitted - _bytesAtSnapshot;
+        ulong entries = applier.Submitted - StoredEnd;
+
+        // By default only bytes count, because many small entries cost far less than a copy of the state.
+        bool isLong = bytes / SnapshotSchedule.LogGrowthFactorMax >= self.Options.SnapshotBytes
+            || (self.Options.HasSnapshotEntries && entries / SnapshotSchedule.LogGrowthFactorMax >= self.Options.SnapshotEntries);
+        return (isLong && bytes / 2 >= _fullBytes && !schedule.MayRetainLog(entries, bytes, now))
+            || (self.HasCustomEngine && entries >= SnapshotSchedule.OtherEngineEntriesMax);
+    }
+
+    private bool IsAnyBehind(LogIndex index, MonoTime now)
+    {
+        if (self.Raft.Role != RaftRole.Leader)
+        {
+            // With another engine, the winner of an election may have to send a snapshot before it counts as the leader.
+            return now < _awaitedUntil || schedule.IsServing(now);
+        }
+
+        IReadOnlyList<ProgressStatus> progress = self.Raft.GetProgress();
+        return self.Raft.Configuration.Servers.ToArray().Any(
+            server => server.Id != self.Id && !progress.Any(known => known.Server == server.Id && known.Match >= index));
+    }
+}

@@ -1,0 +1,212 @@
+using System.Buffers.Binary;
+using System.Globalization;
+using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
+using Microsoft.Win32.SafeHandles;
+using RaftSim.Runtime;
+
+namespace RaftSim.DotNext;
+
+/// <summary>
+/// Makes the files of DotNext's log safe against power loss. It pre-creates each file, because DotNext neither syncs the
+/// directory entry nor restricts file permissions. It also writes a marker while entries are being replaced, because DotNext
+/// overwrites them in place. Not thread-safe, except for <see cref="FlushDriveCache"/>.
+/// </summary>
+/// <param name="path">The log directory.</param>
+internal sealed class LogDirectory(string path)
+{
+    // Pages are created in batches, so that one directory sync covers about 1,000 entries.
+    private const int MetadataPageBatch = 16;
+
+    private readonly string _replacingFile = Path.Combine(path, "replacing");
+    private volatile Exception? _fault;
+    private bool _isReplacing;
+
+    // DotNext writes the next entry at this address or, after an interrupted message, at a lower one.
+    private long _address;
+    private long _nextDataPage;
+    private (long From, long To) _metadataPages;
+
+    /// <summary>Syncs a directory, which makes its entries durable. Tests replace it to observe the syncs.</summary>
+    public Action<string> SyncDir { get; init; } = FileSync.SyncDirectory;
+
+    /// <summary>Whether DotNext's flushes leave data in the drive's write cache, as on macOS.</summary>
+    public bool HasDriveCache { get; init; } = OperatingSystem.IsMacOS();
+
+    /// <summary>The first write failure; <see langword="null"/> if there was none.</summary>
+    public Exception? Fault => _fault;
+
+    /// <summary>After <see cref="Open"/>: the term of the last entry that was found.</summary>
+    public long LastTerm { get; private set; }
+
+    /// <summary>Whether the directory contains the files that every log requires.</summary>
+    public bool Exists => File.Exists(Path.Combine(path, "state")) && File.Exists(Path.Combine(path, StoredEntries.Checkpoint));
+
+    /// <summary>
+    /// Creates the directory, or validates its entries and truncates a replacement that a crash interrupted. Returns the
+    /// options with which DotNext opens it. Throws <see cref="ServerFailedException"/> if an entry is corrupt.
+    /// </summary>
+    /// <param name="snapshot">The last position of the server's latest snapshot.</param>
+    public WriteAheadLog.Options Open(LogPosition snapshot)
+    {
+        OpenPages(StoredEntries.Metadata, StoredEntries.MetadataPageBytes);
+        OpenPages(StoredEntries.Data, StoredEntries.DataPageBytes);
+        Create(Path.Combine(path, "state"), 0);
+        Create(Path.Combine(path, StoredEntries.Checkpoint), 0);
+        long? replacing = ReadReplacing();
+        (LastTerm, _address) = new StoredEntries(path).Recover(snapshot, replacing);
+
+        // Created only after recovery, because its absence shows that an earlier release wrote the entries.
+        Create(_replacingFile, 0);
+        SyncDir(path);
+        _nextDataPage = _address / StoredEntries.DataPageBytes;
+        _isReplacing = replacing > 0;
+        EndReplacing();
+        return new()
+        {
+            Location = path,
+            ChunkSize = StoredEntries.DataPageBytes,
+            HashAlgorithm = WriteAheadLog.IntegrityHashAlgorithm.Crc32,
+
+            // Memory-mapped, or the whole log would be kept in memory. The OS may write a page back before DotNext flushes it,
+            // which is harmless: entries are valid only up to the checkpoint, and none is overwritten before BeginReplacing.
+            MemoryManagement = WriteAheadLog.MemoryManagementStrategy.SharedMemory,
+        };
+    }
+
+    /// <summary>
+    /// Returns the index from which entries were being replaced; 0 if none were, <see langword="null"/> if that is not recorded.
+    /// </summary>
+    public long? ReadReplacing() => File.Exists(_replacingFile) ? Decode(File.ReadAllBytes(_replacingFile)) : null;
+
+    /// <summary>Creates the files that an entry will need. Must be called before each entry is appended.</summary>
+    /// <param name="index">The index of the entry.</param>
+    /// <param name="bytes">Its length.</param>
+    /// <param name="isStreamed">
+    /// Whether DotNext copies it from a stream, in which case it avoids crossing a page boundary if it can.
+    /// </param>
+    public void Reserve(long index, long bytes, bool isStreamed)
+    {
+        long remaining = StoredEntries.DataPageBytes - (_address % StoredEntries.DataPageBytes);
+        _address += bytes + (isStreamed && bytes > remaining && bytes <= StoredEntries.DataPageBytes ? remaining : 0);
+        long dataEnd = (_address / StoredEntries.DataPageBytes) + 1;
+        if (dataEnd > _nextDataPage)
+        {
+            CreatePages(StoredEntries.Data, StoredEntries.DataPageBytes, _nextDataPage, dataEnd);
+            _nextDataPage = dataEnd;
+        }
+
+        // A flush also touches the page that begins where the entry ends.
+        long page = index / StoredEntries.EntriesPerPage;
+        if (page < _metadataPages.From || page + 1 >= _metadataPages.To)
+        {
+            CreatePages(StoredEntries.Metadata, StoredEntries.MetadataPageBytes, page, page + MetadataPageBatch);
+            _metadataPages = (page, page + MetadataPageBatch);
+        }
+    }
+
+    /// <summary>
+    /// Records that the entries from an index on are being replaced. After a crash they are dropped, old and new ones alike:
+    /// the old ones conflict with the leader's, and the new ones are not acknowledged before <see cref="EndReplacing"/>.
+    /// </summary>
+    public void BeginReplacing(long index)
+    {
+        _isReplacing = true;
+        WriteMarker(index);
+    }
+
+    /// <summary>Records that all entries are on disk as they are in memory.</summary>
+    public void EndReplacing()
+    {
+        if (_isReplacing)
+        {
+            WriteMarker(0);
+            _isReplacing = false;
+        }
+    }
+
+    /// <summary>
+    /// Makes DotNext's flushed data durable. A full sync (F_FULLFSYNC) of any path flushes the whole drive's write cache.
+    /// </summary>
+    public void FlushDriveCache()
+    {
+        if (HasDriveCache)
+        {
+            Write(() => SyncDir(path));
+        }
+    }
+
+    private static long Decode(byte[] bytes) => bytes.Length == sizeof(long) ? BinaryPrimitives.ReadInt64LittleEndian(bytes) : 0;
+
+    private static void Create(string file, int bytes)
+    {
+        using SafeFileHandle handle = PrivateFiles.OpenHandle(file, FileMode.OpenOrCreate, FileShare.ReadWrite);
+        if (RandomAccess.GetLength(handle) < bytes)
+        {
+            RandomAccess.SetLength(handle, bytes);
+        }
+    }
+
+    // A crash can leave a zero-length page file that was never written. DotNext would read it as garbage.
+    private void OpenPages(string kind, int bytes)
+    {
+        string directory = Path.Combine(path, kind);
+        PrivateFiles.CreateDirectory(directory);
+        foreach (FileInfo page in new DirectoryInfo(directory).GetFiles().Where(static file => file.Length == 0))
+        {
+            Create(page.FullName, bytes);
+        }
+
+        // DotNext would create the first page immediately.
+        CreatePages(kind, bytes, 0, Directory.EnumerateFiles(directory).Any() ? 0 : 1);
+    }
+
+    private void CreatePages(string kind, int bytes, long from, long to) => Write(() =>
+    {
+        for (long page = from; page < to; page++)
+        {
+            string file = Path.Combine(path, kind, page.ToString(CultureInfo.InvariantCulture));
+            if (!File.Exists(file))
+            {
+                // Preallocate, because writing to a mapped page on a full disk would crash the process.
+                using FileStream created = PrivateFiles.Open(file, new()
+                {
+                    Mode = FileMode.CreateNew,
+                    Access = FileAccess.Write,
+                    Share = FileShare.ReadWrite,
+                    PreallocationSize = bytes,
+                });
+                created.SetLength(bytes);
+            }
+        }
+
+        SyncDir(Path.Combine(path, kind));
+    });
+
+    private void WriteMarker(long index) => Write(() =>
+    {
+        byte[] marker = new byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64LittleEndian(marker, index);
+        using SafeFileHandle file = File.OpenHandle(_replacingFile, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
+        RandomAccess.Write(file, marker, 0);
+        FileSync.Sync(file, _replacingFile);
+    });
+
+    // Latches the first write failure. DotNext would just close the connection and continue, but the server has to stop.
+    private void Write(Action write)
+    {
+        if (_fault is { } earlier)
+        {
+            throw new IOException(earlier.Message, earlier);
+        }
+
+        try
+        {
+            write();
+        }
+        catch (Exception e)
+        {
+            _fault = e;
+            throw;
+        }
+    }
+}

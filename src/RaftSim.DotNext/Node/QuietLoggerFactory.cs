@@ -1,0 +1,47 @@
+using Microsoft.Extensions.Logging;
+
+namespace RaftSim.DotNext;
+
+/// <summary>
+/// Creates loggers that lower DotNext's messages below critical to debug level. DotNext logs a warning on every heartbeat to an
+/// unresponsive member, which the server already reports once.
+/// </summary>
+internal sealed class QuietLoggerFactory(ILoggerFactory loggers) : ILoggerFactory
+{
+    /// <inheritdoc/>
+    public ILogger CreateLogger(string categoryName) => new QuietLogger(loggers.CreateLogger(categoryName));
+
+    /// <inheritdoc/>
+    public void AddProvider(ILoggerProvider provider) => loggers.AddProvider(provider);
+
+    /// <summary>Does nothing, because the factory is owned by the application.</summary>
+    public void Dispose()
+    {
+    }
+
+    private sealed class QuietLogger(ILogger logger) : ILogger
+    {
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull =>
+            logger.BeginScope(state);
+
+        public bool IsEnabled(LogLevel logLevel) => logger.IsEnabled(Lowered(logLevel));
+
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter)
+        {
+            LogLevel lowered = Lowered(logLevel);
+            if (logger.IsEnabled(lowered))
+            {
+                logger.Log(lowered, eventId, state, exception, formatter);
+            }
+        }
+
+        private static LogLevel Lowered(LogLevel level) =>
+            level is LogLevel.Information or LogLevel.Warning or LogLevel.Error ? LogLevel.Debug : level;
+    }
+}

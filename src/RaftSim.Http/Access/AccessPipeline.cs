@@ -1,0 +1,163 @@
+using Microsoft.AspNetCore.Http;
+using RaftSim.Server;
+
+namespace RaftSim.Http.Access;
+
+/// <summary>The result of a token or policy lookup.</summary>
+/// <param name="Index">The index of its last change; <see langword="null"/> if the client must not see it.</param>
+/// <param name="CreateResponse">Creates the response.</param>
+internal readonly record struct LookupResult(LogIndex? Index, Func<ApiResult> CreateResponse);
+
+/// <summary>Request handling shared by the endpoints under <c>/v1/acl/</c>. Source: Nomad HTTP API, "Blocking Queries".</summary>
+/// <param name="api">The shared request pipeline.</param>
+/// <param name="bodies">Reads request bodies.</param>
+/// <param name="time">The clock.</param>
+internal sealed class AccessPipeline(ApiPipeline api, BodyReader bodies, TimeProvider time)
+{
+    // A server that has lost its leader sees no changes, so a blocking query periodically rechecks with the leader.
+    private static readonly TimeSpan _recheckInterval = TimeSpan.FromSeconds(2);
+
+    /// <summary>The result of a read that the client has no permission for.</summary>
+    public static LookupResult Denied =>
+        new(null, static () => ApiResult.Error(StatusCodes.Status403Forbidden, "Permission denied"));
+
+    /// <summary>The empty response to a successful write.</summary>
+    public static ApiResult Ok => ApiResult.Empty(StatusCodes.Status200OK);
+
+    /// <summary>The current time.</summary>
+    public DateTimeOffset Now => time.GetUtcNow();
+
+    /// <summary>Creates the response to an invalid request.</summary>
+    public static ApiResult BadRequest(string message) => ApiResult.Error(StatusCodes.Status400BadRequest, message);
+
+    /// <summary>Writes records and creates the response from the index of the log entry.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="writes">The writes; the first is the one that the client requested.</param>
+    /// <param name="respond">Creates the response on success.</param>
+    /// <param name="conflict">The response if they were not applied; <see langword="null"/> for the default.</param>
+    public static Task<ApiResult> WriteAsync(
+        ApiRequest request, IReadOnlyList<RecordWrite> writes, Func<LogIndex, ApiResult> respond, ApiResult? conflict = null)
+    {
+        WriteRecordsRequest write = new(writes);
+        if (write.SizeProblem() is { } problem)
+        {
+            return Task.FromResult(ApiResult.Error(StatusCodes.Status413PayloadTooLarge, $"not written: {problem}"));
+        }
+
+        string overLimit = $"all tokens and policies together would take more than {Limits.RecordBytesMax} bytes";
+        return ApiPipeline.CallAsync(request, write, (WriteRecordsReply reply) =>
+        {
+            if (!reply.Applied)
+            {
+                return conflict ?? (writes[0].Cas > 0
+                    ? ApiResult.Error(StatusCodes.Status409Conflict, $"not written: it was changed concurrently, or {overLimit}")
+                    : ApiResult.Error(StatusCodes.Status413PayloadTooLarge, $"not written: {overLimit}"));
+            }
+
+            BlockingRead.SetIndex(request, reply.Index + reply.IndexShift);
+            return respond(reply.Index + reply.IndexShift);
+        });
+    }
+
+    /// <summary>Handles a request. A <see cref="FormatException"/> of the handler becomes status 400.</summary>
+    /// <param name="context">The request.</param>
+    /// <param name="methods">The methods of the path, separated by spaces.</param>
+    /// <param name="respond">The handler.</param>
+    /// <param name="worksWithoutAcl">Whether the path is also served while ACLs are disabled.</param>
+    public Task ServeAsync(
+        HttpContext context, string methods, Func<ApiRequest, Task<ApiResult>> respond, bool worksWithoutAcl = false) =>
+        api.ServeAsync(context, async request =>
+        {
+            try
+            {
+                return Precheck(request, methods, worksWithoutAcl) ?? await respond(request).ConfigureAwait(false);
+            }
+            catch (FormatException e)
+            {
+                return BadRequest(e.Message);
+            }
+        });
+
+    /// <summary>Reads the JSON value of a body, and passes the result to a handler.</summary>
+    /// <typeparam name="T">The type of the result.</typeparam>
+    public async Task<ApiResult> WithBodyAsync<T>(
+        ApiRequest request, Func<ReadOnlyMemory<byte>, T> read, Func<T, Task<ApiResult>> respond, string errorPrefix = "")
+    {
+        (T? value, ApiResult? failure) = await bodies.ReadAsync<(T?, ApiResult?)>(request.Context, body =>
+            body.FindJson(out ReadOnlyMemory<byte> json, errorPrefix) is { } invalid ? (default, invalid) : (read(json), null))
+            .ConfigureAwait(false);
+        return failure ?? await respond(value!).ConfigureAwait(false);
+    }
+
+    /// <summary>Passes the ACL state to a handler: the leader's, unless a stale read is allowed.</summary>
+    public async Task<ApiResult> WithStateAsync(ApiRequest request, bool isStale, Func<AccessState, Task<ApiResult>> respond)
+    {
+        AccessCache cache = api.Access.CacheOf(request.Server);
+        return await cache.UpdateAsync(isStale, request.Context.RequestAborted).ConfigureAwait(false) is { } error
+            ? ApiResult.Error(StatusCodes.Status500InternalServerError, ErrorText.Of(error))
+            : await respond(cache.Latest.Known).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Serves a read. With <c>index</c>, it is a blocking query that waits until the result has a higher index. Permissions are
+    /// rechecked after each change, because the token may expire or be revoked in the meantime.
+    /// </summary>
+    public async Task<ApiResult> ReadAsync(ApiRequest request, Func<AccessState, ClientIdentity, LookupResult> find)
+    {
+        if (!ReadOptions.TryRead(request.Query, out bool isStale, out string error))
+        {
+            return BadRequest(error);
+        }
+
+        if (ApiPipeline.Rejection(request) is { } rejection)
+        {
+            return rejection;
+        }
+
+        HttpContext context = request.Context;
+        (ulong after, TimeSpan wait) = BlockingRead.ParseWait(request.Query);
+        long start = time.GetTimestamp();
+        using CancellationTokenSource waitEnd = BlockingRead.LinkCancellation(context);
+        AccessCache cache = api.Access.CacheOf(request.Server);
+        while (true)
+        {
+            if (await cache.UpdateAsync(isStale, context.RequestAborted).ConfigureAwait(false) is { } failure)
+            {
+                return ApiResult.Error(StatusCodes.Status500InternalServerError, ErrorText.Of(failure));
+            }
+
+            RecordCache<AccessState> latest = cache.Latest;
+            ClientIdentity client = api.Access.Identify(context, latest.Known);
+            LookupResult result = client.Has(ApiRequest.RequiredBy(context)) ? find(latest.Known, client) : Denied;
+            if (result.Index is not { } index)
+            {
+                return result.CreateResponse();
+            }
+
+            TimeSpan remaining = wait - time.GetElapsedTime(start);
+            if (after == 0 || index.Value > after || remaining <= TimeSpan.Zero || waitEnd.IsCancellationRequested)
+            {
+                BlockingRead.SetIndex(request, index);
+                await BlockingRead.SetLeaderAsync(request, isStale).ConfigureAwait(false);
+                return result.CreateResponse();
+            }
+
+            if (ConnectionLimiter.AdmitBlockingQuery(context, client) is { } overLimit)
+            {
+                return overLimit;
+            }
+
+            await cache.WhenChangedAsync(latest.Index, remaining < _recheckInterval ? remaining : _recheckInterval, waitEnd.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    // As in Nomad, a read validates its parameters before checking permissions. No body is read without permission.
+    private ApiResult? Precheck(ApiRequest request, string methods, bool worksWithoutAcl) => request.Method switch
+    {
+        var method when !methods.Split(' ').Contains(method, StringComparer.Ordinal) => ApiPipeline.WrongMethod,
+        _ when !api.NeedTokens && !worksWithoutAcl => BadRequest("ACL support disabled"),
+        "GET" => null,
+        _ => ApiPipeline.Rejection(request),
+    };
+}

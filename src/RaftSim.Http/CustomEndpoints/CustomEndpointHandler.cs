@@ -1,0 +1,51 @@
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using RaftSim.Http.Access;
+
+namespace RaftSim.Http;
+
+/// <summary>Serves the custom endpoints that an application adds beside the operator API.</summary>
+/// <param name="api">The shared request pipeline.</param>
+/// <param name="bodies">Reads request bodies.</param>
+internal sealed class CustomEndpointHandler(ApiPipeline api, BodyReader bodies)
+{
+    private readonly JsonArrayStreamer _streamer = new();
+
+    /// <summary>Maps a path. It declares no permissions, because the handler does its own authorization.</summary>
+    public void MapTo(RouteGroupBuilder group, string path, Func<ApiCall, Task<IResult>> handler)
+    {
+        group.Serve(path, ServeAsync, AclPermissions.None);
+
+        Task ServeAsync(HttpContext context) => api.ServeAsync(context, RespondAsync);
+
+        Task<ApiResult> RespondAsync(ApiRequest request) => HandleAsync(request, path, handler);
+    }
+
+    private async Task<ApiResult> HandleAsync(ApiRequest request, string path, Func<ApiCall, Task<IResult>> handler)
+    {
+        HttpRequest http = request.Context.Request;
+        string name = path.EndsWith('/') ? request.NameAfter(path) : "";
+        if (http.Path.Value!.Contains("//", StringComparison.Ordinal))
+        {
+            // As in Go's web server, a name never has an empty segment. It is encoded again, because it will be decoded again.
+            PathString route = new(http.Path.Value[..(http.Path.Value.IndexOf(path, StringComparison.Ordinal) + path.Length)]);
+            IEnumerable<string> segments = (http.PathBase + route).ToUriComponent().Split('/')
+                .Concat(name.Split('/').Select(Uri.EscapeDataString)).Where(static segment => segment.Length > 0);
+            return ApiResult.Redirect(
+                $"/{string.Join('/', segments)}{(http.Path.Value.EndsWith('/') ? "/" : "")}{http.QueryString}");
+        }
+
+        try
+        {
+            return ApiResult.Of(await handler(new(request, name, api.Access, bodies, _streamer)).ConfigureAwait(false));
+        }
+        catch (BadHttpRequestException e)
+        {
+            return ApiResult.Error(e.StatusCode, e.Message);
+        }
+        catch (FormatException e)
+        {
+            return ApiResult.Error(StatusCodes.Status400BadRequest, e.Message);
+        }
+    }
+}

@@ -1,0 +1,53 @@
+namespace RaftSim.Http.Ui;
+
+/// <summary>
+/// Records which servers join the Raft configuration and leave it, whatever the cause: autopilot reports only its own changes.
+/// </summary>
+internal sealed class MemberChangeTracker
+{
+    private const int RemovedMax = 20;
+
+    // A removal that autopilot reported within this window is not recorded again.
+    private const long DedupWindowMs = 15_000;
+
+    private readonly List<RemovedServerView> _removed = [];
+    private IReadOnlyList<ServerView>? _members;
+
+    /// <summary>The servers removed in the last hour, oldest first.</summary>
+    public IReadOnlyList<RemovedServerView> Removed => [.. _removed];
+
+    /// <summary>Compares the membership with that of the previous poll, and records the changes.</summary>
+    public void Observe(IReadOnlyList<ServerView> members, ClusterHistory history, long now)
+    {
+        // Neither cluster formation nor the membership at the first poll counts as a change.
+        IReadOnlyList<ServerView> before = _members is { Count: > 0 } known ? known : members;
+        foreach (ServerView left in Except(before, members))
+        {
+            _removed.Add(new RemovedServerView(left.Id, left.Name, now));
+            if (!history.Events.Any(
+                logged => logged.Kind is "action" && IsSame(logged.Server, left.Id) && logged.Time > now - DedupWindowMs))
+            {
+                history.Add(new HistoryEvent(now, "member", left.Id, $"{left.Name} is no longer in the cluster"));
+            }
+        }
+
+        foreach (ServerView joined in Except(members, before))
+        {
+            history.Add(new HistoryEvent(now, "member", joined.Id, $"{joined.Name} joined the cluster"));
+        }
+
+        _removed.RemoveAll(
+            removed => removed.Time < now - ClusterHistory.RetentionMs || members.Any(server => IsSame(server.Id, removed.Id)));
+        if (_removed.Count > RemovedMax)
+        {
+            _removed.RemoveRange(0, _removed.Count - RemovedMax);
+        }
+
+        _members = members;
+    }
+
+    private static IEnumerable<ServerView> Except(IReadOnlyList<ServerView> servers, IReadOnlyList<ServerView> others) =>
+        servers.Where(server => !others.Any(other => IsSame(server.Id, other.Id)));
+
+    private static bool IsSame(string id, string other) => string.Equals(id, other, StringComparison.Ordinal);
+}

@@ -1,0 +1,22 @@
+using System.Text.Json.Serialization;
+using RaftSim.Http.Lab;
+
+namespace RaftSim.Http.Ui;
+
+/// <summary>The permissions of the web UI's user. <c>Variables</c> is the root of the variables API, or empty.</summary>
+internal sealed record AccessView(bool NeedsToken, bool MayConfigure, bool MayManage, bool HasLab, string Variables);
+
+/// <summary>Whether the user may create any variable, and the user's permissions on the requested one.</summary>
+internal sealed record RightsView(bool MayCreate, bool MayRead, bool MayWrite, bool MayDestroy);
+
+/// <summary>The history of the last hour.</summary>
+internal sealed record PastView(IReadOnlyList<HistoryState> States, IReadOnlyList<HistoryEvent> Events);
+
+/// <summary>Source-generated JSON serialization for the web UI.</summary>
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+[JsonSerializable(typeof(AccessView))]
+[JsonSerializable(typeof(ClusterView))]
+[JsonSerializable(typeof(PastView))]
+[JsonSerializable(typeof(RightsView))]
+[JsonSerializable(typeof(LabBody))]
+internal sealed partial class UiJsonContext : JsonSerializerContext;

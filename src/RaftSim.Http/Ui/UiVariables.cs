@@ -1,0 +1,56 @@
+using System.Text.Json;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.DependencyInjection;
+using RaftSim.Http.Access;
+
+namespace RaftSim.Http.Ui;
+
+/// <summary>Gives the web UI the location of the variables API and its token's permissions on variables.</summary>
+internal sealed class UiVariables(ApiPipeline calls)
+{
+    /// <summary>The prefix under which a lab also serves variables, through any running server.</summary>
+    public const string LabPrefix = "/ui/lab";
+
+    /// <summary>
+    /// Returns the root of the variables API, relative to the web UI; empty if the UI's route group does not map it.
+    /// </summary>
+    /// <param name="context">A request for a path directly below <c>/ui/</c>.</param>
+    public static string RootOf(HttpContext context)
+    {
+        string pattern = PatternOf(context.GetEndpoint());
+        string group = pattern[..Math.Max(0, pattern.LastIndexOf("/ui/", StringComparison.Ordinal))];
+        if (IsMappedUnder(LabPrefix))
+        {
+            return "lab/v1/";
+        }
+
+        return IsMappedUnder("") ? "../v1/" : "";
+
+        bool IsMappedUnder(string prefix) => context.RequestServices.GetService<EndpointDataSource>()?.Endpoints.Any(endpoint =>
+            endpoint.DisplayName is "/v1/vars"
+            && PatternOf(endpoint).StartsWith($"{group}{prefix}/v1/", StringComparison.Ordinal)) == true;
+
+        static string PatternOf(Endpoint? endpoint) => (endpoint as RouteEndpoint)?.RoutePattern.RawText ?? "";
+    }
+
+    /// <summary><c>GET /ui/rights?path=PATH</c>.</summary>
+    public Task PermissionsAsync(HttpContext context) => calls.ServeAsync(context, async request =>
+    {
+        if ((request.Method is "GET" ? request.Denial : ApiPipeline.WrongMethod) is { } rejection)
+        {
+            return rejection;
+        }
+
+        ClientIdentity client =
+            await calls.Access.IdentifyAsync(context, request.Server, null, isWrite: false).ConfigureAwait(false);
+        RightsView permissions = new(
+            MayCreate: client.Has(AclPermissions.Management) || client.Paths.Any(static rule => rule.AllowsWriting),
+            May(PathCapabilities.Read),
+            May(PathCapabilities.Write),
+            May(PathCapabilities.Destroy));
+        return ApiResult.Json(JsonSerializer.SerializeToUtf8Bytes(permissions, UiJsonContext.Default.RightsView));
+
+        bool May(PathCapabilities needed) => new ApiCaller(client).May(needed, "default", request.Query.First("path") ?? "");
+    });
+}

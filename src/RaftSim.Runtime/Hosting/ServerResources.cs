@@ -1,0 +1,111 @@
+using Microsoft.Extensions.Logging;
+using RaftSim.Server;
+using RaftSim.Storage;
+
+namespace RaftSim.Runtime;
+
+/// <summary>Factories for a server's transport and directories.</summary>
+/// <param name="OpenTransport">Creates a listening transport and returns the address at which others reach it.</param>
+/// <param name="OpenDisk">Opens the data directory, given the callback for completions.</param>
+/// <param name="EngineDirectory">Returns the parent of the directories of the engine and of an on-disk state machine.</param>
+internal sealed record ServerResources(
+    Func<Action<Envelope>, (ITransport Transport, ServerAddress Address)> OpenTransport,
+    Func<Action<DiskCompletion>, IDisk> OpenDisk,
+    Func<string> EngineDirectory)
+{
+    /// <summary>Called when the server has stopped.</summary>
+    public Action Release { get; init; } = static () => { };
+
+    /// <summary>The link for injecting network partitions; <see langword="null"/> if there is none.</summary>
+    public ServerLink? Link { get; init; }
+
+    /// <summary>Creates the directory of an on-disk state machine if it does not exist, and returns its path.</summary>
+    public string CreateStateDirectory()
+    {
+        string directory = Path.GetFullPath(Path.Combine(EngineDirectory(), "state"));
+        PrivateFiles.CreateDirectory(directory);
+        return directory;
+    }
+
+    /// <summary>Returns the factories that the options describe.</summary>
+    public static ServerResources Of(RaftServerOptions options, ILoggerFactory? loggers)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        ScratchDirectory scratch = new();
+        return new ServerResources(
+            received => OpenTransportOf(options, received, loggers),
+            completed => OpenDiskOf(options, new MemoryDisk(), completed),
+            () => options.DataFolder ?? scratch.Path)
+        {
+            Release = scratch.Delete,
+        };
+    }
+
+    /// <summary>Opens the transport that the options describe.</summary>
+    public static (ITransport Transport, ServerAddress Address) OpenTransportOf(
+        RaftServerOptions options, Action<Envelope> received, ILoggerFactory? loggers)
+    {
+        if (options.Transport is not null)
+        {
+            ITransport custom = options.Transport(received);
+            if (custom is TcpTransport { UsesWebSockets: true } webSockets && options.Engine is null)
+            {
+                webSockets.DeferUntilFlush();
+            }
+
+            return (custom, options.Address);
+        }
+
+        TcpTransportOptions settings = options.ToTcpOptions();
+        QueuedLoggerFactory queued = QueuedLoggerFactory.Of(loggers);
+        TlsCertificates? ownedCertificates = settings.Certificates is null && options.Tls.IsEnabled
+            ? TlsCertificates.Open(options.Tls, options.Region, queued)
+            : null;
+        TcpTransport tcp = new(
+            settings with { Certificates = ownedCertificates ?? settings.Certificates },
+            received,
+            logger: queued.CreateLogger<TcpTransport>())
+        {
+            OwnedCertificates = ownedCertificates,
+        };
+        try
+        {
+            if (options.Engine is null)
+            {
+                // Only for the built-in engine: others may send from their own threads.
+                tcp.DeferUntilFlush();
+            }
+
+            tcp.Start();
+        }
+        catch (TransportStartException e)
+        {
+            ownedCertificates?.Dispose();
+            throw new ServerFailedException($"Raft address of {options.Name}: {e.Message}", e);
+        }
+
+        ServerAddress address = ServerEndpoints.Of(options).Address;
+        return (tcp, address.IsNone ? tcp.Address : address);
+    }
+
+    /// <summary>
+    /// Opens the data directory that the options describe. With an engine other than the built-in one, the directory gets that
+    /// engine's marker, and the server's own files go into a subdirectory.
+    /// </summary>
+    public static IDisk OpenDiskOf(RaftServerOptions options, MemoryDisk memory, Action<DiskCompletion> completed)
+    {
+        if (options.DataFolder is not { } directory)
+        {
+            return new InMemoryDirectory(memory, completed);
+        }
+
+        if (options.Engine is null)
+        {
+            EngineMarker.RequireNone(directory);
+            return new FileDisk(directory, completed);
+        }
+
+        EngineMarker.Claim(directory, options.Engine.Name);
+        return new FileDisk(Path.Combine(directory, EngineMarker.ServerDirectory), completed);
+    }
+}

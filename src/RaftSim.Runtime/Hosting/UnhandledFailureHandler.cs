@@ -1,0 +1,40 @@
+using Microsoft.Extensions.Options;
+
+namespace RaftSim.Runtime;
+
+/// <summary>
+/// Exits with code 1 and a one-line message when a server cannot start and the application does not catch the exception. By
+/// default .NET would print a stack trace and abort.
+/// </summary>
+internal static class UnhandledFailureHandler
+{
+    private const string ShutdownKey = "RaftSim.Stop";
+
+    /// <summary>Marks a cancellation as a shutdown signal during startup. If it is not caught, the exit code is 0.</summary>
+    public static OperationCanceledException MarkAsShutdown(OperationCanceledException cause) =>
+        new("the program was stopped during its start", cause, cause.CancellationToken) { Data = { [ShutdownKey] = true } };
+
+    /// <summary>Installs the process-wide handler. Idempotent.</summary>
+    public static void Install()
+    {
+        AppDomain.CurrentDomain.UnhandledException -= OnUnhandledException;
+        AppDomain.CurrentDomain.UnhandledException += OnUnhandledException;
+    }
+
+    private static void OnUnhandledException(object sender, UnhandledExceptionEventArgs e)
+    {
+        Exception? failure = e.ExceptionObject is AggregateException aggregate
+            ? aggregate.Flatten().InnerExceptions[0]
+            : e.ExceptionObject as Exception;
+        if (failure?.Data.Contains(ShutdownKey) == true)
+        {
+            Environment.Exit(0);
+        }
+
+        if (failure is ServerFailedException or OptionsValidationException { OptionsType.Name: nameof(RaftServerOptions) })
+        {
+            Console.Error.WriteLine($"error: {ServerLog.ToSingleLine(failure)}");
+            Environment.Exit(1);
+        }
+    }
+}

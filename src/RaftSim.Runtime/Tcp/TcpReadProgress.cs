@@ -1,0 +1,64 @@
+namespace RaftSim.Runtime;
+
+/// <summary>
+/// Detects read timeouts on a connection's first frame, or on the remainder of a partial frame. The reader only updates
+/// counters, and a transport timer compares them, so the read path does not need the clock.
+/// </summary>
+/// <param name="startedAt">The start time, as a timestamp of the transport's clock.</param>
+internal sealed class TcpReadProgress(long startedAt)
+{
+    // The minimum progress that a large frame must make per timeout period. Senders drop a connection that is slower.
+    private const long MinProgressBytes = 64 << 10;
+
+    private bool _isExpecting;
+    private long _frames;
+    private long _bytes;
+
+    // Only the timer uses these.
+    private bool _wasExpecting;
+    private long _seenFrames;
+    private long _seenBytes;
+    private long _expectingSince;
+
+    /// <summary>The number of complete frames that have arrived.</summary>
+    public long Frames => Volatile.Read(ref _frames);
+
+    /// <summary>The time when a frame was last observed, as a timestamp of the transport's clock.</summary>
+    public long LastActive { get; private set; } = startedAt;
+
+    /// <summary>Reports that the reader begins to wait for bytes.</summary>
+    /// <param name="isInFrame">Whether a frame is partially received.</param>
+    public void Waiting(bool isInFrame) => Volatile.Write(ref _isExpecting, isInFrame || _frames == 0);
+
+    /// <summary>
+    /// Reports that the reader has received bytes. Until it waits again, any delay is not attributed to the peer.
+    /// </summary>
+    public void Arrived(int bytes)
+    {
+        Volatile.Write(ref _isExpecting, false);
+        Volatile.Write(ref _bytes, _bytes + bytes);
+    }
+
+    /// <summary>Reports that the reader has received a complete frame.</summary>
+    public void FrameArrived() => Volatile.Write(ref _frames, _frames + 1);
+
+    /// <summary>Whether expected data has not arrived within the timeout. Called periodically, never concurrently.</summary>
+    public bool HasTimedOut(TimeProvider time, TimeSpan timeout)
+    {
+        long now = time.GetTimestamp();
+        (bool isExpecting, long frames, long bytes) = (Volatile.Read(ref _isExpecting), Frames, Volatile.Read(ref _bytes));
+        bool hasNewFrame = frames != _seenFrames;
+        if (hasNewFrame)
+        {
+            LastActive = now;
+        }
+
+        if (!isExpecting || !_wasExpecting || hasNewFrame || bytes - _seenBytes >= MinProgressBytes)
+        {
+            (_wasExpecting, _seenFrames, _seenBytes, _expectingSince) = (isExpecting, frames, bytes, now);
+            return false;
+        }
+
+        return time.GetElapsedTime(_expectingSince, now) >= timeout;
+    }
+}

@@ -1,0 +1,121 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+
+namespace RaftSim.Simulation.Checkers;
+
+/// <summary>
+/// Checks autopilot's liveness, even during faults: it must attempt an <see cref="ExpectedChange">expected change</see> within
+/// one reconcile interval. An attempt is enough, because Raft may reject it, for example the promotion of a server that has
+/// not caught up. Source: docs/AUTOPILOT.md, "Cadence".
+/// </summary>
+/// <param name="model">The model of autopilot.</param>
+/// <param name="contacts">Provides the clocks of a server.</param>
+/// <param name="intervalOf">Returns a server's reconcile interval; null while its autopilot must not act.</param>
+internal sealed class AutopilotLiveness(AutopilotModel model, Contacts contacts, Func<int, Duration?> intervalOf) : IChecker
+{
+    private readonly PerServer<LeaderState> _leaders = new(_ => new LeaderState());
+
+    /// <inheritdoc/>
+    public string Name => "votes-given";
+
+    /// <inheritdoc/>
+    public bool? HasJudged { get; private set; } = false;
+
+    /// <inheritdoc/>
+    public void Raised(int server, in ServerEvent raised)
+    {
+        // A server may fail and recover between two states, and a round may have seen that.
+        if (raised.Code.Action == EventAction.Contact
+            || (raised.Code.Phase == EventPhase.Issued && AutopilotModel.IsAction(raised)))
+        {
+            (_leaders[server].Since, _leaders[server].Dead) = (null, null);
+        }
+        else if (raised.Code is { Action: EventAction.AddServer, Phase: EventPhase.Issued })
+        {
+            _leaders[server].IsAdmitting = true;
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Observe(in ServerObservation observation)
+    {
+        RecordAdmission(_leaders[observation.Server], observation);
+
+        // An immediate promotion also counts as coverage.
+        if (HasJudged == false && model.Step is { Act: AutopilotAct.Promotion, Views: [var view] })
+        {
+            HasJudged = ExpectedChange.MissingVoter(view) is not null;
+        }
+    }
+
+    /// <summary>Checks a leader's new state.</summary>
+    public void Check(in ComputedState current, ModelCluster view)
+    {
+        LeaderState state = _leaders[current.Server];
+        LiveServerState clocks = contacts.ViewOf(current.Server);
+        ExpectedChange? expected = ReferenceEquals(view, state.View) ? state.Expected : ExpectedChange.Find(view);
+        (Term, LogIndex, bool) epoch = (
+            current.Status.Term, current.Status.ConfigurationIndex,
+                AutopilotModel.IsWarmingUp(current.State, current.Config, clocks.Wall));
+        bool isSame = expected == state.Expected && epoch == state.Epoch && ReferenceEquals(current.Config, state.View?.Config);
+        bool isBusy = current.Status.ConfigurationIndex > current.Status.Commit || !current.Status.TransferTarget.IsNone;
+        string? dead = ReferenceEquals(current.Config, state.View?.Config) && !isBusy ? state.Dead : null;
+        (state.View, state.Expected, state.Epoch, state.Dead) = (view, expected, epoch, null);
+        if (expected is null || isBusy || intervalOf(current.Server) is not { } interval)
+        {
+            state.Since = null;
+            return;
+        }
+
+        HasJudged = true;
+        if (dead is not null && state.Admission == (epoch.Item1, epoch.Item2)
+            && string.Equals(dead, ExpectedChange.DeadServer(view), StringComparison.Ordinal))
+        {
+            throw new ViolationException(
+                "dead-removed", $"the autopilot of server {current.Server} did nothing after an admission, although {dead}");
+        }
+
+        MonoTime since = (isSame ? state.Since : null) ?? clocks.Now;
+        state.Since = since;
+        if (clocks.Now - since > interval)
+        {
+            throw new ViolationException(expected.Checker, $"the autopilot of server {current.Server}, leader of term "
+                + $"{current.Status.Term}, did nothing for {(clocks.Now - since).Rounded()}, although {expected.Reason}");
+        }
+    }
+
+    // The commit of an admission begins a round of removals, which must be over at the next state.
+    private static void RecordAdmission(LeaderState state, in ServerObservation observation)
+    {
+        ref readonly RaftStatus now = ref observation.Now;
+        if (state.IsAdmitting)
+        {
+            bool isCurrent = (state.Epoch.Term, state.Epoch.Configuration) == (now.Term, observation.Before.ConfigurationIndex);
+            (state.IsAdmitting, state.Admission) = (false, isCurrent ? (now.Term, now.ConfigurationIndex) : null);
+        }
+        else if (state.Admission == (now.Term, now.ConfigurationIndex) && now.TransferTarget.IsNone
+            && observation.Before.Commit < now.ConfigurationIndex && now.ConfigurationIndex <= now.Commit)
+        {
+            state.Dead = ExpectedChange.DeadServer(state.View!);
+        }
+    }
+
+    // The change expected in a leader's latest state, and since when autopilot could have made it.
+    private sealed class LeaderState
+    {
+        public ModelCluster? View { get; set; }
+
+        public ExpectedChange? Expected { get; set; }
+
+        public (Term Term, LogIndex Configuration, bool IsYoung) Epoch { get; set; }
+
+        public MonoTime? Since { get; set; }
+
+        public bool IsAdmitting { get; set; }
+
+        // The entry that has admitted a server, and the removal that was expected when it was committed.
+        public (Term Term, LogIndex Index)? Admission { get; set; }
+
+        public string? Dead { get; set; }
+    }
+}

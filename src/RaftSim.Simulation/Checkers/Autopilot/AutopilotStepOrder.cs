@@ -1,0 +1,70 @@
+namespace RaftSim.Simulation.Checkers;
+
+/// <summary>
+/// Checks the order of autopilot's steps: promotions come before demotions, except that one unhealthy voter of an odd number
+/// of voters is demoted first; unhealthy voters are demoted before healthy ones; and leadership is transferred last, to a
+/// server that remains a voter. Source: docs/AUTOPILOT.md, "Rules" and "Upgrade migration".
+/// </summary>
+/// <param name="model">The reference model of autopilot.</param>
+internal sealed class AutopilotStepOrder(AutopilotModel model) : IChecker
+{
+    /// <inheritdoc/>
+    public string Name => "steps-in-order";
+
+    /// <inheritdoc/>
+    public bool? HasJudged { get; private set; } = false;
+
+    /// <inheritdoc/>
+    public void Observe(in ServerObservation observation)
+    {
+        if (model.Step is not { Act: not AutopilotAct.Removal } step)
+        {
+            return;
+        }
+
+        HasJudged = true;
+        step.Require(Name, (view, subject) =>
+        {
+            bool isOdd = view.Voters.Length % 2 == 1;
+            string? error = step.Act switch
+            {
+                AutopilotAct.Promotion => isOdd && step.BeginsRound ? ExpectedChange.UnhealthyVoter(view) : null,
+                AutopilotAct.Demotion when !subject.IsHealthy => isOdd ? null : ExpectedChange.MissingVoter(view),
+                AutopilotAct.Demotion => ExpectedChange.MissingVoter(view) ?? ExpectedChange.UnhealthyVoter(view)
+                    ?? (subject.Zone.Length == 0 && view.IsOlder(subject) && !subject.IsReplica ? UnhealthyOlder(view) : null),
+                _ => TransferError(view, subject) ?? ExpectedChange.MissingVoter(view),
+            };
+            return error is null ? null : $"although {error}";
+        });
+    }
+
+    private static string? UnhealthyOlder(ModelCluster view) =>
+        view.IsAboveMinQuorum && Array.Find(view.Older, static one => one.IsUnhealthyVoter) is { } older
+            ? $"{older.Id} is unhealthy and still votes"
+            : null;
+
+    private static string? TransferError(ModelCluster view, ModelMember successor)
+    {
+        if (!successor.IsHealthyVoter || successor.IsReplica)
+        {
+            return "that server is not eligible to lead";
+        }
+
+        if (view.Leader is not { IsReplica: false } leader)
+        {
+            return null;
+        }
+
+        if (!view.IsOlder(leader) || view.IsOlder(successor) || !successor.IsKnown)
+        {
+            return "that server runs no newer version";
+        }
+
+        if (!view.MayTakeOver)
+        {
+            return "the newer servers are too few to take over";
+        }
+
+        return view.IsLeaderNext ? null : "other older servers still vote";
+    }
+}

@@ -1,0 +1,63 @@
+using RaftSim.Autopilot;
+
+namespace RaftSim.Simulation.Checkers;
+
+/// <summary>
+/// Uses the successive autopilot states of one leader to check which servers it may report as stalled, and which it must.
+/// Source: docs/AUTOPILOT.md, Rules.
+/// </summary>
+internal sealed class StallChecker
+{
+    // The polling round of the first report after a state may have started before the commit. The leader then starts counting
+    // when the second round ends, so the third may add almost no time.
+    private const int UncountedReports = 3;
+
+    private SortedDictionary<ServerId, Lag> _lags = [];
+
+    /// <summary>Records a new state. Returns an error message, or <see langword="null"/> if the state is valid.</summary>
+    /// <param name="state">The state.</param>
+    /// <param name="before">The previous state, without the servers that have left since.</param>
+    /// <param name="commit">The leader's commit index after the step.</param>
+    /// <param name="leader">The leader's clock and settings.</param>
+    public string? Check(AutopilotState state, AutopilotState before, LogIndex commit, in LiveServerState leader)
+    {
+        Int128 timeout = (Int128)leader.RequestTimeout.Nanos + leader.FailureTimeout.Nanos;
+        SortedDictionary<ServerId, Lag> lags = [];
+        foreach (AutopilotServerState one in state.Servers)
+        {
+            (ServerId id, ServerStats stats) = (one.Server.Id, one.Stats);
+            Lag lag = new(stats.LastIndex, leader.Now, 0);
+            if (_lags.TryGetValue(id, out Lag known) && known.Index == stats.LastIndex)
+            {
+                // A report is certainly new if its LastContact differs.
+                lag = before.Find(id) is { } old
+                    ? known with { Reports = known.Reports + (old.Stats.LastContact == stats.LastContact ? 0 : 1) }
+                    : known with { Reports = 0 };
+            }
+
+            if (stats.LastIndex < commit)
+            {
+                lags[id] = lag;
+            }
+
+            if (stats.StalledFor != Duration.Zero
+                && (stats.StalledFor.Nanos < timeout || stats.StalledFor > leader.Now - lag.Since))
+            {
+                return $"shows {id} as stalled for {stats.StalledFor}, which has lacked entries for {leader.Now - lag.Since}";
+            }
+
+            // Rounds may begin late, but of any three, the first and the last are more than an interval apart.
+            if (stats.StalledFor == Duration.Zero
+                && (Int128)((lag.Reports - UncountedReports) / 2) * leader.StateInterval.Nanos >= timeout)
+            {
+                return $"does not show {id} as stalled, which has reported index {lag.Index} {lag.Reports} times";
+            }
+        }
+
+        _lags = lags;
+        return null;
+    }
+
+    // Since when the states have shown a server at one index below the commit index, and how many new reports followed.
+    private readonly record struct Lag(LogIndex Index, MonoTime Since, int Reports);
+}

@@ -1,0 +1,104 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+
+namespace RaftSim.Simulation.Checkers;
+
+/// <summary>
+/// Checks join replies against the responses that the server received. An address may count as joined only if a server there
+/// accepted, and must count if nothing rejected the join. Without a warning, both servers are in the configuration. The
+/// server aborts before the timeout only on a rejection. Source: docs/HTTP_API.md, "Join".
+/// </summary>
+internal sealed class JoinReplyChecker : IReplyChecker
+{
+    private readonly List<Join> _joins = [];
+
+    /// <inheritdoc/>
+    public string Name => "join-answers";
+
+    /// <inheritdoc/>
+    public bool? HasJudged { get; private set; } = false;
+
+    /// <inheritdoc/>
+    public void Incoming(TrackedCall call)
+    {
+        _joins.RemoveAll(static join => !join.Incoming.IsOpen);
+        _joins.Add(new Join(call));
+    }
+
+    /// <inheritdoc/>
+    public void Received(int server, in Envelope envelope)
+    {
+        if (envelope.Message.Kind != ServerMessageKind.Announcement)
+        {
+            return;
+        }
+
+        foreach (Join join in _joins)
+        {
+            if (join.Incoming.Server.Number == server && join.Incoming.IsOpen)
+            {
+                join.Record(envelope, (Announcement)envelope.Message.Body!);
+            }
+        }
+    }
+
+    /// <inheritdoc/>
+    public string? Decided(TrackedCall call, ServerReply reply)
+    {
+        HasJudged = true;
+        Join join = _joins.Find(one => one.Incoming == call)!;
+        (int joined, string error, string warning) = (JoinReply)reply;
+        ServerAddress[] requested = [.. ((JoinRequest)call.Request).Addresses.Distinct()];
+        int accepted = requested.Count(address => join.Accepted.Exists(peer => peer.Address == address));
+        bool mayFail = join.MayBeRejected || requested.Contains(call.Server.Options.Address);
+        bool isComplete = joined == requested.Length && warning.Length == 0;
+        if (error.Length > 0 != (joined == 0 && !isComplete) || (joined > 0 && !isComplete) != warning.Length > 0)
+        {
+            return $"its error and its warning do not fit {joined} of {requested.Length} addresses";
+        }
+
+        if (joined > accepted || (joined < accepted && !mayFail))
+        {
+            return $"it counts {joined} servers, and {accepted} have accepted";
+        }
+
+        if (!isComplete)
+        {
+            return call.IsExpired
+                || (mayFail && joined < requested.Length) ? null : "there is time left, and nothing rejected it";
+        }
+
+        // The last pending address completed at this moment, so the current status applies.
+        RaftStatus now = call.Status;
+        bool isAdmitted = !now.Leader.IsNone && now.Configuration.Contains(now.Self) && join.Accepted.Exists(peer =>
+            requested.Contains(peer.Address) && now.Configuration.TryFind(peer.Id, out ConfiguredServer server)
+            && server.Disk == peer.Disk);
+        return isAdmitted || joined == 0 ? null : "the two servers are not in one cluster with a leader";
+    }
+
+    private sealed class Join(TrackedCall call)
+    {
+        public TrackedCall Incoming => call;
+
+        public List<PeerIdentity> Accepted { get; } = [];
+
+        /// <summary>Whether any received message may prevent the join. A server that has not started receives none.</summary>
+        public bool MayBeRejected { get; private set; } = !call.Server.IsObserved || call.Committed == LogIndex.Zero;
+
+        public void Record(in Envelope envelope, Announcement announcement)
+        {
+            ServerNode node = call.Server.Node!;
+            bool isForeign = !string.Equals(announcement.Region, call.Server.Options.Region, StringComparison.Ordinal)
+                || (!announcement.IsEmpty && call.Before.LastIndex > LogIndex.Zero && envelope.Cluster != node.Cluster);
+            bool isSelf = node.IsStarted && envelope.From == node.Id;
+            bool isResponse = !announcement.AskedAt.IsNone;
+            bool accepts = isResponse && !isForeign && !isSelf && announcement.Rejection.Length == 0;
+            MayBeRejected |= isSelf || announcement.Intent == JoinIntent.Unknown
+                || (isResponse && (!accepts || announcement.IsEmpty));
+            if (accepts)
+            {
+                Accepted.Add(new PeerIdentity(announcement.AskedAt, envelope.From, envelope.FromDisk));
+            }
+        }
+    }
+}

@@ -1,0 +1,285 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+using RaftSim.Simulation.Recording;
+
+namespace RaftSim.Simulation.Checkers;
+
+/// <summary>
+/// Tracks every request until its reply, on the receiving server and on the leader that it is forwarded to. Checks what all
+/// request kinds share: the reply type, and that an error has a valid cause. The checkers in <see cref="RequestKinds"/> check
+/// the rest. A reply is checked when it is produced, because the cause of a rejection may no longer hold when the client
+/// receives it.
+/// </summary>
+internal sealed class ReplyValidity : IChecker
+{
+    // A leader also limits its pending bytes, to about this many maximum-size commands.
+    private const int LongestCommandsMax = 1_000;
+
+    private readonly SimWorld _world;
+    private readonly PerServer<LastContactTracker> _contacts = new(_ => new LastContactTracker());
+    private readonly PerServer<Lookup<(CommandId, Term), TrackedCall>> _forwarded = new(_ => new());
+    private readonly Lookup<ulong, TrackedCall> _calls = new();
+    private readonly Lookup<CommandId, LogIndex> _readsSent = new();
+    private readonly Lookup<RequestKind, KindState> _kinds = new(ReferenceEqualityComparer.Instance);
+    private readonly GracefulShutdown _shutdown;
+    private readonly WaitReplyChecker _waits;
+
+    // The replies of leaders that the server receives in the current step.
+    private readonly List<ServerReply> _received = [];
+
+    // The first invalid reply of the current step. It is ignored if the server fails in that step, because it then replies to
+    // all clients.
+    private ViolationException? _violation;
+
+    public ReplyValidity(SimWorld world, CommitHistory history, SettingsHistory settings)
+    {
+        _world = world;
+        _shutdown = new GracefulShutdown(world, _contacts, _calls.Contains);
+        _waits = new WaitReplyChecker(history);
+        ReplyCheckers =
+        [
+            _shutdown, _waits, new SessionReplyChecker(world, history), new StatusReplyChecker(settings), new JoinReplyChecker(),
+            new RemovalReplyChecker(world, history, _contacts), new TransferReplyChecker(_contacts),
+        ];
+        foreach (RequestKind kind in RequestKinds.All)
+        {
+            _kinds[kind] = new KindState(
+                [.. ReplyCheckers.Where(checker => kind.CheckerNames.Contains(checker.Name, StringComparer.Ordinal))]);
+        }
+    }
+
+    /// <inheritdoc/>
+    public string Name => "true-answers";
+
+    /// <inheritdoc/>
+    public bool? HasJudged { get; private set; } = false;
+
+    /// <summary>The per-kind reply checkers. The world must register them like all other checkers.</summary>
+    public IReadOnlyList<IReplyChecker> ReplyCheckers { get; }
+
+    /// <summary>Returns the cases covered so far for a request kind.</summary>
+    public RequestCoverage CoverageOf(RequestKind kind) => _kinds[kind].Coverage;
+
+    /// <summary>Called for each input of a server, before its step.</summary>
+    public void OnInput(SimServer server, in ServerInput input)
+    {
+        MonoTime now = server.TimeAt(_world.Timeline.Now);
+        switch (input.Kind)
+        {
+            case ServerInputKind.Received:
+                Receive(server, input.Envelope, now);
+                break;
+            case ServerInputKind.Requested when input.Body is ServerRequest request && RequestKinds.Of(request) is { } kind:
+                _calls[input.Id] = Track(new TrackedCall(_world, server, request, kind));
+                break;
+            case ServerInputKind.Applied:
+                _waits.RecordApplied(server.Number, new LogIndex(input.Id), now);
+                break;
+            case ServerInputKind.StopRequested:
+                _shutdown.Begin(server.Number, now);
+                break;
+        }
+    }
+
+    /// <summary>Called when a server replies to a client.</summary>
+    public void OnReply(ulong request, ServerReply reply)
+    {
+        if (_calls.TryTake(request, out TrackedCall call))
+        {
+            CheckReply(call, reply);
+        }
+    }
+
+    /// <summary>Called after a step that the server has survived.</summary>
+    public void AfterStep(SimServer server)
+    {
+        _received.Clear();
+        if (_violation is not null)
+        {
+            throw _violation;
+        }
+
+        _shutdown.AfterStep(server);
+    }
+
+    /// <inheritdoc/>
+    public void Sent(int server, in Envelope envelope)
+    {
+        if (envelope.Message.Kind == ServerMessageKind.ForwardReply && envelope.Message.Body is ForwardedReply response
+            && _forwarded[server].TryFind((response.Command, response.Term), out TrackedCall call))
+        {
+            CheckReply(call, response.Reply);
+        }
+        else if (envelope.Message.Kind == ServerMessageKind.Forward && envelope.Message.Body is ForwardedRequest forwarded)
+        {
+            if (forwarded.Request is ReadIndexRequest)
+            {
+                _readsSent.Add(forwarded.Command, _world.Committed);
+            }
+
+            if (RequestKinds.Of(forwarded.Request) is { IsLocal: true } kind)
+            {
+                throw new ViolationException(Name, $"server {server} forwarded a request that needs no leader: {kind.Name}");
+            }
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Observe(in ServerObservation observation)
+    {
+        if (observation.BecameLeader)
+        {
+            _contacts[observation.Server].LeaderTerm =
+                (observation.Now.Term, _world.At(observation.Server).TimeAt(_world.Timeline.Now));
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Stopped(int server)
+    {
+        _contacts[server] = new LastContactTracker();
+        _forwarded[server].Clear();
+        _received.Clear();
+        _violation = null;
+    }
+
+    private void Receive(SimServer server, in Envelope envelope, MonoTime now)
+    {
+        _contacts[server.Number].Record(envelope, server.Node!, now);
+        if (envelope.Message.Kind == ServerMessageKind.ForwardReply)
+        {
+            _received.Add(((ForwardedReply)envelope.Message.Body!).Reply);
+        }
+        else if (envelope.Message.Kind == ServerMessageKind.Forward && envelope.Message.Body is ForwardedRequest forwarded
+            && !_forwarded[server.Number].Contains((forwarded.Command, forwarded.Term))
+            && RequestKinds.Of(forwarded.Request) is { } kind)
+        {
+            // A request may arrive several times, and counts from the first. A read index is valid from when it was sent.
+            _forwarded[server.Number][(forwarded.Command, forwarded.Term)] = Track(new(_world, server, forwarded.Request, kind)
+            {
+                ForwardedIn = forwarded.Term,
+                Committed = _readsSent.TryFind(forwarded.Command, out LogIndex committed) ? committed : LogIndex.Zero,
+            });
+        }
+    }
+
+    private TrackedCall Track(TrackedCall call)
+    {
+        KindState record = _kinds[call.Kind];
+        record.Coverage |= call.Before.Role == RaftRole.Leader ? RequestCoverage.AtLeader : RequestCoverage.AtFollower;
+        foreach (IReplyChecker checker in record.ReplyCheckers)
+        {
+            checker.Incoming(call);
+        }
+
+        return call;
+    }
+
+    private void CheckReply(TrackedCall call, ServerReply reply)
+    {
+        HasJudged = call.HasReply = true;
+        bool isRelayed = reply is ErrorReply { Forwarded: true } || _received.Contains(reply, ReferenceEqualityComparer.Instance);
+        Require(this, call, reply, FindError(call, reply, isRelayed));
+        bool isKindSpecific = reply is not ErrorReply error
+            || (call.Kind.Rejections.Contains(error.Kind) && !IsMalformed(call.Request));
+        if (!isKindSpecific || _violation is not null)
+        {
+            return;
+        }
+
+        KindState record = _kinds[call.Kind];
+        record.Coverage |= reply is ErrorReply ? RequestCoverage.Refused : RequestCoverage.Served;
+        foreach (IReplyChecker checker in record.ReplyCheckers)
+        {
+            Require(checker, call, reply, isRelayed ? null : checker.Decided(call, reply));
+            Require(checker, call, reply, call.ForwardedIn is null ? checker.Delivered(call, reply) : null);
+        }
+    }
+
+    private void Require(IChecker checker, TrackedCall call, ServerReply reply, string? problem)
+    {
+        if (problem is not null)
+        {
+            _violation ??= new ViolationException(checker.Name, $"server {call.Server.Number} replied to \"{call.Kind.Name}\" "
+                + $"after {call.Elapsed.Rounded()} with \"{RequestSummary.Summarize(reply)}\", but {problem}");
+        }
+    }
+
+    private string? FindError(TrackedCall call, ServerReply reply, bool isRelayed)
+    {
+        if (IsMalformed(call.Request))
+        {
+            return reply is ErrorReply { Kind: ServerErrorKind.Refused or ServerErrorKind.Busy, Forwarded: false }
+                ? null
+                : "a request outside the limits must be refused";
+        }
+
+        if (reply is not ErrorReply error)
+        {
+            bool isResult = reply.GetType() == call.Kind.Result
+                || (reply is ReadIndexReply && call is { Request: QueryRequest, ForwardedIn: not null });
+            return isResult ? null : $"the result must be a {call.Kind.Result.Name}";
+        }
+
+        if (isRelayed)
+        {
+            bool wasReceived =
+                _received.OfType<ErrorReply>().Any(received => (received.Kind, received.Reason) == (error.Kind, error.Reason));
+            return wasReceived && error.Kind != ServerErrorKind.NotLeader ? null : "no leader has sent this reply for a client";
+        }
+
+        return call.Kind.Rejections.Contains(error.Kind) || HasCause(call, error) ? null : "that has no cause";
+    }
+
+    private bool HasCause(TrackedCall call, ErrorReply error)
+    {
+        RaftStatus now = call.Status;
+        return error.Kind switch
+        {
+            ServerErrorKind.NoLeader => call.IsExpired,
+            ServerErrorKind.NotReady => call.IsExpired && now.Role == RaftRole.Leader,
+            ServerErrorKind.NotLeader => call.ForwardedIn is { } term && (now.Role != RaftRole.Leader || now.Term != term),
+
+            // An installed snapshot hides what was applied. After a retry, no rejection is definitive.
+            ServerErrorKind.OutcomeUnknown => call.Kind.IsWrite && (call.IsExpired || now.Term != call.Before.Term
+                || now.LogStart != call.Before.LogStart || call.Request is ProposeRequest { Session: not null }),
+
+            // The limits on open sessions and waiting requests cannot be reached with fewer requests.
+            ServerErrorKind.Busy => _world.Requests.Count >= Limits.SessionsMax
+                || (call.Kind.IsWrite && (call.IsExpired || HasBacklog(call.Server, now))),
+            ServerErrorKind.Refused => error.Reason == ReasonCode.CommandSkipped
+                || (call.Request is ProposeRequest or QueryRequest && _world.HasUserMachine)
+                || (call.Request is ProposeRequest one
+                    && KnownCommands.RejectionReason(_world.Versions.Validator, one.Payload) is not null)
+                || (call.Request is ProposeRequest && _world.Options.UpgradedStateMachine is not null),
+            _ => false,
+        };
+    }
+
+    // Entries count until they are committed, applied and on the leader's own disk.
+    private static bool HasBacklog(SimServer server, in RaftStatus now)
+    {
+        LogIndex settled = LogIndex.Min(LogIndex.Min(now.Commit, now.Applied), now.DurableIndex);
+        return now.Role == RaftRole.Leader
+            && now.LastIndex - settled >= (ulong)Math.Min(server.Options.UncommittedEntriesMax, LongestCommandsMax);
+    }
+
+    private static bool IsMalformed(ServerRequest request) => request switch
+    {
+        ProposeRequest { Session: { } one } when one.OldestOpen == 0 || one.OldestOpen > one.Number
+            || one.Number - one.OldestOpen >= Limits.SessionWindow => true,
+        ProposeRequest propose => propose.Payload.Length > Limits.CommandBytesMax,
+        QueryRequest query => query.Query.Length > Limits.CommandBytesMax,
+        OpenSessionRequest open => open.Lifetime < Duration.Seconds(1) || open.Lifetime > Duration.Seconds(30 * 24 * 3600),
+        RemoveServerRequest remove => (remove.Id ?? remove.Address)?.Length >= Limits.CommandBytesMax,
+        TransferLeadershipRequest transfer => (transfer.Id ?? transfer.Address)?.Length >= Limits.CommandBytesMax,
+        _ => false,
+    };
+
+    private sealed class KindState(IReplyChecker[] checkers)
+    {
+        public IReplyChecker[] ReplyCheckers => checkers;
+
+        public RequestCoverage Coverage { get; set; }
+    }
+}

@@ -1,0 +1,259 @@
+using System.Buffers.Binary;
+using RaftSim.Raft;
+using RaftSim.Server;
+using RaftSim.Wire;
+
+namespace RaftSim.Simulation.Checkers;
+
+/// <summary>
+/// Checks that the parts of a snapshot save form exactly one committed state, that of the index they report. The state
+/// includes everything committed before the request; for a stale save, everything that its server had applied. A server keeps
+/// its four latest state copies for 30 s after their last use, and no others.
+/// </summary>
+internal sealed class SnapshotSaveChecker(
+    SimWorld world, CommitHistory history, SettingsHistory settings, RecordHistory records,
+        Linearizability linearizability) : IChecker
+{
+    private const int CopiesMax = 4;
+
+    // Lower and upper bounds, in true time, for 30 s on a server's clock. The upper bound allows for a pause before the
+    // server starts its timer.
+    private static readonly Duration _idleTimeoutMin = Duration.Seconds(24);
+    private static readonly Duration _idleTimeoutMax = Duration.Seconds(50);
+
+    private readonly Lookup<ServerRequest, Call> _calls = new(ReferenceEqualityComparer.Instance);
+    private readonly Lookup<ulong, Save> _saves = new();
+    private readonly PerServer<StateCopyTracker> _copies = new(_ => new StateCopyTracker());
+    private readonly Lookup<Term, StateCopyTracker> _copiesOfLeaders = new();
+    private readonly List<byte[]> _completed = [];
+
+    /// <inheritdoc/>
+    public string Name => "saved-states";
+
+    /// <inheritdoc/>
+    /// <remarks>Most worlds have no saves.</remarks>
+    public bool? HasJudged { get; private set; }
+
+    /// <summary>The states that were saved completely.</summary>
+    public IReadOnlyList<byte[]> Completed => _completed;
+
+    /// <summary>Records an operation that a server submits to its apply stage, or that the stage has completed.</summary>
+    public void RecordOp(int server, in SnapshotOp op, bool isDone)
+    {
+        _copies[server].Record(op, isDone, world.Now);
+        if (_copies[server].Count > CopiesMax)
+        {
+            throw NewViolation(server, $"holds more than {CopiesMax} copies of its state");
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Observe(in ServerObservation observation)
+    {
+        StateCopyTracker copies = _copies[observation.Server];
+        if (observation.BecameLeader)
+        {
+            _copiesOfLeaders[observation.Now.Term] = copies;
+        }
+
+        if (copies.Count > 0 && !world.HasUserMachine && copies.HasUnusedSince(world.Now - _idleTimeoutMax))
+        {
+            throw NewViolation(observation.Server, $"still holds a copy of its state that was not read for {_idleTimeoutMax}");
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Stopped(int server) => _copies[server] = new StateCopyTracker();
+
+    /// <inheritdoc/>
+    public void Requested(int server, ServerRequest request)
+    {
+        if (request is not SaveSnapshotRequest saveRequest)
+        {
+            return;
+        }
+
+        ref readonly RaftStatus receiver = ref world.At(server).Current;
+        ulong newest = 0;
+        if (_saves.TryFind(saveRequest.Save, out Save save))
+        {
+            newest = save.Parts.Keys.Max();
+            save.RequestedAt.TryAdd(saveRequest.Part, world.Now);
+        }
+
+        _calls[request] = new(saveRequest.Stale ? receiver.HandedOut : history.Last, receiver.Term, newest);
+    }
+
+    /// <inheritdoc/>
+    public void Replied(in ReplyObservation observation)
+    {
+        if (observation.Request is not SaveSnapshotRequest request)
+        {
+            return;
+        }
+
+        Call call = _calls[request];
+        StateCopyTracker? holder = HolderOf(observation.Server, request, call);
+        if (observation.Reply is SavedPartReply part)
+        {
+            CheckPart(observation.Server, request, call, request.Save == 0 ? Begin(observation, call, holder) : null, part);
+        }
+        else if (observation.Reply is ErrorReply { Kind: ServerErrorKind.NotFound or ServerErrorKind.Refused } error
+            && !world.HasUserMachine && holder is not null && MustServe(observation, request, call, holder))
+        {
+            throw NewViolation(observation.Server, $"refused part {request.Part} of a save without a reason: {error.Text}");
+        }
+    }
+
+    // Returns the copies of the server that replied, if that is certain.
+    private StateCopyTracker? HolderOf(int server, SaveSnapshotRequest request, Call call)
+    {
+        if (request.Stale)
+        {
+            return _copies[server];
+        }
+
+        return world.At(server).Current.Term == call.Term && _copiesOfLeaders.TryFind(call.Term, out StateCopyTracker copies)
+            ? copies
+            : null;
+    }
+
+    private bool MustServe(in ReplyObservation observation, SaveSnapshotRequest request, Call call, StateCopyTracker holder)
+    {
+        // A leader may also be too old for a save, or seem so.
+        bool isRefused = observation.Reply is ErrorReply { Kind: ServerErrorKind.Refused };
+        if (isRefused && !request.Stale)
+        {
+            return false;
+        }
+
+        // A reader that waits for a copy is rejected just before the copy that replaces it is made.
+        int capacity = isRefused ? CopiesMax - 1 : CopiesMax;
+        if (request.Save == 0)
+        {
+            bool mayBeRestoring = history.Restores.WasOpenAfter(call.LowerBound)
+                && world.At(observation.Server).Apply!.Machine is IDiskStateMachine;
+            return call.LowerBound > LogIndex.Zero && !mayBeRestoring && holder.UsedSince(observation.AskedAt) <= capacity;
+        }
+
+        if (!_saves.TryFind(request.Save, out Save save) || save.Holder != holder)
+        {
+            return false;
+        }
+
+        // The newest part may be requested again until the next one is requested.
+        bool isExpected = !save.RequestedAt.ContainsKey(request.Part + 1)
+            && (request.Part == call.Newest || (request.Part == call.Newest + 1 && !save.Parts[call.Newest].IsLast));
+        Duration usedAt = save.RequestedAt[call.Newest];
+        return isExpected && world.Now - usedAt < _idleTimeoutMin && holder.UsedSince(usedAt) <= capacity;
+    }
+
+    private Save Begin(in ReplyObservation observation, Call call, StateCopyTracker? holder)
+    {
+        SavedPartReply first = (SavedPartReply)observation.Reply;
+        LogPosition last = first.Last;
+        if (last.Index == LogIndex.Zero || last.Index > history.Last || history.EntryAt(last.Index).Term != last.Term)
+        {
+            throw NewViolation(
+                observation.Server, $"saved a state of index {last.Index} and term {last.Term}, which is not committed");
+        }
+
+        if (last.Index < call.LowerBound)
+        {
+            throw NewViolation(
+                observation.Server, $"saved the state of index {last.Index}, but must include index {call.LowerBound}");
+        }
+
+        Save save = new(first, holder);
+        save.RequestedAt.Add(0, observation.AskedAt);
+        return first.Save != 0 && _saves.Add(first.Save, save)
+            ? save
+            : throw NewViolation(observation.Server, $"gave a new save the id {first.Save}, which is not free");
+    }
+
+    private void CheckPart(int server, SaveSnapshotRequest request, Call call, Save? save, SavedPartReply part)
+    {
+        HasJudged = true;
+        ulong wanted = request.Save == 0 ? 0 : request.Part;
+        if ((save is null && !_saves.TryFind(request.Save, out save)) || part.Part != wanted || wanted < call.Newest
+            || (wanted > 0 && !save.RequestedAt.ContainsKey(wanted - 1))
+            || save.Parts.Values.Any(known => known.IsLast && known.Part < wanted)
+            || (part.Save, part.Last, part.StateMachine) != (save.First.Save, save.First.Last, save.First.StateMachine))
+        {
+            throw NewViolation(
+                server, $"replied to a request for part {wanted} of save {request.Save} with part {part.Part} of save "
+                + $"{part.Save} and index {part.Last.Index}, which is neither its next part nor its latest");
+        }
+
+        if (part.Content.Length > world.At(server).Options.StateLimits.SavedPartBytes)
+        {
+            throw NewViolation(
+                server, $"gave a part of {part.Content.Length} bytes, which is more than a restore may write at once");
+        }
+
+        if (!save.Parts.TryAdd(wanted, part))
+        {
+            if (save.Parts[wanted].IsLast != part.IsLast || !save.Parts[wanted].Content.Span.SequenceEqual(part.Content.Span))
+            {
+                throw NewViolation(server, $"repeated part {wanted} of a save with another content");
+            }
+        }
+        else if (save.Parts.TryGetValue((ulong)save.Parts.Count - 1, out SavedPartReply? end) && end.IsLast)
+        {
+            _completed.Add([.. save.Parts.Values.SelectMany(static known => known.Content.ToArray())]);
+            if (FindError(_completed[^1], part.Last.Index) is { } problem)
+            {
+                throw NewViolation(server, $"saved a state of index {part.Last.Index} that has {problem}");
+            }
+        }
+    }
+
+    // A state consists of the manifest, the sessions and an empty block, each length-prefixed, and then the state machine.
+    private string? FindError(ReadOnlyMemory<byte> state, LogIndex index)
+    {
+        List<ReadOnlyMemory<byte>> blocks = [];
+        while (blocks is not [_, .., { IsEmpty: true }])
+        {
+            if (!BinaryPrimitives.TryReadInt32LittleEndian(state.Span, out int length)
+                || (uint)length > state.Length - sizeof(int))
+            {
+                return "a block that ends too early";
+            }
+
+            blocks.Add(state.Slice(sizeof(int), length));
+            state = state[(sizeof(int) + length)..];
+        }
+
+        SnapshotManifest manifest = SnapshotMap.Decode(blocks[0]);
+        RecordModel.Version version = records.Model.AsOf(index);
+        LogIndex configured = index;
+        while (configured > LogIndex.Zero && history.EntryAt(configured).Kind != EntryKind.Configuration)
+        {
+            configured = configured.Previous;
+        }
+
+        return manifest switch
+        {
+            _ when manifest.ConfigurationIndex != configured => $"the configuration of index {manifest.ConfigurationIndex}",
+            _ when manifest.Autopilot != settings.AsOf(index) => "other settings",
+            _ when manifest.RecordsIndex != version.Index => $"the records of index {manifest.RecordsIndex}",
+            _ when blocks[1..^1].Exists(block => SessionMap.Decode(block) is var session
+                && (session.Id > index || session.UsedAt > manifest.ClusterTime)) => "a session from a later time",
+            _ when !world.HasUserMachine && !linearizability.IsStateAt(index, state.Span) => "another state of the state machine",
+            _ => RecordModel.Difference(manifest.Records, version.Records.Values),
+        };
+    }
+
+    private ViolationException NewViolation(int server, string detail) => new(Name, $"server {server} {detail}");
+
+    // What was known at a request: the index that a new copy must include, the server's term, and the save's newest part.
+    private readonly record struct Call(LogIndex LowerBound, Term Term, ulong Newest);
+
+    private sealed record Save(SavedPartReply First, StateCopyTracker? Holder)
+    {
+        public SortedDictionary<ulong, SavedPartReply> Parts { get; } = [];
+
+        /// <summary>When each part was first requested.</summary>
+        public SortedDictionary<ulong, Duration> RequestedAt { get; } = [];
+    }
+}

@@ -1,0 +1,85 @@
+using RaftSim.Server;
+
+namespace RaftSim.Simulation.Checkers;
+
+/// <summary>
+/// Checks the record cache that a server's API uses to accept or deny a token. The cache is one committed version. It
+/// includes what the server has applied, and the committed part of the log that it started with. Unless the leader was
+/// unreachable, a follower denies a request or allows a write based on the latest version. Source: docs/SECURITY.md.
+/// </summary>
+internal sealed class TokenAuthChecker(CommitHistory history, RecordHistory records) : IChecker
+{
+    private readonly PerServer<(int Incarnation, LogIndex Found, LogIndex Delivered)> _servers = new(_ => default);
+
+    public const string Name = "token-checks";
+
+    /// <inheritdoc/>
+    string IChecker.Name => Name;
+
+    /// <inheritdoc/>
+    /// <remarks>Many worlds have no tokens.</remarks>
+    public bool? HasJudged { get; private set; }
+
+    /// <inheritdoc/>
+    public void Observe(in ServerObservation observation)
+    {
+        (int incarnation, LogIndex recovered, _) = _servers[observation.Server];
+        if (incarnation != observation.Incarnation)
+        {
+            recovered = LogIndex.Min(observation.Log.LastIndex, history.Last);
+            while (observation.Log.HashAt(recovered) != history.HashAt(recovered))
+            {
+                recovered = recovered.Previous;
+            }
+        }
+
+        _servers[observation.Server] = (observation.Incarnation, recovered, observation.Now.HandedOut);
+    }
+
+    /// <inheritdoc/>
+    public void Stopped(int server) => _servers[server] = default;
+
+    /// <summary>Records that the API of a server begins to check a token.</summary>
+    public AuthCheck Begin(int server) => new(server, history.Last, _servers[server].Delivered);
+
+    /// <summary>Validates a completed token check.</summary>
+    /// <param name="check">The check.</param>
+    /// <param name="cache">The cache on which the decision was based.</param>
+    /// <param name="isAllowedRead">Whether it has allowed a request that changes nothing.</param>
+    public void Decided(AuthCheck check, RecordCache<RecordSet> cache, bool isAllowedRead)
+    {
+        string claim = $"the API of server {check.Server} decided about a token by";
+        if (!cache.IsComplete && !check.HasFailed)
+        {
+            throw new ViolationException(Name, $"{claim} no records, although each of its reads succeeded");
+        }
+
+        // A leader that fails in the step in which it commits is not observed.
+        if (!cache.IsComplete || cache.Index > history.Last)
+        {
+            return;
+        }
+
+        HasJudged = true;
+        LogIndex floor = isAllowedRead || check.HasFailed || check.HasNoOtherLeader ? check.Delivered : check.Committed;
+        floor = LogIndex.Max(floor, _servers[check.Server].Found);
+        RecordModel.Version version = records.RequireVersion(cache.Index, floor, claim, Name);
+        if (RecordModel.Difference(cache.Known.Records.Values, version.WithPrefix(cache.Prefix)) is { } difference)
+        {
+            throw new ViolationException(Name, $"{claim} a copy of index {cache.Index} that has {difference}");
+        }
+    }
+
+    /// <summary>One check of a token.</summary>
+    /// <param name="Server">The server.</param>
+    /// <param name="Committed">The last committed index when the check began.</param>
+    /// <param name="Delivered">The last index that the server had applied then.</param>
+    internal sealed record AuthCheck(int Server, LogIndex Committed, LogIndex Delivered)
+    {
+        /// <summary>Whether a request of the check failed or timed out.</summary>
+        public bool HasFailed { get; set; }
+
+        /// <summary>Whether the server reported that it is the leader, or knows no leader.</summary>
+        public bool HasNoOtherLeader { get; set; }
+    }
+}

@@ -1,0 +1,19 @@
+using RaftSim.Raft;
+
+namespace RaftSim.Simulation.Checkers;
+
+/// <summary>
+/// An immutable boxed status that checkers can retain without copying. The struct is large, and nearly every step changes it.
+/// </summary>
+internal sealed class SharedStatus(in RaftStatus status)
+{
+    private readonly RaftStatus _status = status;
+
+    /// <summary>The status in which all values have their defaults.</summary>
+    public static SharedStatus Default { get; } = new(default);
+
+    /// <summary>The status of a server before its first observation.</summary>
+    public static SharedStatus Unknown { get; } = new(SimWorld.UnknownStatus);
+
+    public ref readonly RaftStatus Value => ref _status;
+}

@@ -1,0 +1,156 @@
+using RaftSim.Simulation.Checkers;
+using RaftSim.Storage;
+
+namespace RaftSim.Simulation.Ending;
+
+/// <summary>
+/// Checks that corruption of a stopped server's data directory is always detected: the server rejects the directory, or it starts
+/// with all its data. The inspection tool must agree. Only copies are corrupted, so this needs no fault budget.
+/// </summary>
+internal sealed class CorruptionCheck(SimWorld world) : IChecker
+{
+    private const int Tries = 4;
+
+    // File headers matter most, so half of the flipped bits are among the first bytes.
+    private const int HeadBytes = 128;
+
+    /// <inheritdoc/>
+    public string Name => "damage-noticed";
+
+    /// <inheritdoc/>
+    public bool? HasJudged { get; private set; } = false;
+
+    /// <summary>Corrupts copies of one data directory of a quiescent world.</summary>
+    public void Run()
+    {
+        Prng random = Draw.Of(world.Seed, RandomStream.Corruption).Stream();
+        SimServer[] servers = [.. world.Servers.Where(static server => server is { IsUp: true, IsObserved: true })];
+        SimServer server = Pick(servers, random), other = Pick(servers, random);
+        if (server.PendingLoss != PendingDiskLoss.None || !world.RunUntil(() => server.Disk.InFlight == 0, Duration.Seconds(1)))
+        {
+            return;
+        }
+
+        DataDirectoryCopy intact = DataDirectoryCopy.Of(server), foreign = DataDirectoryCopy.Of(other);
+        for (int tries = 0; tries < Tries; tries++)
+        {
+            DataDirectoryCopy corrupt = intact.Copy();
+            if (Corrupt(corrupt.Files, foreign.Files, random) is { } corruption && Evaluate(intact, corrupt) is { } problem)
+            {
+                world.Fail(Name, $"in a copy of the data folder of server {server.Number}, {corruption}: {problem}");
+            }
+        }
+    }
+
+    /// <summary>Returns what is wrong with the handling of a corrupt directory; <see langword="null"/> if nothing is.</summary>
+    internal string? Evaluate(DataDirectoryCopy intact, DataDirectoryCopy corrupt)
+    {
+        HasJudged = true;
+        try
+        {
+            if (intact.Open(out string error) is not var (before, snapshot))
+            {
+                return $"even the intact data folder is rejected: {error}";
+            }
+
+            LogReading reading = corrupt.Inspect();
+            if (corrupt.Open(out error) is not var (after, kept))
+            {
+                if (error.Length == 0)
+                {
+                    return "the server neither starts nor reports a reason";
+                }
+
+                return reading.Damage is null && reading.Id == intact.Inspect().Id
+                    ? $"the tool finds no corruption, but {error}"
+                    : null;
+            }
+
+            if (reading.Damage is { } found)
+            {
+                return $"the server starts, but the tool finds that {found}";
+            }
+
+            if (!Preserves(after, before)
+                || (kept.Count > 0 && !kept.SequenceEqual(snapshot) && !FallsBack(intact, corrupt, reading)))
+            {
+                return "the server starts without all that it had";
+            }
+
+            return Preserves(reading.State, before) ? null : "the tool shows another log than the server has";
+        }
+        catch (Exception exception) when (exception is not OperationCanceledException)
+        {
+            return $"reading threw {exception}";
+        }
+    }
+
+    // A log may lose its prefix, because the snapshot covers that.
+    private static bool Preserves(RecoveredState after, RecoveredState before) =>
+        (after.Cluster, after.HardState) == (before.Cluster, before.HardState)
+        && after.LogStart.Index + (ulong)after.Entries.Count == before.LogStart.Index + (ulong)before.Entries.Count
+        && after.Entries.Reverse().Zip(before.Entries.Reverse()).All(static pair =>
+            (pair.First.Term, pair.First.Kind) == (pair.Second.Term, pair.Second.Kind)
+            && pair.First.Payload.Span.SequenceEqual(pair.Second.Payload.Span));
+
+    // A directory has two snapshots until the previous one is deleted. That one suffices if the log reaches from it to the newer
+    // one.
+    private static bool FallsBack(DataDirectoryCopy intact, DataDirectoryCopy corrupt, LogReading reading) =>
+        reading.Snapshot is { } previous && intact.Inspect().Snapshot is { } newer
+        && intact.Files.TryGetValue(previous.File, out byte[]? bytes) && bytes.SequenceEqual(corrupt.Files[previous.File])
+        && reading.State.Entries.Any(entry => new LogPosition(entry.Index, entry.Term) == newer.Snapshot.Last);
+
+    // Returns the length of a segment up to the last frame, if that proves all batches to be synced.
+    private static int ProvenLength(ReadOnlySpan<byte> segment)
+    {
+        _ = LogFormat.ReadSegmentHeader(segment, out SegmentHeader head);
+        uint salt = LogFormat.SaltOf(head.Disk, head.Number);
+        (int at, int proven, ulong batch) = (LogFormat.SegmentHeaderBytes, LogFormat.SegmentHeaderBytes, 0);
+        while (at + LogFormat.FrameHeaderBytes <= segment.Length
+            && LogFormat.TryReadFrameHeader(segment[at..], salt, at, out FrameHeader frame) && frame.Kind != FrameKind.Continued)
+        {
+            batch = frame.Kind == FrameKind.Batch ? frame.Ordinal : batch;
+            proven = frame.SyncedThrough >= batch ? at : LogFormat.SegmentHeaderBytes;
+            at += LogFormat.FrameBytes(frame.BodyLength);
+        }
+
+        return proven;
+    }
+
+    // Returns a description of the corruption; null for none. The tail of the last segment is left intact, because corruption
+    // there may look like a torn write. A directory that loses its only file looks like a new one.
+    private static string? Corrupt(SortedDictionary<FileId, byte[]> files, SortedDictionary<FileId, byte[]> foreign, Prng random)
+    {
+        FileId[] names = [.. files.Keys.Where(IsFinished)];
+        FileId name = Pick(names, random);
+        byte[] bytes = files[name];
+        bool isLast = name == names.Last(static file => file.Name.StartsWith("log", StringComparison.Ordinal));
+        int exposed = isLast ? ProvenLength(bytes) : bytes.Length;
+        int span = Math.Min(random.Below(2) == 0 ? HeadBytes : exposed, bytes.Length);
+        int at = (int)random.Below((ulong)span);
+        switch (random.Below(5))
+        {
+            case 0 when names.Length > 1:
+                files.Remove(name);
+                return $"{name} is deleted";
+            case 1:
+                files[name] = bytes[..at];
+                return $"{name} is truncated after {at} bytes";
+            case 2 when Pick(names, random) is var source && source != name:
+                files[name] = files[source];
+                return $"{name} is overwritten by {source}";
+            case 3 when foreign.Keys.Where(IsFinished).ToArray() is [_, ..] others:
+                FileId foreignFile = others.Contains(name) ? name : Pick(others, random);
+                files[foreignFile] = foreign[foreignFile];
+                return $"{foreignFile} comes from another data folder";
+            default:
+                files[name] = [.. bytes];
+                files[name][at] ^= (byte)(1 << (int)random.Below(8));
+                return $"a bit of {name} is flipped at offset {at}";
+        }
+    }
+
+    private static bool IsFinished(FileId file) => !file.Name.EndsWith(".tmp", StringComparison.Ordinal);
+
+    private static T Pick<T>(T[] items, Prng random) => items[(int)random.Below((ulong)items.Length)];
+}

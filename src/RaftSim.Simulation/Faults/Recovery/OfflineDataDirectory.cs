@@ -1,0 +1,136 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Folders;
+using RaftSim.Storage;
+using RaftSim.Wire;
+
+namespace RaftSim.Simulation.Recovery;
+
+/// <summary>
+/// A crash-consistent copy of a server's data directory. Offline tools run on it without advancing virtual time.
+/// </summary>
+internal sealed class OfflineDataDirectory
+{
+    private readonly CommitHistory _history;
+    private readonly Prng _random;
+    private ulong _token;
+
+    /// <summary>Copies the data directory of a running or stopped server, and reads it.</summary>
+    public OfflineDataDirectory(SimServer server, CommitHistory history, Prng random)
+    {
+        (Server, _history, _random) = (server, history, random);
+        Disk = new SimDisk(random, new SimDiskOptions(), (token, _) => _token = token);
+        Disk.CopyFrom(server.Disk, random);
+        State = (server.StateDirectory?.Copy(random) as TallyStateDirectory)?.Last;
+        Read();
+    }
+
+    /// <summary>The server whose data directory was copied.</summary>
+    public SimServer Server { get; }
+
+    public SimDisk Disk { get; }
+
+    /// <summary>The state that the state machine keeps on disk; <see langword="null"/> for none.</summary>
+    public TallyStateDirectory.Transaction? State { get; }
+
+    public LogReading Reading { get; private set; } = null!;
+
+    /// <summary>The full log from index 1. The prefix covered by the snapshot is filled in from the commit history.</summary>
+    public List<LogEntry> Entries { get; private set; } = [];
+
+    /// <summary>The latest configuration among <see cref="Entries"/>.</summary>
+    public Configuration Configuration { get; private set; } = Configuration.Empty;
+
+    public LogIndex ConfigurationIndex { get; private set; }
+
+    /// <summary>Whether the log does not contain the snapshot's last entry, so that all its entries are discarded.</summary>
+    public bool IsLogSuperseded { get; private set; }
+
+    public LogPosition Last => Entries.Count == 0 ? default : new(Entries[^1].Index, Entries[^1].Term);
+
+    private LogPosition Snapshot => Reading.Snapshot?.Snapshot.Last ?? default;
+
+    /// <summary>Returns whether this log has all entries covered by another copy's snapshot and on-disk state.</summary>
+    public bool Covers(OfflineDataDirectory other) => Has(other.Snapshot)
+        && (other.State is null || Has(StateCheckpoint.TryDecode(other.State.Checkpoint, out _, out _)!.Last));
+
+    /// <summary>Returns whether a configuration member has this data directory's server ID and disk ID.</summary>
+    public bool Matches(ConfiguredServer member) => member.Id == Reading.Id && member.Disk == Reading.Disk;
+
+    /// <summary>
+    /// Appends a batch, as <c>raftsim storage recover</c> does. The power fails after a number of operations, or as soon as the
+    /// batch is reported as durable. Returns whether it was reported as durable.
+    /// </summary>
+    public bool Append(in LogBatch batch, int operations)
+    {
+        WriteAheadLog log = new(Disk, new WriteAheadLogOptions
+        {
+            RequestedId = Reading.Id,
+            NewId = Reading.Id,
+            NewDisk = Reading.Disk,
+            SegmentBytes = Server.Options.SegmentBytes,
+        });
+        log.Open();
+        bool isDurable = false;
+        while (!isDurable && operations-- > 0)
+        {
+            log.Complete(CompleteNextOperation());
+            while (log.TryTakeEvent(out WriteAheadLogEvent logEvent))
+            {
+                if (logEvent.Kind == WriteAheadLogEventKind.Opened)
+                {
+                    log.Append(batch);
+                    log.Flush();
+                }
+                else
+                {
+                    isDurable = logEvent.Kind == WriteAheadLogEventKind.Durable
+                        ? true
+                        : throw new ViolationException(RecoveryRun.Name, $"the log cannot be written: {logEvent.Text}");
+                }
+            }
+        }
+
+        Disk.Crash(_random);
+        Read();
+        return isDurable;
+    }
+
+    private void Read()
+    {
+        LogReader reader = new(Disk);
+        reader.Open();
+        while (reader.Result is null)
+        {
+            reader.Complete(CompleteNextOperation());
+        }
+
+        Reading = reader.Result;
+        if (Reading.Damage is not null)
+        {
+            return;
+        }
+
+        Entries = [.. CommittedThrough(Reading.State.LogStart.Index), .. Reading.State.Entries];
+        IsLogSuperseded = !Has(Snapshot);
+        if (IsLogSuperseded)
+        {
+            Entries = [.. CommittedThrough(Snapshot.Index)];
+        }
+
+        int latest = Entries.FindLastIndex(static entry => entry.Kind == EntryKind.Configuration);
+        ConfigurationIndex = new((ulong)(latest + 1));
+        Configuration = latest < 0 ? Configuration.Empty : WireCodec.Configurations.Decode(Entries[latest].Payload);
+    }
+
+    private bool Has(LogPosition position) => position.Index == LogIndex.Zero
+        || (position.Index <= Last.Index && Entries[(int)position.Index.Value - 1].Term == position.Term);
+
+    private IEnumerable<LogEntry> CommittedThrough(LogIndex last) =>
+        Enumerable.Range(1, (int)last.Value).Select(index => _history.EntryAt(new LogIndex((ulong)index)));
+
+    private DiskCompletion CompleteNextOperation() => Disk.TryComplete(_token, out DiskCompletion completion)
+        ? completion
+        : throw new ViolationException(RecoveryRun.Name, "the tool waits for a disk that has nothing to do");
+}

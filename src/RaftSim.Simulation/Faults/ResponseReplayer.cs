@@ -1,0 +1,63 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+
+namespace RaftSim.Simulation.Faults;
+
+/// <summary>
+/// Records the latest responses that were sent to each server. After a leader change some of them are replayed, as if the network
+/// had delayed them.
+/// </summary>
+internal sealed class ResponseReplayer(SimWorld world)
+{
+    private const int RecordedMax = 16;
+
+    private readonly Queue<(int From, Envelope Envelope)>?[] _sent = new Queue<(int, Envelope)>?[world.ServerCount];
+
+    /// <summary>Records a message if it is a response.</summary>
+    public void Record(int from, in Envelope envelope)
+    {
+        if (!IsResponse(envelope.Message) || world.Network.Find(envelope.ToAddress) is not int to || world.IsCopy(to))
+        {
+            return;
+        }
+
+        Queue<(int From, Envelope Envelope)> recorded = _sent[to] ??= new Queue<(int, Envelope)>(RecordedMax);
+        if (recorded.Count == RecordedMax)
+        {
+            recorded.Dequeue();
+        }
+
+        recorded.Enqueue((from, envelope));
+    }
+
+    /// <summary>
+    /// Replays the responses from terms before the newest one to a server; returns false if none of them can arrive.
+    /// </summary>
+    public bool Replay(int to)
+    {
+        Term newest = Term.Zero;
+        foreach (SimServer server in world.Servers)
+        {
+            newest = server.Status.Term > newest ? server.Status.Term : newest;
+        }
+
+        bool isSent = false;
+        foreach ((int from, Envelope envelope) in _sent[to]?.ToArray() ?? [])
+        {
+            if (envelope.Message.Kind != ServerMessageKind.Raft || envelope.Message.Raft.Term < newest)
+            {
+                isSent |= world.Network.TryRedeliver(from, to, envelope);
+            }
+        }
+
+        return isSent;
+    }
+
+    private static bool IsResponse(in ServerMessage message) => message is { Kind: ServerMessageKind.StatsReply }
+        or
+        {
+            Kind: ServerMessageKind.Raft,
+            Raft.Kind: RaftMessageKind.AppendReply or RaftMessageKind.HeartbeatReply or RaftMessageKind.VoteReply
+                or RaftMessageKind.PreVoteReply,
+        };
+}

@@ -1,0 +1,65 @@
+using RaftSim.Autopilot;
+using RaftSim.Raft;
+using RaftSim.Server;
+
+namespace RaftSim.Simulation.Faults;
+
+/// <summary>
+/// Reboots voters at the two moments of a <see cref="UpgradeMigrationDriver"/> that faults seldom hit: between its
+/// promotions and its demotions, and after it, when the older servers must step in again. Each reboot is long enough for a
+/// removal.
+/// </summary>
+internal sealed class UpgradeReboots(SimWorld world, FaultInjector injector, Draw draw)
+{
+    private static readonly Duration _pollInterval = Duration.Milliseconds(100);
+
+    /// <summary>Waits for the drawn moment, if the world has one, until the given deadline at most.</summary>
+    public void Begin(Duration latest)
+    {
+        switch (draw.Below(Draw.OnlyValue, 8))
+        {
+            case 0:
+                Await(static (older, newer) => older.Length > 1 && newer.Length > 1 ? older[..1] : [], latest);
+                break;
+            case 1 or 2:
+                // The other newer voters are no majority of them.
+                Await(static (older, newer) => older.Length > 1 && newer.Length > 1 ? newer[..^(newer.Length / 2)] : [], latest);
+                break;
+            case 3 or 4 or 5 or 6:
+                Await(static (older, newer) => older.Length == 0 && newer.Length > 1 ? newer[..1] : [], latest);
+                break;
+        }
+    }
+
+    private void Await(Func<int[], int[], int[]> choose, Duration latest)
+    {
+        int[] chosen = world.Leader is int leader && world.Status(leader).ConfigurationIndex <= world.Status(leader).Commit
+            && world.Node(leader).AutopilotState?.Upgrade is { Status: not (UpgradeStatus.Idle or UpgradeStatus.Disabled) } info
+            ? choose(VotersOn(info.Other, leader), VotersOn(info.Target, leader))
+            : [];
+        foreach (int server in chosen)
+        {
+            ServerOptions options = world.At(server).Options;
+            world.Kill(server);
+            injector.RestartLater(server, options.FailureTimeout + (options.AutopilotReconcileInterval * 2));
+        }
+
+        if (chosen.Length == 0 && world.Now < latest)
+        {
+            injector.Later(_pollInterval, () => Await(choose, latest));
+        }
+    }
+
+    // Returns the running voters of one side in a random order, the leader last. The configuration may be newer than the state.
+    private int[] VotersOn(UpgradeSide side, int leader)
+    {
+        Configuration configuration = world.Status(leader).Configuration;
+        return
+        [
+            .. Enumerable.Range(0, world.ServerCount)
+                .Where(server => world.IsUp(server) && world.Status(server).Self is var id
+                    && configuration.IsVoter(id) && (side.Voters.Contains(id) || side.NonVoters.Contains(id)))
+                .OrderBy(server => server == leader).ThenBy(server => draw.At(server).Key),
+        ];
+    }
+}

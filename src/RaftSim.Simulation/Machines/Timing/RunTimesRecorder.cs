@@ -1,0 +1,178 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation.Timing;
+
+/// <summary>Measures <see cref="RunTimes"/> while a world runs. It never reports a violation.</summary>
+internal sealed class RunTimesRecorder(SimWorld world) : IChecker
+{
+    private readonly Duration[] _lastContact = new Duration[world.ServerCount];
+    private Term _term;
+    private Duration? _leaderLostAt;
+    private LogIndex _committed;
+    private Duration? _waitingSince;
+    private int _firstPending;
+    private bool _isEnded;
+
+    /// <inheritdoc/>
+    public string Name => "times";
+
+    /// <summary>The times measured so far.</summary>
+    public RunTimes Times { get; } = new();
+
+    /// <inheritdoc/>
+    public void Received(int server, in Envelope envelope)
+    {
+        ref readonly RaftMessage message = ref envelope.Message.Raft;
+        if (envelope.Message.Kind == ServerMessageKind.Raft
+            && message.Kind is RaftMessageKind.Append or RaftMessageKind.Heartbeat
+            && message.Term >= world.Servers[server].Status.Term)
+        {
+            _lastContact[server] = world.Now;
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Stopped(int server)
+    {
+        RecordUnavailability();
+        if (world.Servers[server].Status.Role == RaftRole.Leader)
+        {
+            _lastContact[server] = world.Now;
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Observe(in ServerObservation observation)
+    {
+        if (_isEnded)
+        {
+            return;
+        }
+
+        if (observation is { Before.Role: RaftRole.Leader, Now.Role: not RaftRole.Leader })
+        {
+            _lastContact[observation.Server] = world.Now;
+        }
+
+        if (observation.BecameLeader && observation.Now.Term > _term)
+        {
+            // An election after which nothing was committed does not end a failover.
+            _leaderLostAt = _term == Term.Zero ? null : _leaderLostAt ?? LastQuorumContact(observation);
+            _term = observation.Now.Term;
+        }
+
+        if (world.Committed > _committed)
+        {
+            RecordUnavailability();
+            _committed = world.Committed;
+            _waitingSince = FirstPending() is null ? null : world.Now;
+            RecordFailover(observation);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Requested(int server, ServerRequest request)
+    {
+        if (_isEnded || request is not ProposeRequest)
+        {
+            return;
+        }
+
+        // If no other client is still waiting, a new unavailability period starts.
+        ServerRequest? first = FirstPending();
+        if (_waitingSince is null || first is null || ReferenceEquals(first, request))
+        {
+            _waitingSince = world.Now;
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Replied(in ReplyObservation observation)
+    {
+        if (_isEnded || observation.Request is not ProposeRequest)
+        {
+            return;
+        }
+
+        if (observation.Reply is CommandReply)
+        {
+            Times.Commands.Add(world.Now - observation.AskedAt);
+        }
+        else
+        {
+            RecordUnavailability();
+        }
+    }
+
+    /// <summary>Ends the measurement.</summary>
+    public void End()
+    {
+        RecordUnavailability();
+        _isEnded = true;
+    }
+
+    private void RecordFailover(in ServerObservation observation)
+    {
+        ref readonly RaftStatus now = ref observation.Now;
+        if (_leaderLostAt is { } lostAt && now.Term == _term && observation.Log.TermAt(now.Commit) == _term)
+        {
+            Times.Failovers.Add(world.Now - lostAt);
+            _leaderLostAt = null;
+        }
+    }
+
+    private void RecordUnavailability()
+    {
+        if (!_isEnded && _waitingSince is { } since)
+        {
+            Times.RecordUnavailability(world.Now - since);
+        }
+    }
+
+    // Returns the first command that a client is still waiting for.
+    private ServerRequest? FirstPending()
+    {
+        IReadOnlyList<SimRequest> requests = world.Requests;
+        while (_firstPending < requests.Count
+            && (requests[_firstPending].IsOver || requests[_firstPending].Request is not ProposeRequest
+                || world.IsCopy(requests[_firstPending].Server)))
+        {
+            _firstPending++;
+        }
+
+        return _firstPending < requests.Count ? requests[_firstPending].Request : null;
+    }
+
+    // Returns the last time at which a majority of the voters had heard from a leader.
+    private Duration LastQuorumContact(in ServerObservation elected)
+    {
+        List<Duration> contacts = [];
+        foreach (ConfiguredServer voter in elected.Now.Configuration.Servers)
+        {
+            if (voter.Suffrage == Suffrage.Voter)
+            {
+                contacts.Add(LastContactOf(voter.Id, elected.Server));
+            }
+        }
+
+        contacts.Sort();
+        return contacts.Count == 0 ? world.Now : contacts[(contacts.Count - 1) / 2];
+    }
+
+    private Duration LastContactOf(ServerId id, int elected)
+    {
+        foreach (SimServer server in world.Servers)
+        {
+            if (server.Status.Self == id)
+            {
+                return server.Number != elected && IsLeading(server) ? world.Now : _lastContact[server.Number];
+            }
+        }
+
+        return Duration.Zero;
+    }
+
+    private static bool IsLeading(SimServer server) => server.IsObserved && server.Status.Role == RaftRole.Leader;
+}

@@ -1,0 +1,65 @@
+using RaftSim.Simulation.Scenarios;
+
+namespace RaftSim.Simulation.Stories;
+
+/// <summary>A server's role in its cluster.</summary>
+internal enum LaneRole : byte
+{
+    /// <summary>It does not exist yet.</summary>
+    Absent,
+
+    /// <summary>It was removed, or is not admitted yet.</summary>
+    NonMember,
+
+    /// <summary>It is a non-voting member.</summary>
+    NonVoter,
+
+    /// <summary>It is a voter.</summary>
+    Voter,
+
+    /// <summary>It is the leader.</summary>
+    Leader,
+}
+
+/// <summary>The state of a server in its lane of the timeline chart.</summary>
+/// <param name="Role">Its role.</param>
+/// <param name="Fault">Its actual fault, if any.</param>
+/// <param name="IsUnhealthy">Whether a leader reports it as unhealthy.</param>
+internal readonly record struct LaneState(LaneRole Role, ServerFault Fault, bool IsUnhealthy);
+
+/// <summary>Tracks the state of each server, for the timeline chart of a run.</summary>
+/// <param name="backend">The cluster.</param>
+/// <param name="members">The members.</param>
+internal sealed class LaneTracker(SimBackend backend, MemberTracker members)
+{
+    private readonly List<(Duration At, int Server, LaneState State)> _changes = [];
+    private readonly LaneState[] _states = new LaneState[backend.ServerCount];
+
+    /// <summary>Every change, in order of time.</summary>
+    public IReadOnlyList<(Duration At, int Server, LaneState State)> Changes => _changes;
+
+    /// <summary>Records the changes since the last poll.</summary>
+    public void Poll(int? leader)
+    {
+        for (int server = 0; server < _states.Length; server++)
+        {
+            LaneState state = StateOf(server, leader);
+            if (state != _states[server])
+            {
+                _changes.Add((backend.SinceStart, server, _states[server] = state));
+            }
+        }
+    }
+
+    private LaneState StateOf(int server, int? leader)
+    {
+        if (members.Find(server) is not { } member)
+        {
+            return backend.IsPresent(server) ? new(LaneRole.NonMember, ServerFault.None, IsUnhealthy: false) : default;
+        }
+
+        LaneRole role = member.IsVoter ? LaneRole.Voter : LaneRole.NonVoter;
+        bool isUnhealthy = leader is not null && member.IsHealthy == false;
+        return new(server == leader ? LaneRole.Leader : role, members.FaultOf(member, leader), isUnhealthy);
+    }
+}

@@ -1,0 +1,140 @@
+namespace RaftSim.Simulation.Stories;
+
+/// <summary>Combines events into lines. Events within about a second share a line, and so do repeated events.</summary>
+internal static class ReportLines
+{
+    private const int CycleLinesMax = 4;
+    private const int CyclesMin = 3;
+    private const int FlapsShown = 4;
+
+    /// <summary>The time within which events share a line.</summary>
+    public static Duration MergeWindow { get; } = Duration.Seconds(1);
+
+    /// <summary>Returns the lines for the events.</summary>
+    /// <param name="events">The events, in order of time.</param>
+    /// <param name="nameOf">Returns the name of a server.</param>
+    /// <param name="reportAt">Returns what the cluster reports at a time, and its real failure tolerance.</param>
+    public static IReadOnlyList<StoryLine> Build(
+        IEnumerable<ReportEvent> events, Func<int, string> nameOf,
+        Func<Duration, (StoryHealth Health, int Tolerance, int RealTolerance)> reportAt)
+    {
+        List<StoryLine> lines = [];
+        ReportEvent[] all = [.. events];
+        for (int from = 0, to; from < all.Length; from = to)
+        {
+            to = from + 1;
+            if (all[from].Template.Length == 0)
+            {
+                continue;
+            }
+
+            // An action starts a new line, so that it does not get the timestamp of an earlier event that it did not cause.
+            while (to < all.Length && all[to].At < all[from].At + MergeWindow
+                && (all[to].Kind != ReportEventKind.Action || all[from].Kind == ReportEventKind.Action
+                    || all[to].At == all[from].At))
+            {
+                to++;
+            }
+
+            ReportEvent[] visible = Array.FindAll(all[from..to], static one => one.Template.Length > 0);
+            (StoryHealth health, int tolerance, int real) = reportAt(visible[^1].At);
+            lines.Add(new(visible[0].At, health, tolerance, Sentences(visible, nameOf))
+            {
+                Key = string.Join(
+                    ' ', visible.Select(static one => $"{(one.Key.Length > 0 ? one.Key : one.Template)} {one.Server}")
+                    .Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)),
+                Events = from..to,
+                RealTolerance = real,
+            });
+        }
+
+        return FoldRepetitions(lines, all);
+    }
+
+    /// <summary>Collapses most of each long period in which only the health changes into one line.</summary>
+    public static IReadOnlyList<StoryLine> FoldFlapping(IReadOnlyList<StoryLine> lines, ReportEvent[] events)
+    {
+        List<StoryLine> folded = [];
+        for (int at = 0; at < lines.Count;)
+        {
+            int count = lines.Skip(at).TakeWhile(line => Array.TrueForAll(events[line.Events], IsFlap)).Count();
+            folded.AddRange(lines.Skip(at).Take(count > FlapsShown * 2 ? FlapsShown : Math.Max(1, count)));
+            if (count > FlapsShown * 2)
+            {
+                folded.Add(Fold(lines[at + FlapsShown], lines[at + count - 1], events, "The health goes on changing like this"));
+            }
+
+            at += Math.Max(1, count);
+        }
+
+        return folded;
+
+        static bool IsFlap(ReportEvent one) => one.Kind is ReportEventKind.Unhealthy or ReportEventKind.HealthyAgain;
+    }
+
+    // Servers share a sentence, unless something else happens to one of them in between.
+    private static string Sentences(ReportEvent[] events, Func<int, string> nameOf)
+    {
+        List<(string Form, SortedSet<int> Servers)> sentences = [];
+        foreach (ReportEvent one in events)
+        {
+            int same = sentences.FindLastIndex(sentence => string.Equals(sentence.Form, one.Template, StringComparison.Ordinal));
+            if (same < 0 || sentences.FindLastIndex(sentence => sentence.Servers.Contains(one.Server)) > same)
+            {
+                same = sentences.Count;
+                sentences.Add((one.Template, []));
+            }
+
+            sentences[same].Servers.Add(one.Server);
+        }
+
+        return string.Join(' ', sentences.Select(sentence =>
+            ReportText.Sentence(sentence.Form, [.. sentence.Servers.Where(static server => server >= 0).Select(nameOf)])));
+    }
+
+    // A flapping link would otherwise fill pages.
+    private static List<StoryLine> FoldRepetitions(List<StoryLine> lines, ReportEvent[] events)
+    {
+        List<StoryLine> folded = [];
+        for (int at = 0; at < lines.Count;)
+        {
+            (int size, int cycles) = Enumerable.Range(1, CycleLinesMax).Select(size => (size, CyclesAt(lines, at, size)))
+                .FirstOrDefault(cycle => cycle.Item2 >= CyclesMin, (1, 1));
+            folded.AddRange(lines.GetRange(at, size));
+            if (cycles > 1)
+            {
+                string text = $"This repeats {cycles - 1} more times";
+                folded.Add(Fold(lines[at + size], lines[at + (size * cycles) - 1], events, text));
+            }
+
+            at += size * cycles;
+        }
+
+        return folded;
+    }
+
+    // The longest outage of a run must stay visible.
+    private static StoryLine Fold(StoryLine first, StoryLine last, ReportEvent[] events, string text)
+    {
+        Range range = first.Events.Start..last.Events.End;
+        Duration outage = events[range].Max(static one => one.Outage);
+        return last with
+        {
+            At = first.At,
+            Events = range,
+            Text = $"{text}, until {RunStory.Round(events[range][^1].At)}."
+                + (outage > Duration.Zero ? $" Writes stop for up to {RunStory.Round(outage)}." : ""),
+        };
+    }
+
+    private static int CyclesAt(List<StoryLine> lines, int at, int size)
+    {
+        int end = at + size;
+        while (end < lines.Count && string.Equals(lines[end].Key, lines[end - size].Key, StringComparison.Ordinal))
+        {
+            end++;
+        }
+
+        return (end - at) / size;
+    }
+}

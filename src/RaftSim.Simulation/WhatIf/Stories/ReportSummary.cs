@@ -1,0 +1,156 @@
+using System.Globalization;
+
+namespace RaftSim.Simulation.Stories;
+
+/// <summary>Summarizes the reports of many runs in a few sentences.</summary>
+/// <param name="runs">The run reports.</param>
+internal sealed class ReportSummary(IReadOnlyList<RunStory> runs)
+{
+    // The times of one event differ by this much merely because clients write at random moments.
+    private static readonly Duration _noise = Duration.Seconds(2);
+
+    // The final state of a run, from worst to best. Each run has exactly one.
+    private enum FinalState : byte
+    {
+        NoLeader,
+        Unhealthy,
+        FalselyHealthy,
+        ServersRemoved,
+        Recovered,
+        FaultUndetected,
+        Undisturbed,
+    }
+
+    /// <summary>Returns one line: whether the cluster survives, in how many runs, and for how long writes stop.</summary>
+    public string Verdict()
+    {
+        RunStory[] survivors = [.. runs.Where(static run => run.Survives)];
+        RunStory[] withDataLoss = [.. runs.Where(static run => run.HasDataLoss)];
+        RunStory[] stopped = [.. runs.Where(static run => run is { HasDataLoss: false, LostAt: not null })];
+        int lost = withDataLoss.Length + stopped.Length;
+        int unknown = runs.Count - survivors.Length - lost;
+        List<string> sentences = [];
+        if (unknown > 0)
+        {
+            sentences.Add($"There is no verdict {InRuns(unknown)}: a checker found a bug in RaftSim.");
+        }
+
+        if (lost > 0)
+        {
+            string data =
+                withDataLoss.Length == lost ? "" : string.Create(CultureInfo.InvariantCulture, $" in {withDataLoss.Length}");
+            string[] reasons =
+            [
+                .. withDataLoss.Length > 0 ? (string[])[$"committed data is lost{data}"] : [],
+                .. stopped.Length > 0 ? (string[])[$"writes stop {DescribeLossTime(stopped)} and do not resume"] : [],
+            ];
+            sentences.Add($"The cluster is lost {InRuns(lost)}: {string.Join("; in the others, ", reasons)}.");
+        }
+
+        if (survivors.Length > 0)
+        {
+            sentences.Add(
+                $"{(lost > 0 ? "It" : "The cluster")} survives {InRuns(survivors.Length)}; {DescribeOutages(survivors)}.");
+        }
+
+        return string.Join(' ', sentences);
+    }
+
+    /// <summary>Returns a sentence about the reported health for each way in which runs end.</summary>
+    public IReadOnlyList<string> Health() =>
+    [
+        .. runs.Where(static run => run.Result.Violation is null).GroupBy(FinalStateOf).OrderBy(static group => group.Key)
+            .Select(group => Describe(group.Key, [.. group])),
+    ];
+
+    private static FinalState FinalStateOf(RunStory run) => run switch
+    {
+        { Lines: [.., { Health: StoryHealth.NoLeader }] } => FinalState.NoLeader,
+        { HealthyFrom: null } => FinalState.Unhealthy,
+        { Survives: false } or { FinalFaults.Count: > 0 } => FinalState.FalselyHealthy,
+        { Removed.Count: > 0 } => FinalState.ServersRemoved,
+        { HealthyFrom.Nanos: > 0 } => FinalState.Recovered,
+        { UndetectedFaults.Count: > 0 } => FinalState.FaultUndetected,
+        _ => FinalState.Undisturbed,
+    };
+
+    // A cluster is also healthy while a server is removed or awaits promotion, but it has not recovered then.
+    private static Duration RecoveredAt(RunStory run) => run.HealthyFrom is { Nanos: > 0 } from
+        ? run.Events.Where(static one => one.Kind is ReportEventKind.Admitted or ReportEventKind.Promoted)
+            .Select(static one => one.At).Append(from).Max()
+        : Duration.Zero;
+
+    private static string DescribeLossTime(RunStory[] lost)
+    {
+        TimeRange times = TimeRange.Of(lost.Select(static run => run.LostAt!.Value));
+        return times.Latest - times.Earliest <= _noise
+            ? $"at {RunStory.Round(times.Median)}"
+            : $"between {RunStory.Round(times.Earliest)} and {RunStory.Round(times.Latest)}";
+    }
+
+    private string DescribeOutages(RunStory[] survivors)
+    {
+        TimeRange outages = TimeRange.Of(survivors.Select(static run => RunStory.Round(run.Standstill)));
+        bool isRepeated = Array.Exists(
+            survivors, static run => run.Events.Count(static one => one.Kind == ReportEventKind.WritesStop) > 1);
+        RunStory longest = survivors.AsEnumerable().Reverse().MaxBy(static run => RunStory.Round(run.Standstill))!;
+        string worst = $"{outages.Latest} at worst"
+            + (ReferenceEquals(longest, runs[^1]) ? "" : string.Create(CultureInfo.InvariantCulture, $" (seed {longest.Seed})"));
+        string stop = isRepeated ? "writes stop more than once, and the longest outage lasts" : "writes stop for";
+        return outages switch
+        {
+            { Latest.Nanos: 0 } => "writes do not stop",
+            _ when outages.Earliest == outages.Latest => $"{stop} {outages.Latest}",
+            { Median.Nanos: 0 } => $"writes usually do not stop, and stop for {worst}",
+            _ => $"{stop} {outages.Median} in a typical run, and {worst}",
+        };
+    }
+
+    // Names servers only if they are the same in all of these runs.
+    private static string CommonWording(RunStory[] subset, params Func<RunStory, string>[] wordings) => wordings
+        .Select(wording => subset.Select(wording).Distinct(StringComparer.Ordinal).ToArray())
+        .First(static texts => texts.Length == 1)[0];
+
+    private static string DescribeFaults(
+        RunStory[] subset, Func<RunStory, IReadOnlyList<(string Name, ServerFault Fault)>> faults) =>
+        CommonWording(
+            subset,
+            run => faults(run).Count > 0 ? ServerFaults.Describe(faults(run)) : DescribeLoss(run),
+            run => faults(run).Count > 0 ? $"a server {faults(run)[0].Fault.Description()}" : "it is lost",
+            static _ => "something is wrong");
+
+    private static string DescribeLoss(RunStory run) => run.HasDataLoss ? "data is lost" : "writes fail";
+
+    private static string DescribeRemovals(RunStory[] subset) => CommonWording(
+        subset,
+        static run => ReportText.Clause($"{ReportText.Who} is removed and stay{ReportText.Singular} away", run.Removed),
+        static run => run.Removed.Count == 1
+            ? "one server is removed and stays away"
+            : string.Create(CultureInfo.InvariantCulture, $"{run.Removed.Count} servers are removed and stay away"),
+        static _ => "servers are removed and stay away");
+
+    private string Describe(FinalState state, RunStory[] subset)
+    {
+        string share = InRuns(subset.Length);
+        Duration latest = subset.Max(RecoveredAt);
+        string since =
+            latest == Duration.Zero ? "" : $" by {RunStory.Round(latest)}{(subset.Length > 1 ? " at the latest" : "")}";
+        return state switch
+        {
+            FinalState.NoLeader => $"There is no leader at the end {share}.",
+            FinalState.Unhealthy => $"The cluster is unhealthy at the end {share}.",
+            FinalState.FalselyHealthy =>
+                $"The cluster looks healthy at the end {share}, although "
+                    + $"{DescribeFaults(subset, static run => run.FinalFaults)}.",
+            FinalState.ServersRemoved => $"I{share[1..]}, {DescribeRemovals(subset)}. The remaining servers are healthy{since}.",
+            FinalState.Recovered => $"All servers are healthy again {share},{since}.",
+            FinalState.FaultUndetected =>
+                $"The cluster looks healthy throughout {share}, even while "
+                    + $"{DescribeFaults(subset, static run => run.UndetectedFaults)}.",
+            _ => $"All servers stay healthy {share}.",
+        };
+    }
+
+    private string InRuns(int count) =>
+        runs.Count == 1 ? "in this run" : string.Create(CultureInfo.InvariantCulture, $"in {count} of {runs.Count} runs");
+}

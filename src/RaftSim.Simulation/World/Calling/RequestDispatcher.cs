@@ -1,0 +1,177 @@
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Simulation;
+
+/// <summary>Passes requests to servers, and receives their replies and events.</summary>
+internal sealed class RequestDispatcher(SimWorld world)
+{
+    private readonly List<SimRequest> _requests = [];
+
+    /// <inheritdoc cref="SimWorld.Requests"/>
+    public IReadOnlyList<SimRequest> Requests => _requests;
+
+    public int ReplyCount { get; private set; }
+
+    public int Acknowledged { get; private set; }
+
+    /// <summary>For tests: replaces the reply that a server sends to a client.</summary>
+    public Func<ServerRequest, ServerReply, ServerReply>? TamperReply { get; set; }
+
+    /// <summary>For tests: rewrites every human-readable message, which must not change any result.</summary>
+    public Func<string, string>? RewriteText { get; set; }
+
+    /// <inheritdoc cref="SimWorld.Request"/>
+    public SimRequest Request(int server, ServerRequest request) => Send(server, request, mayBatch: false, onReply: null);
+
+    /// <inheritdoc cref="SimWorld.Propose"/>
+    public SimRequest Propose(int server, ReadOnlyMemory<byte> payload) => Request(server, new ProposeRequest(payload));
+
+    /// <summary>
+    /// Sends a request to a server that is up. If the workload has custom commands or queries, one of those replaces the given
+    /// request. The replacement depends only on the original's bytes, so that a retry stays identical.
+    /// </summary>
+    public SimRequest Call(int server, ServerRequest request) =>
+        Request(server, world.Commands.Translate(server, request, mayBeMalformed: false));
+
+    /// <summary>
+    /// Like <see cref="Call"/>, for workload clients. Only their requests may be malformed or wait for a batch, because faults
+    /// and checkers need theirs in the log. If the server is down, the client gets an error, and the result is
+    /// <see langword="null"/>.
+    /// </summary>
+    public SimRequest? CallAsClient(int server, ServerRequest request, Action<ServerReply>? onReply = null)
+    {
+        if (world.IsUp(server))
+        {
+            return Send(
+                server, world.Commands.Translate(server, request, mayBeMalformed: true), world.Runner.Work.HasBursts, onReply);
+        }
+
+        world.Callers.After(Duration.Zero, () => onReply?.Invoke(HostReplies.Unavailable($"server {server} is down")));
+        return null;
+    }
+
+    /// <summary>Registers a job to wait for a leadership session on its server.</summary>
+    public void RequestLeadershipSession(int server, ILeadershipSessionHolder holder) =>
+        world.Loop.Submit(world.At(server), ServerInput.TenureWanted(holder));
+
+    private SimRequest Send(int server, ServerRequest request, bool mayBatch, Action<ServerReply>? onReply)
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        SimServer target = world.ServerOf(server);
+        if (!target.IsUp)
+        {
+            throw new InvalidOperationException($"server {server} is down");
+        }
+
+        SimRequest sent = new((ulong)_requests.Count, server, target.Incarnation, request, world.Now) { OnReply = onReply };
+        _requests.Add(sent);
+        world.Record?.RecordRequest(sent);
+        target.PendingRequests.Add(sent);
+        if (world.Trace is not null || world.Filter.Cause is not null)
+        {
+            world.Log(target, $"receives request {sent.Id}: {world.Commands.Summarize(request)}");
+        }
+
+        world.Tracer.Mix(world.Timeline.Now);
+        world.Tracer.Mix(sent.Id);
+        world.RunChecked(() =>
+        {
+            foreach (Action<int, ServerRequest> check in world.Checkers.ListenersTo(target).Requested)
+            {
+                check(server, request);
+            }
+
+            world.Callers.Hosts[target.Number].Call(sent, mayBatch);
+        });
+        return sent;
+    }
+
+    public sealed class Listener(SimWorld world, SimServer server) : IServerEvents
+    {
+        public void Replied(ulong requestId, ServerReply reply)
+        {
+            if (world.Calls.RewriteText is { } reword && reply is ErrorReply error)
+            {
+                reply = error with { Text = reword(error.Text) };
+            }
+
+            SimRequest? request = requestId < (ulong)world.Calls._requests.Count ? world.Calls._requests[(int)requestId] : null;
+            if (request is null || request.Server != server.Number || request.Incarnation != server.Incarnation)
+            {
+                throw new ViolationException(
+                    "one-answer", $"server {server.Number} answered request {requestId}, which it never received");
+            }
+
+            if (request.Reply is not null)
+            {
+                throw new ViolationException(
+                    "one-answer", $"server {server.Number} answered request {requestId} twice: {request.Reply}, then {reply}");
+            }
+
+            reply = world.Calls.TamperReply?.Invoke(request.Request, reply) ?? reply;
+            world.Checkers.Replies?.OnReply(requestId, reply);
+            request.Reply = reply;
+            request.AnsweredAt = world.Now;
+            server.PendingRequests.Remove(request);
+            world.Callers.Hosts[server.Number].DeliverReply(request, reply);
+            world.Calls.ReplyCount++;
+            world.Calls.Acknowledged += reply is CommandReply ? 1 : 0;
+            world.Tracer.Mix(requestId);
+            world.Tracer.Mix(world.Has(Profile.Checked) ? OutputDigest.Of(reply) : 0);
+            if (world.Trace is not null)
+            {
+                world.Tracer.Log(server, $"answers request {requestId}: {reply}");
+            }
+
+            // Checkers compare replies with the log.
+            ServerReply inLog = (request.Request, reply) switch
+            {
+                (ProposeRequest, CommandReply done) when world.Checkers.Order.ToLogIndex(done.Index) is var index
+                    && index != done.Index =>
+                    done with { Index = index },
+                (_, QueryReply read) when world.Checkers.Order.ToLogIndex(read.Index) is var index && index != read.Index =>
+                    read with { Index = index },
+                _ => reply,
+            };
+            ReplyObservation observation = new(server.Number, request.Request, inLog) { AskedAt = request.AskedAt };
+            foreach (Listeners.Handler<ReplyObservation> check in world.Checkers.ListenersTo(server).Replied)
+            {
+                check(observation);
+            }
+        }
+
+        public void Raised(in ServerEvent serverEvent)
+        {
+            if (world.Calls.RewriteText is { } reword && serverEvent.Text.Length > 0)
+            {
+                HandleEvent(serverEvent with { Text = reword(serverEvent.Text) });
+            }
+            else
+            {
+                HandleEvent(serverEvent);
+            }
+        }
+
+        private void HandleEvent(in ServerEvent serverEvent)
+        {
+            world.Tracer.Mix(OutputDigest.Of(serverEvent));
+            world.Record?.RecordServerEvent(server.Number, serverEvent);
+            world.Runner.Stage?.Recorder?.OnEvent(serverEvent);
+            if (world.Trace is not null)
+            {
+                world.Tracer.Log(server, $"{serverEvent.Kind}: {serverEvent.Text}");
+            }
+
+            foreach (IChecker checker in world.Checkers.ListenersTo(server).All)
+            {
+                checker.Raised(server.Number, serverEvent);
+            }
+
+            if (serverEvent.Kind == ServerEventKind.Fatal)
+            {
+                server.Failure = serverEvent.Text;
+            }
+        }
+    }
+}

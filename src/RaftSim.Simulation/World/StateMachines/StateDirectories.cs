@@ -1,0 +1,98 @@
+using RaftSim.Server;
+using RaftSim.Simulation.Folders;
+
+namespace RaftSim.Simulation;
+
+/// <summary>Manages the directories of on-disk state machines, and simulates the effect of a crash on them.</summary>
+internal sealed class StateDirectories(SimWorld world)
+{
+    public TempDirectories Scratch { get; } = new();
+
+    /// <inheritdoc cref="SimWorld.CloseStateMachines"/>
+    public void CloseStateMachines()
+    {
+        try
+        {
+            foreach (SimServer server in world.Servers.Concat(world.Copies.All).Where(
+                static server => server.StateDirectory is RealStateDirectory))
+            {
+                server.Apply?.Close();
+            }
+        }
+        finally
+        {
+            Scratch.CloseAll();
+        }
+    }
+
+    public void AssignDirectory(SimServer server, IStateMachine machine)
+    {
+        if (machine is DiskTallyMachine tally)
+        {
+            tally.StateDirectory = (TallyStateDirectory)(server.StateDirectory ??= new TallyStateDirectory(() => world.Now));
+        }
+        else if (machine is IDiskStateMachine)
+        {
+            server.StateDirectory ??= new RealStateDirectory(Scratch);
+        }
+    }
+
+    // A server with a pending crash at a disk operation crashes during its state machine's next write, if that comes first.
+    public IReadOnlyList<ServerInput> ExecuteOnDisk(SimServer server, IDiskStateMachine machine)
+    {
+        IStateDirectory directory = server.StateDirectory!;
+        bool isCrashPending = server.CrashAtIo > 0;
+        if (isCrashPending)
+        {
+            directory.Watch();
+        }
+
+        IReadOnlyList<ServerInput> reports = server.Apply!.Execute();
+        if (!server.IsUp)
+        {
+            return [];
+        }
+
+        if (!isCrashPending || !directory.TryInterrupt(DirectoryDraw(server).At(DirectoryKey.Interruption).Stream()))
+        {
+            world.Checkers.StatesOnDisk?.RecordDurable(server.Number, machine.DurableIndex);
+            return reports;
+        }
+
+        world.Log(server, "will not finish the writes of its state machine");
+        world.Faults.Fired(FaultKind.CrashAtIo);
+        server.CrashAtIoEffect.Fire();
+        world.Crash(server.Number);
+        world.Processes.RestartLater(server);
+        return [];
+    }
+
+    public void EndStateMachine(SimServer server)
+    {
+        if (server.Apply is { Machine: IDiskStateMachine } stage)
+        {
+            server.StateDirectory!.EndProcess(
+                () => EventLoop.Guard(server, stage.Close), DirectoryDraw(server).At(DirectoryKey.End).Stream());
+        }
+    }
+
+    public void WipeStateDirectory(SimServer server)
+    {
+        server.StateDirectory?.Wipe();
+        world.Checkers.StatesOnDisk?.Wiped(server.Number);
+    }
+
+    public void CopyStateDirectory(SimServer original, SimServer copy) =>
+        copy.StateDirectory = original.StateDirectory?.Copy(DirectoryDraw(copy).At(DirectoryKey.Copy).Stream());
+
+    private Draw DirectoryDraw(SimServer server) =>
+        Draw.Of(world.Seed, RandomStream.StateFolder).At(server.Number).At(server.Incarnation);
+
+    // Draw keys for one incarnation.
+    private static class DirectoryKey
+    {
+        public const ushort Interruption = 1;
+        public const ushort End = 2;
+        public const ushort Copy = 3;
+    }
+}

@@ -1,0 +1,40 @@
+using RaftSim.Autopilot;
+using RaftSim.Server;
+
+namespace RaftSim.Simulation;
+
+/// <summary>
+/// Redacts human-readable strings in messages and replies, so that a run does not depend on their wording. It preserves only
+/// whether a string is empty, because servers act on that.
+/// </summary>
+internal static class TextRedactor
+{
+    /// <summary>Returns the message with its strings redacted; the same instance if its kind has none.</summary>
+    public static ServerMessage Of(ServerMessage message) => message.Body switch
+    {
+        Announcement { Rejection.Length: > 0 } announcement =>
+            ServerMessage.Of(announcement with { Rejection = Of(announcement.Rejection) }),
+        ForwardedReply forwarded when Of(forwarded.Reply) is var reply && !ReferenceEquals(reply, forwarded.Reply) =>
+            ServerMessage.Of(forwarded with { Reply = reply }),
+        _ => message,
+    };
+
+    /// <summary>Returns the reply with its strings redacted; the same instance if its kind has none.</summary>
+    public static ServerReply Of(ServerReply reply) => reply switch
+    {
+        ErrorReply error => error with { Text = Of(error.Text) },
+        JoinReply join => join with { Error = Of(join.Error), Warning = Of(join.Warning) },
+        AutopilotExplanationReply { Explanation: var explanation } => new AutopilotExplanationReply(explanation with
+        {
+            Problem = Of(explanation.Problem),
+            Servers = [.. explanation.Servers.Select(Of)],
+            Events = [.. explanation.Events.Select(static past => past with { Text = Of(past.Text) })],
+        }),
+        _ => reply,
+    };
+
+    private static ServerExplanation Of(ServerExplanation server) =>
+        server with { HealthReason = Of(server.HealthReason), Outlook = Of(server.Outlook) };
+
+    private static string Of(string text) => text.Length == 0 ? "" : "?";
+}

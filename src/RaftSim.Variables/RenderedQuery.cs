@@ -1,0 +1,86 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Text;
+using System.Text.Json;
+
+namespace RaftSim.Variables;
+
+/// <summary>
+/// Queries for one variable or a short page, for which the state machine renders the HTTP response body directly. That saves a
+/// serialization round trip per variable. They are never stored, and their first byte distinguishes them from JSON queries.
+/// </summary>
+internal static class RenderedQuery
+{
+    [Flags]
+    private enum Kinds : byte
+    {
+        None = 0,
+        WithLocks = 1,
+        Page = 2,
+        WithRules = 4,
+    }
+
+    /// <summary>Encodes a query for one variable.</summary>
+    public static byte[] Read(byte[] path, bool withLocks) => [(byte)(withLocks ? Kinds.WithLocks : Kinds.None), .. path];
+
+    /// <summary>Encodes a query for a page. Only clients without rules, which have a management token, see locks.</summary>
+    public static byte[] Page(ListVariables list) =>
+        [(byte)(Kinds.Page | (list.Rules is null ? Kinds.WithLocks : Kinds.WithRules)), .. VariableJson.Serializer.ToBytes(list)];
+
+    /// <summary>Whether a query is one of these.</summary>
+    public static bool Is(ReadOnlyMemory<byte> query) => query.Span is [< 8, ..];
+
+    /// <summary>Whether it may have to scan many paths.</summary>
+    public static bool IsSlow(ReadOnlyMemory<byte> query) => ((Kinds)query.Span[0]).HasFlag(Kinds.WithRules);
+
+    /// <summary>Writes the index, the length of the next page's first path, that path, and the body.</summary>
+    public static void Execute(VariableTable table, ReadOnlyMemory<byte> query, IBufferWriter<byte> result)
+    {
+        Kinds kind = (Kinds)query.Span[0];
+        using Utf8JsonWriter json = new(result, new JsonWriterOptions { SkipValidation = true });
+        if (!kind.HasFlag(Kinds.Page))
+        {
+            Variable? found = table.Find(Encoding.UTF8.GetString(query.Span[1..]));
+            WriteHeader(result, found?.Modified.Index ?? table.Index, "");
+            WriteVariable(found);
+            return;
+        }
+
+        ListVariables list = VariableJson.Serializer.Read<ListVariables>(query[1..]);
+        Variable[] page = [.. table.List(list.Prefix, list.From, list.Rules).Take(list.Limit + 1)];
+        WriteHeader(result, table.Index, page.ElementAtOrDefault(list.Limit)?.Path ?? "");
+        json.WriteStartArray();
+        foreach (Variable variable in page.Take(list.Limit))
+        {
+            WriteVariable(variable with { Items = null });
+        }
+
+        json.WriteEndArray();
+
+        void WriteVariable(Variable? variable)
+        {
+            if (variable is not null)
+            {
+                NomadFormat.Write(json, kind.HasFlag(Kinds.WithLocks) ? variable : variable with { Lock = null });
+            }
+        }
+    }
+
+    /// <summary>Parses a result. The body of a missing variable is empty.</summary>
+    public static (LogIndex Index, string? Next, ReadOnlyMemory<byte> Body) Parse(ReadOnlyMemory<byte> result)
+    {
+        ReadOnlySpan<byte> next = result.Span.Slice(sizeof(ulong) + 1, result.Span[sizeof(ulong)]);
+        return (
+            new(BinaryPrimitives.ReadUInt64LittleEndian(result.Span)), next.IsEmpty ? null : Encoding.UTF8.GetString(next),
+            result[(sizeof(ulong) + 1 + next.Length)..]);
+    }
+
+    // A path has at most 128 characters, all of them ASCII.
+    private static void WriteHeader(IBufferWriter<byte> result, ulong index, string next)
+    {
+        Span<byte> header = result.GetSpan(sizeof(ulong) + 1 + next.Length);
+        BinaryPrimitives.WriteUInt64LittleEndian(header, index);
+        header[sizeof(ulong)] = (byte)Encoding.ASCII.GetBytes(next, header[(sizeof(ulong) + 1)..]);
+        result.Advance(sizeof(ulong) + 1 + next.Length);
+    }
+}

@@ -1,0 +1,22 @@
+using RaftSim.Server;
+
+namespace RaftSim.Core.Tests.Server;
+
+/// <summary>Tests how long an empty server asks the cluster of its former self for admission. Source: decision 2.</summary>
+public sealed class JoinStateTests
+{
+    // The server gives up after it has asked in vain for two failure timeouts. A pause of its own does not count.
+    [Theory]
+    [InlineData(0, 11)]
+    [InlineData(60, 72)]
+    public void Only_the_time_of_asking_counts_as_silence(int pause, int givesUpAt)
+    {
+        ServerOptions options = new() { Name = "s1", Address = new("s1:1"), Peers = [], WallClockOrigin = default };
+        JoinState wish = new(new ThisServer(options, engine: null, default));
+        wish.BeginRejoin(default);
+
+        int second = Enumerable.Range(1 + pause, 100).First(at => wish.TryAbortRejoin(new(Duration.Seconds(at).Nanos)));
+
+        Assert.Equal((givesUpAt, false), (second, wish.IsJoining));
+    }
+}

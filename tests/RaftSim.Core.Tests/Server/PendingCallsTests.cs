@@ -1,0 +1,59 @@
+using RaftSim.Server;
+
+namespace RaftSim.Core.Tests.Server;
+
+/// <summary>Tests when the requests of callers go to their server. Source: docs/ARCHITECTURE.md, Threads.</summary>
+public sealed class PendingCallsTests
+{
+    // A command waits for earlier commands, a query for any caller, and both for a busy pool. A watch is no load.
+    [Theory]
+    [InlineData("", false, true, "Alone Alone Alone")]
+    [InlineData("w", false, true, "Alone Alone Alone")]
+    [InlineData("", true, true, "Held Deferred Alone")]
+    [InlineData("c", false, true, "Held Deferred Posted")]
+    [InlineData("qw", false, true, "Posted Deferred Posted")]
+    [InlineData("c", true, false, "Posted Posted Posted")]
+    public void A_request_waits_only_for_a_reason(string open, bool isPoolBusy, bool mayGather, string routes) => Assert.Equal(
+        routes, string.Join(' ', "cqo".Select(kind => With(open, isPoolBusy).RouteOf(RequestOf(kind), mayGather))));
+
+    [Theory]
+    [InlineData("", 0, false)]
+    [InlineData("cq", 1, true)]
+    [InlineData("cc", 1, false)]
+    [InlineData("ccccc", 2, false)]
+    [InlineData("ccccc", 3, true)]
+    public void A_batch_leaves_on_time(string open, int held, bool isDue) => Assert.Equal(isDue, With(open).IsBatchDue(held));
+
+    [Fact]
+    public void An_answered_caller_is_gone()
+    {
+        PendingCalls<string> calls = With("cwq");
+        Assert.Equal(("w", "c", null), (calls.Remove(1), calls.Remove(0), calls.Remove(0)));
+        Assert.Equal(CallRoute.Posted, calls.RouteOf(RequestOf('c'), mayBatch: true));
+    }
+
+    [Fact]
+    public void A_stop_answers_every_caller()
+    {
+        PendingCalls<string> calls = With("cqw");
+        Assert.Equal(
+            [("c", ServerErrorKind.OutcomeUnknown), ("q", ServerErrorKind.Refused), ("w", ServerErrorKind.Refused)],
+            calls.RemoveAll("stopped").Select(one => (one.Caller, one.Reply.Kind)).Order());
+        Assert.Equal(CallRoute.Inline, calls.RouteOf(RequestOf('c'), mayBatch: true));
+    }
+
+    private static ServerRequest RequestOf(char kind) => kind switch
+    {
+        'c' => new ProposeRequest(default),
+        'q' => new QueryRequest(default),
+        'w' => new WatchRequest(default),
+        _ => new GetAgentRequest(),
+    };
+
+    private static PendingCalls<string> With(string open, bool isPoolBusy = false)
+    {
+        PendingCalls<string> calls = new(fullBatchSize: 3, () => isPoolBusy);
+        open.Index().ToList().ForEach(call => calls.Add((ulong)call.Index, RequestOf(call.Item), $"{call.Item}"));
+        return calls;
+    }
+}

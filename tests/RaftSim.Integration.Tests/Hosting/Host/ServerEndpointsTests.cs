@@ -1,0 +1,72 @@
+using System.Net;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Tests where a server listens when only the list of peers says so.</summary>
+public sealed class ServerEndpointsTests
+{
+    [Theory]
+    [InlineData("s1=10.0.0.1:4647", "", "", "10.0.0.1:4647", "10.0.0.1:4647")]
+    [InlineData("s1=[fd00::1]:4647", "", "", "[fd00::1]:4647", "[fd00::1]:4647")]
+    [InlineData("s1=localhost:4647", "", "", "127.0.0.1:4647", "localhost:4647")]
+    [InlineData("s1=a.example:4647", "0.0.0.0:4000", "", "0.0.0.0:4000", "a.example:4647")]
+    [InlineData("s1=a.example:4647", "10.0.0.1:4000", "", "10.0.0.1:4000", "a.example:4647")]
+    [InlineData("s1=10.0.0.1:4647", "[::]:4000", "", "[::]:4000", "10.0.0.1:4647")]
+    [InlineData("s1=10.0.0.1:4647", "10.0.0.2:4647", "", "10.0.0.2:4647", "")]
+    [InlineData("s1=10.0.0.1:4647", "", "a.example:1", "10.0.0.1:4647", "a.example:1")]
+    [InlineData("s1=10.0.0.1:4647", "10.0.0.2:4000", "a.example:1", "10.0.0.2:4000", "a.example:1")]
+    [InlineData("s2=10.0.0.1:4647", "", "a.example:1", "127.0.0.1:0", "a.example:1")]
+    [InlineData("s2=10.0.0.1:4647", "", "", "127.0.0.1:0", "")]
+    [InlineData("", "", "", "127.0.0.1:0", "")]
+    public void The_list_of_peers_supplies_the_missing_settings(
+        string peer, string bind, string address, string listen, string reached)
+    {
+        ServerEndpoints place = ServerEndpoints.Of(Options(peer, bind, address));
+
+        Assert.Equal((IPEndPoint.Parse(listen), new ServerAddress(reached)), (place.Listen, place.Address));
+    }
+
+    // A host name means all addresses of the machine, because containers and load balancers change them.
+    [Fact]
+    public void With_a_host_name_the_server_listens_at_all_addresses()
+    {
+        ServerEndpoints place = ServerEndpoints.Of(Options("s1=a.example:4647", "", ""));
+
+        Assert.Contains(place.Listen.Address, new[] { IPAddress.IPv6Any, IPAddress.Any });
+        Assert.Equal((4647, new ServerAddress("a.example:4647")), (place.Listen.Port, place.Address));
+    }
+
+    [Fact]
+    public void A_list_without_the_server_is_reported_in_one_line() => Assert.Equal(
+        ["Peers \"s2=10.0.0.1:4647\": must include this server, s1=HOST:PORT, unless Bind is set"],
+        Options("s2=10.0.0.1:4647", "", "").Problems());
+
+    [Fact]
+    public async Task A_server_is_reached_where_the_list_says()
+    {
+        await using ServerHost host = new(Options("s1=localhost:4647", "0.0.0.0:0", ""));
+
+        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+
+        Assert.Equal(new("localhost:4647"), host.Address);
+        Assert.IsType<CommandReply>(await host.RequestAsync(new ProposeRequest(default)).WaitAsync(Quick.SafetyNet));
+    }
+
+    private static RaftServerOptions Options(string peer, string bind, string address)
+    {
+        RaftServerOptions options = new() { Name = "s1", Address = new(address), SystemTime = RunningTime.Clock };
+        if (peer.Length > 0)
+        {
+            options.Peers.Add(new(peer.Split('=')[0], new(peer.Split('=')[1])));
+        }
+
+        if (bind.Length > 0)
+        {
+            options.Bind = IPEndPoint.Parse(bind);
+        }
+
+        return options;
+    }
+}

@@ -1,0 +1,220 @@
+using System.Text.Json.Nodes;
+using RaftSim.Http;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Http.Ui;
+
+/// <summary>The state that the server sends to the page.</summary>
+public sealed class UiStateEndpointTests
+{
+    private const string Secret = "a-secret-of-more-than-16-characters";
+
+    [Fact]
+    public async Task The_page_receives_the_current_state()
+    {
+        await using ApiServer api = await ApiServer.StartAsync(new FakeOperator { Servers = 3 });
+        JsonNode now = (await ReadAsync(api))["Now"]!;
+        Assert.Equal(FakeOperator.IdOf(0), (string?)now["Leader"]);
+        Assert.Equal(1, (int)now["FailureTolerance"]!);
+        Assert.Equal("200ms", (string?)now["Settings"]!["LastContactThreshold"]);
+        Assert.Null(now["NoLeaderSince"]);
+    }
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task The_page_receives_the_engine(string engine)
+    {
+        await using LocalCluster cluster = await Quick.StartAsync(servers: 1, engine: engine);
+        await using ApiServer api = await ApiServer.StartAsync(await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet));
+        Assert.Equal(engine, (string?)(await ReadAsync(api))["Now"]!["Engine"]);
+    }
+
+    [Fact]
+    public async Task A_lost_leader_is_reported_with_its_time()
+    {
+        PageClock clock = new();
+        SwitchedOperator cluster = new();
+        await using ApiServer api = await ApiServer.StartAsync(cluster, _ => { }, clock);
+        long known = (long)(await ReadAsync(api))["Now"]!["KnownAt"]!;
+        cluster.Asked = new FakeOperator { Servers = 3, HasLeader = false };
+        clock.Advance(TimeSpan.FromSeconds(10));
+        JsonNode first = (await ReadAsync(api))["Now"]!;
+        clock.Advance(TimeSpan.FromSeconds(10));
+        JsonNode second = (await ReadAsync(api))["Now"]!;
+
+        Assert.Equal("", (string?)second["Leader"]);
+        Assert.Equal(known, (long)second["KnownAt"]!);
+        Assert.Equal(known, (long)second["NoLeaderSince"]!);
+        Assert.Equal((long)first["NoLeaderSince"]!, (long)second["NoLeaderSince"]!);
+        Assert.Equal(known + 20_000, (long)second["Time"]!);
+    }
+
+    [Fact]
+    public async Task The_history_is_available_when_the_page_is_opened()
+    {
+        PageClock clock = new();
+        SwitchedOperator cluster = new();
+        await using ApiServer api = await ApiServer.StartAsync(cluster, _ => { }, clock);
+        await clock.PassAsync(5);
+        await clock.PassAsync(5);
+        cluster.Asked = new FakeOperator { Servers = 3, HasLeader = false, HasMembers = true };
+        await clock.PassAsync(5);
+        await clock.PassAsync(5);
+        cluster.Asked = new FakeOperator { Servers = 2, HasMembers = true };
+        await clock.PassAsync(5);
+
+        JsonNode past = (await ReadAsync(api))["Past"]!;
+        Assert.Equal(["led", "leaderless", "led"], past["States"]!.AsArray().Select(state => (string)state!["State"]!));
+        string[] events = [.. past["Events"]!.AsArray().Select(happened => (string)happened!["Text"]!)];
+        Assert.Contains("s1.global has no contact with a leader", events);
+        Assert.Contains("s3 is no longer in the cluster", events);
+    }
+
+    [Fact]
+    public async Task An_open_page_is_updated_every_second()
+    {
+        PageClock clock = new();
+        await using ApiServer api = await ApiServer.StartAsync(new FakeOperator(), _ => { }, clock);
+        await using (PageStream page = await PageStream.OpenAsync(api))
+        {
+            JsonNode first = await page.NextAsync("Now");
+            await clock.PassAsync(1);
+            JsonNode second = await page.NextAsync("Now");
+            Assert.True((long)second["Time"]! > (long)first["Time"]!);
+        }
+
+        await clock.SlowDownAsync(1, 5);
+    }
+
+    [Fact]
+    public async Task The_page_receives_the_permissions_of_its_token()
+    {
+        AccessToken token = new() { Secret = Secret, Policies = { "read" } };
+        FakeOperator cluster = new();
+        await using ApiServer api = await ApiServer.StartAsync(cluster, options =>
+        {
+            options.Access.Enabled = true;
+            options.Access.Policies["read"] = "operator { policy = \"read\" }";
+            options.Access.Tokens.Add(token);
+        });
+        Assert.Equal(403, (await api.SendAsync("GET", "/ui/state")).Status);
+        await using PageStream page = await PageStream.OpenAsync(api, ("X-Nomad-Token", Secret));
+        JsonNode access = await page.NextAsync("Access");
+        Assert.Equal((true, false, false), (
+            (bool)access["NeedsToken"]!, (bool)access["MayConfigure"]!, (bool)access["MayManage"]!));
+    }
+
+    [Fact]
+    public async Task A_deleted_token_closes_its_page()
+    {
+        await using ServerHost server = Quick.Alone();
+        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await using ApiServer api = await ApiServer.StartAsync(
+            server, options => options.Access.Enabled = true, RunningTime.Clock);
+        JsonNode manager = await SendAsync("POST", "/v1/acl/bootstrap");
+        JsonNode token = await SendAsync("PUT", "/v1/acl/token", """{"Type":"management"}""", (string)manager["SecretID"]!);
+        await using PageStream page = await PageStream.OpenAsync(api, ("X-Nomad-Token", (string)token["SecretID"]!));
+        await page.NextAsync("Now");
+        await api.SendAsync(
+            "DELETE", $"/v1/acl/token/{token["AccessorID"]}", null, ("X-Nomad-Token", (string)manager["SecretID"]!));
+        await page.EndAsync();
+
+        async Task<JsonNode> SendAsync(string method, string path, string? body = null, string secret = "")
+        {
+            Reply reply = await api.SendAsync(method, path, body, ("X-Nomad-Token", secret));
+            Assert.True(reply.Status == 200, reply.Text);
+            return JsonNode.Parse(reply.Text)!;
+        }
+    }
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task The_other_servers_report_a_killed_leader(string engine)
+    {
+        await using LocalCluster cluster = await Quick.StartAsync(hub: new LoopbackHub(), engine: engine);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await Quick.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 3 });
+        LocalServer other = cluster.Servers.First(server => server != leader);
+        await using ApiServer atOther = await ApiServer.StartAsync(other, _ => { }, RunningTime.Clock);
+        await using ApiServer atLeader = await ApiServer.StartAsync(leader, _ => { }, RunningTime.Clock);
+        await using PageStream page = await PageStream.OpenAsync(atOther);
+        string led = leader.Status.Id.ToString();
+        await page.UntilAsync(now =>
+            (string?)now["Leader"] == cluster.Leader?.Status.Id.Value && now["Servers"]!.AsArray().Count == 3);
+
+        await leader.KillAsync().WaitAsync(Quick.SafetyNet);
+        await page.UntilAsync(now => (string?)now["Leader"] is { Length: > 0 } next && next != led);
+        await page.UntilAsync(now => now["Servers"]!.AsArray().Count == 2 || now["Servers"]!.AsArray()
+            .Any(server => (string?)server!["Id"] == led && (bool?)server["Healthy"] == false));
+        Assert.NotEqual("", (string?)(await ReadAsync(atLeader))["Now"]!["Silence"]);
+    }
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task Every_page_shows_the_commits_of_the_leader(string engine)
+    {
+        const int Writes = 20;
+        await using LocalCluster cluster = await Quick.StartAsync(engine: engine);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        foreach (LocalServer asked in new[] { cluster.Servers.First(server => server != leader), leader })
+        {
+            await using ApiServer api = await ApiServer.StartAsync(asked, _ => { }, RunningTime.Clock);
+            await Quick.UntilAsync(cluster, async () =>
+            {
+                await Task.WhenAll(Enumerable.Range(0, Writes).Select(
+                    _ => asked.RequestAsync(new SetAutopilotConfigRequest(new(), Cas: 0))));
+                JsonNode? commits = (await ReadAsync(api))["Now"]!["Commits"];
+                if (commits is null || (long)commits["Count"]! < Writes)
+                {
+                    return null;
+                }
+
+                Assert.InRange((ulong)commits["Count"]!, 0ul, cluster.Servers.Max(server => server.Status.LastIndex.Value));
+                Assert.InRange((double)commits["Span"]!, 1_000, 10_000);
+                Assert.InRange((double)commits["Mean"]!, double.Epsilon, (double)commits["Longest"]!);
+                return commits;
+            });
+        }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Commits_are_shown_only_while_the_leader_reports_them(bool hasLeader)
+    {
+        await using LocalCluster cluster = await Quick.StartAsync(1);
+        PageClock clock = new();
+        SwitchedOperator asked = new() { Asked = cluster.Servers[0] };
+        await using ApiServer api = await ApiServer.StartAsync(asked, _ => { }, clock);
+        await Quick.UntilAsync(cluster, LookAsync);
+        asked.Asked = new FakeOperator { Servers = 3, HasLeader = hasLeader };
+        Assert.Null(await LookAsync());
+
+        async Task<JsonNode?> LookAsync()
+        {
+            await clock.PassAsync(5);
+            return (await ReadAsync(api))["Now"]!["Commits"];
+        }
+    }
+
+    private static async Task<JsonNode> ReadAsync(ApiServer api)
+    {
+        Reply reply = await api.SendAsync("GET", "/ui/state");
+        Assert.Equal((200, "application/json"), (reply.Status, reply.ContentType));
+        return JsonNode.Parse(reply.Text)!;
+    }
+
+    private sealed class SwitchedOperator : IOperator
+    {
+        public IOperator Asked { get; set; } = new FakeOperator { Servers = 3, HasMembers = true };
+
+        public string Name => "s1";
+
+        public string Region => "global";
+
+        public Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default) =>
+            Asked.RequestAsync(request, cancellationToken);
+    }
+}
