@@ -13,7 +13,7 @@ public enum EventAction : byte
     /// <summary>Stopping a server because it cannot continue.</summary>
     Stop,
 
-    /// <summary>Writing the first configuration of a new cluster.</summary>
+    /// <summary>Bootstrapping: writing the first configuration of a new cluster.</summary>
     FormCluster,
 
     /// <summary>Joining an existing cluster.</summary>
@@ -88,7 +88,7 @@ public enum EventAction : byte
     /// <summary>Leaving the cluster permanently.</summary>
     LeaveCluster,
 
-    /// <summary>Replacing the replicated state with a saved one.</summary>
+    /// <summary>Restoring the replicated state from an exported snapshot.</summary>
     RestoreState,
 
     /// <summary>Comparing the checksums of this server's state with those of the others.</summary>
@@ -244,7 +244,7 @@ public enum ReasonCode : byte
     /// <summary>A state machine called its own server, which would then wait for that same state machine.</summary>
     CalledFromStateMachine,
 
-    /// <summary>Another process runs with the same id and a copy of the same data directory.</summary>
+    /// <summary>A clone is running: another process with the same id and a copy of the data directory.</summary>
     CopiedFolder,
 
     /// <summary>A server returned at an address other than the configured one.</summary>

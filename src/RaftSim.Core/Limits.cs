@@ -8,7 +8,7 @@ public static class Limits
     public const int CommandBytesMax = 1 << 20;
 
     /// <summary>
-    /// Maximum size of a saved state to restore while the cluster has a server of version 0.1.0, which holds all of it in
+    /// Maximum size of a snapshot to restore while the cluster has a server of version 0.1.0, which holds all of it in
     /// memory: 1 GiB. Otherwise there is no limit.
     /// </summary>
     public const long RestoreBytesMax = 1L << 30;

@@ -20,6 +20,6 @@ public readonly record struct LogBatch(
     LogIndex? TruncateFrom,
     ReadOnlyMemory<ReadOnlyMemory<LogEntry>> Entries)
 {
-    /// <summary>If set, the whole log is dropped first, and the entries start after this position.</summary>
+    /// <summary>If set, the log is reset: all of it is dropped first, and the entries start after this position.</summary>
     public LogPosition? RestartAt { get; init; }
 }

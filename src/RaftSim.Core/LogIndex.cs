@@ -8,42 +8,42 @@ namespace RaftSim;
 /// <param name="Value">The number.</param>
 public readonly record struct LogIndex(ulong Value) : IComparable<LogIndex>
 {
-    /// <summary>The position before the first entry.</summary>
+    /// <summary>The index before the first entry.</summary>
     public static LogIndex Zero => default;
 
-    /// <summary>The position after this one.</summary>
+    /// <summary>The index after this one.</summary>
     public LogIndex Next => new(Value + 1);
 
-    /// <summary>The position before this one; throws <see cref="OverflowException"/> at 0.</summary>
+    /// <summary>The index before this one; throws <see cref="OverflowException"/> at 0.</summary>
     public LogIndex Previous => new(checked(Value - 1));
 
-    /// <summary>The smaller of two positions.</summary>
+    /// <summary>The smaller of two indexes.</summary>
     public static LogIndex Min(LogIndex a, LogIndex b) => a.Value <= b.Value ? a : b;
 
-    /// <summary>The larger of two positions.</summary>
+    /// <summary>The larger of two indexes.</summary>
     public static LogIndex Max(LogIndex a, LogIndex b) => a.Value >= b.Value ? a : b;
 
     /// <inheritdoc/>
     public int CompareTo(LogIndex other) => Value.CompareTo(other.Value);
 
-    /// <summary>Returns the position <paramref name="count"/> entries further on.</summary>
+    /// <summary>Returns the index <paramref name="count"/> entries further on.</summary>
     public static LogIndex operator +(LogIndex index, ulong count) => new(checked(index.Value + count));
 
     /// <summary>
-    /// Returns the number of positions from <paramref name="right"/> (exclusive) to <paramref name="left"/> (inclusive).
+    /// Returns the number of indexes from <paramref name="right"/> (exclusive) to <paramref name="left"/> (inclusive).
     /// </summary>
     public static ulong operator -(LogIndex left, LogIndex right) => checked(left.Value - right.Value);
 
-    /// <summary>Whether the left position comes before the right one.</summary>
+    /// <summary>Whether the left index comes before the right one.</summary>
     public static bool operator <(LogIndex left, LogIndex right) => left.Value < right.Value;
 
-    /// <summary>Whether the left position comes after the right one.</summary>
+    /// <summary>Whether the left index comes after the right one.</summary>
     public static bool operator >(LogIndex left, LogIndex right) => left.Value > right.Value;
 
-    /// <summary>Whether the left position comes before the right one or is equal to it.</summary>
+    /// <summary>Whether the left index comes before the right one or is equal to it.</summary>
     public static bool operator <=(LogIndex left, LogIndex right) => left.Value <= right.Value;
 
-    /// <summary>Whether the left position comes after the right one or is equal to it.</summary>
+    /// <summary>Whether the left index comes after the right one or is equal to it.</summary>
     public static bool operator >=(LogIndex left, LogIndex right) => left.Value >= right.Value;
 
     /// <summary>The number in decimal.</summary>

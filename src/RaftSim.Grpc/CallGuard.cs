@@ -32,7 +32,7 @@ internal sealed class CallGuard(IOptions<OperatorApiOptions> options, CallMemory
     // Per-token memory budgets. An entry is collected together with its token.
     private readonly ConditionalWeakTable<StoredToken, CallMemory> _shares = [];
 
-    // Caches a server whose state machine is known to have no custom access rules.
+    // Caches a server that reported no custom access rules, or no Setup at all.
     private volatile IOperator? _serverWithoutRules;
 
     /// <summary>Returns the client's effective permissions for this service.</summary>

@@ -168,8 +168,8 @@ public sealed class SimWorld
     public Func<bool>? IsCancelled { get => Loop.IsCancelled; set => Loop.IsCancelled = value; }
 
     /// <summary>
-    /// Records what happens from now on, for the timeline page. A record belongs to one world; otherwise
-    /// <see cref="InvalidOperationException"/> is thrown. Default: no record. The run is the same with and without it.
+    /// Records what happens from now on, for the timeline page. A recording belongs to one world; otherwise
+    /// <see cref="InvalidOperationException"/> is thrown. Default: no recording. The run is the same with and without it.
     /// </summary>
     public RunRecord? Record { get => Tracer.Record; set => Tracer.Record = value; }
 
@@ -180,7 +180,7 @@ public sealed class SimWorld
     public TextWriter? Trace { get => Tracer.Trace; set => Tracer.Trace = value; }
 
     /// <summary>
-    /// Records the decisions that take effect. Default: no record. The run is the same with and without it.
+    /// Records the decisions that take effect. Default: no decision log. The run is the same with and without it.
     /// </summary>
     public DecisionLog? Decisions { get => Filter.Decisions; set => Filter.Decisions = value; }
 
@@ -206,7 +206,7 @@ public sealed class SimWorld
     /// <summary>The clock and the timers of simulated clients.</summary>
     internal SimClients Callers => field ??= new SimClients(Timeline);
 
-    /// <summary>The number of server slots: the cluster's servers, then the disk copies, including removed ones.</summary>
+    /// <summary>The number of server slots: the cluster's servers, then the clones, including removed ones.</summary>
     internal int SlotCount => Servers.Length + Copies.All.Count;
 
     internal SeedRun Runner { get; }
@@ -558,23 +558,23 @@ public sealed class SimWorld
     public void UpdatePeers(int server) => Addresses.UpdatePeers(server);
 
     /// <summary>
-    /// Copies a server's disk, as a copy of a running machine would, and starts the copy as an additional server at a new
-    /// address, while the original keeps running. The copy has the server's id and the identity of its disk. It runs until
-    /// <see cref="EndCopy"/> or <see cref="Settle"/>. If the original is silent for too long, a leader may accept the copy
-    /// in its place; then the operator removes the copy. Throws <see cref="InvalidOperationException"/> for the ninth copy
+    /// Clones a server: copies its disk, as cloning a running VM would, and starts the clone as an additional server at a new
+    /// address, while the original keeps running. The clone has the server's id and the identity of its disk. It runs until
+    /// <see cref="EndCopy"/> or <see cref="Settle"/>. If the original is silent for too long, a leader may accept the clone
+    /// in its place; then the operator removes the clone. Throws <see cref="InvalidOperationException"/> for the ninth clone
     /// of a world.
     /// </summary>
     /// <param name="server">The original, up or down.</param>
     /// <param name="isInPlace">
-    /// Whether the copy's address replaces that of the original in the copy's peer list. Default: the list has both.
+    /// Whether the clone's address replaces that of the original in the clone's peer list. Default: the list has both.
     /// </param>
     /// <returns>
-    /// The copy's number, from <see cref="ServerCount"/> on, for <see cref="Crash"/>, <see cref="Request"/> and other
+    /// The clone's number, from <see cref="ServerCount"/> on, for <see cref="Crash"/>, <see cref="Request"/> and other
     /// methods.
     /// </returns>
     public int CopyDisk(int server, bool isInPlace = false) => Copies.CopyDisk(server, isInPlace);
 
-    /// <summary>Removes a copy permanently. Does nothing if it is already removed.</summary>
+    /// <summary>Removes a clone permanently. Does nothing if it is already removed.</summary>
     /// <param name="copy">
     /// The number that <see cref="CopyDisk"/> returned. For others, <see cref="ArgumentException"/> is thrown.
     /// </param>
@@ -608,10 +608,10 @@ public sealed class SimWorld
     /// <summary>Returns whether the world has a profile, or one that includes it.</summary>
     internal bool Has(Profile profile) => Options.Profile >= profile;
 
-    /// <summary>Returns a server or a copy, by its number.</summary>
+    /// <summary>Returns a server or a clone, by its number.</summary>
     internal SimServer At(int number) => number < Servers.Length ? Servers[number] : Copies.All[number - Servers.Length];
 
-    /// <summary>Returns whether a number is that of a copy.</summary>
+    /// <summary>Returns whether a number is that of a clone.</summary>
     internal bool IsCopy(int number) => number >= Servers.Length;
 
     /// <summary>

@@ -3,7 +3,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Testing;
 
-/// <summary>A cluster at one moment of a fault test, alike on every target. It is valid only during the check.</summary>
+/// <summary>A cluster at one moment of a fault test, on any target. It is valid only during the check.</summary>
 /// <typeparam name="TMachine">The state machine.</typeparam>
 public sealed class ClusterView<TMachine>
     where TMachine : class, IStateMachine
@@ -21,7 +21,7 @@ public sealed class ClusterView<TMachine>
     /// <summary>All servers that have ever started, by their numbers.</summary>
     public IReadOnlyList<ServerView> Servers { get; }
 
-    /// <summary>The running server that leads the highest term; <see langword="null"/> if none leads.</summary>
+    /// <summary>The running leader with the highest term; <see langword="null"/> if there is none.</summary>
     public ServerView? Leader { get; }
 
     /// <summary>Whether autopilot reports every member as healthy; <see langword="null"/> if no leader has responded.</summary>
@@ -34,7 +34,7 @@ public sealed class ClusterView<TMachine>
     public AutopilotConfig? Autopilot { get; }
 
     /// <summary>
-    /// The state machines of the running servers, except those that the leader's configuration lacks. They do not change during
+    /// The state machines of the running servers, except those outside the leader's configuration. They do not change during
     /// the check.
     /// </summary>
     public IReadOnlyList<TMachine> StateMachines { get; }

@@ -2,7 +2,7 @@ using RaftSim.DotNext;
 
 namespace RaftSim.Testing;
 
-/// <summary>What runs a fault schedule. Only the simulator replays one exactly.</summary>
+/// <summary>The kind of cluster that runs a fault schedule. Only the simulator replays one exactly.</summary>
 public sealed class FaultTarget
 {
     private readonly string _name;

@@ -15,7 +15,7 @@ namespace RaftSim.Testing;
 public class FaultTest<TMachine>(Func<TMachine> createStateMachine)
     where TMachine : class, IStateMachine
 {
-    /// <summary>What runs the schedules. Default: the simulator.</summary>
+    /// <summary>The kind of cluster that runs the schedules. Default: the simulator.</summary>
     public FaultTarget Target { get; init; } = FaultTarget.Simulator;
 
     /// <summary>The schedules of <see cref="ToProperty"/>.</summary>
@@ -23,7 +23,7 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine)
 
     /// <summary>
     /// Changes the settings of each server, which are named s0, s1 and so on. Timeouts are short already, and snapshots frequent.
-    /// The target sets the address, the transport, the engine and the data folder afterwards.
+    /// The target sets the address, the transport, the engine and the data directory afterwards.
     /// </summary>
     public Action<RaftServerOptions>? Configure { get; init; }
 

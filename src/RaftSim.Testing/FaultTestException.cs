@@ -1,6 +1,6 @@
 namespace RaftSim.Testing;
 
-/// <summary>A fault schedule has broken a property. The message has the cause, and the schedule as C# code.</summary>
+/// <summary>A fault schedule has violated a property. The message has the cause, and the schedule as C# code.</summary>
 #pragma warning disable RCS1194 // It always has a schedule.
 public sealed class FaultTestException : Exception
 {

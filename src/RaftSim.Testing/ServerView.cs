@@ -22,7 +22,7 @@ public sealed class ServerView
         ];
     }
 
-    /// <summary>The number by which steps name it.</summary>
+    /// <summary>The server number that steps refer to.</summary>
     public int Number { get; }
 
     /// <summary>Whether its process runs or is paused.</summary>

@@ -28,7 +28,7 @@ internal sealed record DeleteVariable(string Path, ulong? Cas = null) : Variable
 /// <summary>Locks a variable and replaces its items. It succeeds again with the same id, so it is idempotent.</summary>
 /// <param name="Path">The variable, which need not exist.</param>
 /// <param name="Items">Any number of keys and values.</param>
-/// <param name="Terms">The lock's ID, TTL and delay.</param>
+/// <param name="Terms">The lock parameters: ID, TTL and delay.</param>
 internal sealed record AcquireLock(string Path, IReadOnlyDictionary<string, string> Items, LockTerms Terms)
     : VariableCommand(Path);
 

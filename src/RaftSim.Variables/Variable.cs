@@ -25,7 +25,7 @@ internal readonly record struct Stamp(ulong Index, long Time);
 internal sealed record LockTerms(string Id, Duration Ttl, Duration Delay);
 
 /// <summary>A lock that was granted.</summary>
-/// <param name="Terms">The parameters that the holder requested.</param>
+/// <param name="Terms">The lock parameters that the holder requested.</param>
 /// <param name="ExpiresAt">The cluster time from which it cannot be renewed.</param>
 internal sealed record HeldLock(LockTerms Terms, TimeSpan ExpiresAt)
 {

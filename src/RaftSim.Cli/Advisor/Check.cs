@@ -3,7 +3,7 @@ using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Cli.Advisor;
 
-/// <summary>One scenario of a check-up.</summary>
+/// <summary>One of the standard failure scenarios that <c>--check-up</c> runs.</summary>
 /// <param name="Name">The machine-readable kind of scenario.</param>
 /// <param name="Title">A short description.</param>
 internal sealed record Check(string Name, string Title)
@@ -17,7 +17,7 @@ internal sealed record Check(string Name, string Title)
     /// <summary>Why it is skipped; null if it is not.</summary>
     public string? SkipReason { get; init; }
 
-    /// <summary>Whether the cluster may be lost without failing the check-up.</summary>
+    /// <summary>Whether the cluster may permanently lose quorum without failing the check-up.</summary>
     public bool MayBeLost { get; init; }
 
     /// <summary>The outcome; null if it was not run.</summary>

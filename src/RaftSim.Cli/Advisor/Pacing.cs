@@ -19,7 +19,7 @@ internal static class Pacing
         List<TimedLine> lines = [];
         Duration now = Duration.Zero;
 
-        // A server that is down or has no vote yet is the result of a previous action.
+        // A server that is down or is still a non-voter is the result of a previous action.
         bool isUnstable = whatIf.Scenario.Cluster.Servers.Any(static server => server.IsDead || server.Waiting is not null);
         Duration? previous = isUnstable ? WhatIfSubject.Start : null;
         foreach (StepGroup group in isSplit ? Split(whatIf, stepGroups) : stepGroups)

@@ -2,7 +2,7 @@ using RaftSim.Cli.Commands.WhatIf;
 
 namespace RaftSim.Cli.Advisor;
 
-/// <summary>A change that may save a cluster.</summary>
+/// <summary>A change of settings or procedure that may let a cluster survive a scenario.</summary>
 /// <param name="Text">What the operator would do, starting in lower case.</param>
 /// <param name="Cost">The trade-off, in the same form.</param>
 /// <param name="Apply">Returns the command line that runs the scenario with this change.</param>

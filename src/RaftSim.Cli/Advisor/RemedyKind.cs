@@ -5,6 +5,6 @@ namespace RaftSim.Cli.Advisor;
 /// <param name="Variants">The remedies, the mildest first.</param>
 internal sealed record RemedyKind(string Name, Remedy[] Variants)
 {
-    /// <summary>The variant that is tried together with remedies of other kinds.</summary>
+    /// <summary>The middle variant, which is tried together with remedies of other kinds.</summary>
     public Remedy Typical => Variants[(Variants.Length - 1) / 2];
 }

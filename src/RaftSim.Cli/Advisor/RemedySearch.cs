@@ -17,7 +17,7 @@ internal sealed class RemedySearch(WhatIfSubject subject, WhatIfOutcome failed, 
     private readonly HashSet<string> _attempted = new(StringComparer.Ordinal) { failed.WhatIf.Scenario.ToString() };
     private readonly List<(string, string, WhatIfOutcome Outcome)> _working = [];
 
-    /// <summary>Tries the mildest variant of each kind that works. If none does, tries two kinds together.</summary>
+    /// <summary>Finds the mildest working variant of each kind. If there is none, tries pairs of kinds.</summary>
     public Advice Run()
     {
         List<RemedyKind> tried = [];

@@ -14,7 +14,7 @@ namespace RaftSim.Cli.Advisor;
 /// <param name="Fallback">What to do if no wait is enough.</param>
 internal sealed record RunbookWait(string Name, string Title, string Condition, Duration? Needed, string Fallback)
 {
-    /// <summary>The wait with its margin.</summary>
+    /// <summary>The minimum wait plus a safety margin.</summary>
     public Duration? Advised => Needed is { } needed ? WithMargin(needed) : null;
 
     /// <summary>The runbook entry as a sentence.</summary>
@@ -89,7 +89,7 @@ internal sealed class Runbook(WhatIfScenario cluster, int tolerance, WhatIfRunne
                 with { StartDelay = TimingJitter.StartDelayMax + (NomadNetwork.DialTimeout * (list?.ReplaceableCount ?? 0)) },
             Seeds, Label);
 
-        // A standby gets no vote, but must be stable before it can take one over.
+        // A zone standby stays a non-voter, but must be stable before it can be promoted.
         Duration stable = joining + _servers.Config.ServerStabilizationTime;
         Duration? joined = Longest(reports, report => new[] { stable, SettlingTime(report, Start, stop) }.Max());
         Duration? removed = Longest(reports, report => IsRemoved(report) ? SettlingTime(report, stop) : null);

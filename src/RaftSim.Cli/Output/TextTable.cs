@@ -2,7 +2,7 @@ using Spectre.Console;
 
 namespace RaftSim.Cli.Output;
 
-/// <summary>Prints a table with titles.</summary>
+/// <summary>Prints a table with a header row.</summary>
 internal static class TextTable
 {
     /// <summary>Prints a table to a terminal, or plain columns to any other output.</summary>

@@ -46,7 +46,7 @@ public sealed class InterruptHandler : IDisposable
     /// <summary>Like <see cref="Catch"/>, but SIGHUP invokes the reload callback unless the terminal has hung up.</summary>
     internal CancellationToken CatchAndReload(Action reload)
     {
-        // Windows has this signal only for a console that is closed.
+        // On Windows, SIGHUP only means that the console was closed.
         _reload = OperatingSystem.IsWindows() ? null : reload;
         CancellationToken interrupted = Catch();
 

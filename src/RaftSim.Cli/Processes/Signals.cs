@@ -24,7 +24,7 @@ internal static partial class Signals
     /// <summary>SIGCHLD.</summary>
     public static int Child => OperatingSystem.IsMacOS() ? 20 : 17;
 
-    /// <summary>SIGTSTP, SIGTTIN and SIGTTOU, which stop a process by default.</summary>
+    /// <summary>The job-control signals SIGTSTP, SIGTTIN and SIGTTOU, which stop a process by default.</summary>
     public static int[] Suspending => [OperatingSystem.IsMacOS() ? 18 : 20, 21, 22];
 
     /// <summary>SIGTRAP, SIGABRT and SIGSYS. .NET treats them as a crash, even if another process has sent them.</summary>
@@ -59,7 +59,7 @@ internal static partial class Signals
             handler();
         });
 
-    /// <summary>Sends a signal, unless the process has ended. On Windows it does nothing.</summary>
+    /// <summary>Sends a signal with kill(2), ignoring errors. No-op on Windows.</summary>
     public static void Send(int process, int signal) => _ = OperatingSystem.IsWindows() ? 0 : SendSignal(process, signal);
 
     /// <summary>Restores a signal's default action. Returns whether it was ignored.</summary>

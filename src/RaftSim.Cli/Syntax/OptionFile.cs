@@ -46,7 +46,7 @@ internal static class OptionFile
             ? $"{json.Path} has a value of the wrong type or format; times are written as 2030-01-02T03:04:05Z."
             : e.Message.Split([" Path: ", " LineNumber: "], StringSplitOptions.None)[0];
 
-        // This message of .NET quotes the rest of the file, which may have secrets.
+        // This .NET message quotes the rest of the file, which may contain secrets.
         cause = e.Message.Contains("is an invalid JSON literal", StringComparison.Ordinal)
             ? "A string must be in quotes."
             : cause;

@@ -35,7 +35,7 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
     /// <summary>The index at which the lock was acquired.</summary>
     public ulong Index { get; private set; }
 
-    /// <summary>Whether a caller that has acquired the lock may still act.</summary>
+    /// <summary>Whether the lease is still valid, so that the holder may act.</summary>
     public bool IsLive => Remaining(StopFraction) > TimeSpan.Zero;
 
     // Short enough to reach a working server in time, even if a minority of the servers hangs.

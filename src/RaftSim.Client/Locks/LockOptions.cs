@@ -15,7 +15,7 @@ public sealed record LockOptions
     /// <summary>The namespace, if it is not the client's.</summary>
     internal string? Namespace { get; init; }
 
-    /// <summary>The maximum wait between two attempts to acquire the lock. A release usually ends the wait immediately.</summary>
+    /// <summary>The maximum backoff between two attempts to acquire the lock. A release usually ends it immediately.</summary>
     internal TimeSpan Backoff { get; init; } = VarClient.WaitTime;
 
     /// <summary>The maximum number of retries of a failed request.</summary>

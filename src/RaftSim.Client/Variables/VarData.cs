@@ -18,10 +18,10 @@ internal sealed record VarData
     /// <summary>The index of the last write, which check-and-set compares.</summary>
     public ulong ModifyIndex { get; init; }
 
-    /// <summary>The time of the first write, in nanoseconds since 1970.</summary>
+    /// <summary>The time of the first write, in Unix nanoseconds.</summary>
     public long CreateTime { get; init; }
 
-    /// <summary>The time of the last write, in nanoseconds since 1970.</summary>
+    /// <summary>The time of the last write, in Unix nanoseconds.</summary>
     public long ModifyTime { get; init; }
 
     /// <summary>

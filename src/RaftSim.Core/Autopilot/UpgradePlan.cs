@@ -98,7 +98,7 @@ internal sealed class UpgradePlan
         }
     }
 
-    // The goal knows only one side of the upgrade, but the zone may have a voter on the other side.
+    // The voter plan covers only one side of the upgrade, but the zone may have a voter on the other side.
     private SuffrageChange WithVersionInReason(SuffrageChange change) => change.Reason.Code == ReasonCode.ZoneWithoutVoter
         && ZonesServedBy(_view.Eligible.Where(static server => server.Votes)).Contains(change.Server.Zone)
             ? change with { Reason = change.Reason with { Text = $"{change.Reason.Text} that runs {change.Server.Version}" } }

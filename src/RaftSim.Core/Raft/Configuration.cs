@@ -30,7 +30,7 @@ public readonly record struct ConfiguredServer(
     }
 }
 
-/// <summary>A server that was removed because it was unresponsive, and that may return.</summary>
+/// <summary>An auto-removed server: it was removed because it was unresponsive, and may rejoin.</summary>
 /// <param name="Id">The server's id.</param>
 /// <param name="Disk">The identity of its data directory.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]

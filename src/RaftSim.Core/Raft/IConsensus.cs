@@ -69,7 +69,7 @@ public interface IConsensus
     ServerId TransferTarget { get; }
 
     /// <summary>
-    /// Set while this server does not run at its configured address, so that it may be a copy of the server that does. Such a
+    /// Set while this server does not run at its configured address, so that it may be a clone of the server that does. Such a
     /// server follows a leader and responds to messages, but does not campaign.
     /// </summary>
     bool IsDisplaced { get; set; }

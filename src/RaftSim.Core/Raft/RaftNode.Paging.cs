@@ -11,7 +11,7 @@ namespace RaftSim.Raft;
 // 5. Liveness, if an entry is larger than its share of the budget. Every share holds at least one entry.
 public sealed partial class RaftNode
 {
-    /// <summary>Whether this server's disk has kept up, so that more commands may be proposed within the budget.</summary>
+    /// <summary>Whether the entries that are not durable yet fit the budget, so that more commands may be proposed.</summary>
     internal bool HasRoom => _log.BytesAfter(_durability.DurableIndex) < _options.Budget.Window;
 
     /// <inheritdoc/>

@@ -1,8 +1,8 @@
 namespace RaftSim.Server;
 
 /// <summary>
-/// Reads <c>NAME=ADDRESS</c>, or only the address. It accepts any string, because .NET's binder silently drops a list entry that
-/// a converter rejects. Validation of the options reports an invalid address.
+/// Parses an initial peer: <c>NAME=ADDRESS</c>, or only the address. It accepts any string, because .NET's binder silently drops
+/// a list entry that a converter rejects. Validation of the options reports an invalid address.
 /// </summary>
 internal sealed class ListedPeerConverter : TextConverter<ListedPeer>
 {

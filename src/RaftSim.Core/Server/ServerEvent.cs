@@ -9,7 +9,7 @@ public enum ServerEventKind : byte
     /// <summary>The data directory was read, and the server is now running.</summary>
     Started,
 
-    /// <summary>The server wrote the first configuration of a new cluster.</summary>
+    /// <summary>The server bootstrapped a new cluster by writing its first configuration.</summary>
     ClusterFormed,
 
     /// <summary>The server was admitted to an existing cluster.</summary>

@@ -234,7 +234,7 @@ public sealed class ServerNode
     /// <inheritdoc cref="LeaderAutopilot.Commits"/>
     internal RecentCommits Commits => _leadership.Autopilot.Commits;
 
-    /// <summary>Lets the simulator start from a described state.</summary>
+    /// <summary>Lets the simulator set the initial autopilot state.</summary>
     internal LeaderAutopilot Autopilot => _leadership.Autopilot;
 
     /// <summary>Whether an operator's restore is in progress, as far as this server has applied the log.</summary>
@@ -251,7 +251,7 @@ public sealed class ServerNode
                 Receive(input.Envelope, now);
                 break;
 
-            // The log and the snapshots share the disk. The ticket shows which of them started the operation.
+            // The log and the snapshots share the disk. A bit of the operation ID (Ticket) shows which of them started it.
             case ServerInputKind.DiskCompleted when (input.Completion.Ticket & SnapshotStore.TicketBit) != 0:
                 _disk.RecordCompletion();
                 _snapshots.Complete(input.Completion, now);
@@ -515,7 +515,7 @@ public sealed class ServerNode
     {
         ServerOptions options = _self.Options;
 
-        // The offline tools see only its log, so a crash must not leave an on-disk state ahead of that.
+        // Offline tools read only the log, so a crash must not leave an on-disk state machine ahead of it.
         RaftOptions raftOptions = options.Raft with
         {
             Self = Id, Disk = Disk, PiggybacksCommit = true, DeliversOnlyDurable = _self.HasStateOnDisk,

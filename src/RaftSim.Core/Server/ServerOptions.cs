@@ -36,14 +36,14 @@ public sealed record ServerOptions
 
     /// <summary>
     /// The addresses of members of an existing cluster. A server that belongs to no cluster sends them join requests until it is
-    /// admitted. It forms no cluster itself, unless <see cref="Peers"/> lists it with others and no member responds within
-    /// <see cref="FormationDelay"/>. So all servers can have the same settings. Default: none.
+    /// admitted. It does not bootstrap a cluster itself, unless <see cref="Peers"/> lists it with others and no member responds
+    /// within <see cref="FormationDelay"/>. So all servers can have the same settings. Default: none.
     /// </summary>
     public IReadOnlyList<ServerAddress> Join { get; init; } = [];
 
     /// <summary>
     /// Whether a server that belongs to no cluster waits for a <see cref="JoinRequest"/>, here or on a member, instead
-    /// of forming a cluster. Default: false.
+    /// of bootstrapping a cluster. Default: false.
     /// </summary>
     public bool WaitToJoin { get; init; }
 
@@ -139,8 +139,8 @@ public sealed record ServerOptions
     public Duration AnnounceInterval { get; init; } = Duration.Seconds(1);
 
     /// <summary>
-    /// How long a server with an empty data directory listens before it forms a cluster. If a cluster contacts the server that
-    /// had this address before, the server joins that cluster instead. 3 s are enough with the default timing. Not negative;
+    /// How long a server with an empty data directory listens before it bootstraps a cluster. If a cluster contacts the server
+    /// that had this address before, the server joins that cluster instead. 3 s are enough with the default timing. Not negative;
     /// default 0.
     /// </summary>
     [Description("How long a server with an empty data folder listens for its former cluster before it forms one")]

@@ -101,7 +101,7 @@ public enum DiskStatus : byte
 }
 
 /// <summary>The completion of an operation. Completions arrive in the order of submission.</summary>
-/// <param name="Ticket">The ticket of the operation.</param>
+/// <param name="Ticket">The correlation id of the operation.</param>
 /// <param name="Status">The outcome of the operation.</param>
 /// <param name="Length">
 /// For <see cref="DiskOpKind.Size"/>: the length of the file. For <see cref="DiskOpKind.Read"/>: the number of bytes read.

@@ -10,12 +10,12 @@ internal enum FrameKind : byte
     Batch = 1,
 
     /// <summary>
-    /// A frame without content, written when the log becomes idle. It records that everything before it was synced.
+    /// A sync mark: an empty frame, written when the log becomes idle. It records that everything before it was synced.
     /// </summary>
     Mark = 2,
 
     /// <summary>
-    /// A frame without content. It records that the log continues in the next segment, so that segment must exist.
+    /// An empty continuation frame. It records that the log continues in the next segment, so that segment must exist.
     /// </summary>
     Continued = 3,
 }
@@ -25,7 +25,7 @@ internal enum FrameKind : byte
 /// <param name="BodyLength">The length of the body in bytes.</param>
 /// <param name="BodyChecksum">The checksum of the body, including padding.</param>
 /// <param name="Ordinal">
-/// The frame's number in the whole log, starting at 1. For <see cref="FrameKind.Continued"/>: the number of the next
+/// The frame's sequence number in the log, starting at 1. For <see cref="FrameKind.Continued"/>: the number of the next
 /// segment's first frame.
 /// </param>
 /// <param name="SyncedThrough">When the frame was written, every frame up to this ordinal was known to be durable.</param>
@@ -70,7 +70,7 @@ internal static class LogFormat
     internal static FileId NameOf(ulong number) =>
         new(string.Create(CultureInfo.InvariantCulture, $"{Prefix}{number:x16}{Suffix}"));
 
-    /// <summary>Returns the name of a segment file that is still being prepared.</summary>
+    /// <summary>Returns the temporary name of a segment file that is still being prepared.</summary>
     internal static FileId UnfinishedNameOf(ulong number) =>
         new(string.Create(CultureInfo.InvariantCulture, $"{Prefix}{number:x16}{UnfinishedSuffix}"));
 

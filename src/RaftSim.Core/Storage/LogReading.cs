@@ -4,9 +4,9 @@ namespace RaftSim.Storage;
 /// <param name="File">The segment's file.</param>
 /// <param name="Bytes">The length of the file.</param>
 /// <param name="Frames">The number of valid frames.</param>
-/// <param name="FirstOrdinal">The ordinal of the first frame.</param>
+/// <param name="FirstOrdinal">The ordinal (sequence number) of the first frame.</param>
 /// <param name="SyncedThrough">The highest ordinal that the segment records as synced.</param>
-/// <param name="End">The offset after the last batch or mark.</param>
+/// <param name="End">The offset after the last batch or sync mark.</param>
 /// <param name="Rest">
 /// The length in bytes of a torn write: non-zero data after the last valid frame; 0 for none. A crash left it from a write that
 /// was never acknowledged.
@@ -59,7 +59,7 @@ public sealed class LogReading
     /// <summary>The snapshot that precedes the log; <see langword="null"/> for none.</summary>
     public SnapshotReading? Snapshot { get; init; }
 
-    /// <summary>Segments and snapshots that were never completed. A server deletes them when it starts.</summary>
+    /// <summary>Temporary files of incomplete segments and snapshots. A server deletes them at startup.</summary>
     public required IReadOnlyList<FileId> Unfinished { get; init; }
 
     /// <summary>The ordinal of the last valid frame.</summary>

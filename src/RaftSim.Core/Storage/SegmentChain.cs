@@ -7,7 +7,7 @@ namespace RaftSim.Storage;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct LogDamage(FileId File, long Offset, string Rule)
 {
-    /// <summary>Returns file, offset and rule in one line.</summary>
+    /// <summary>Returns file, offset and failed check in one line.</summary>
     public override string ToString() => $"{File}, offset {Offset}: {Rule}";
 }
 

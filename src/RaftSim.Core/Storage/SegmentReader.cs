@@ -1,7 +1,7 @@
 namespace RaftSim.Storage;
 
 /// <summary>The result of reading a segment.</summary>
-/// <param name="Offset">The offset after the last batch or mark.</param>
+/// <param name="Offset">The offset after the last batch or sync mark.</param>
 /// <param name="Corruption">
 /// The validation error at <paramref name="Offset"/>; null if only zeros follow, or if the file ends there.
 /// </param>

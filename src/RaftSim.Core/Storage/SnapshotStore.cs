@@ -29,7 +29,7 @@ public enum SnapshotStoreEventKind : byte
 /// <summary>An event of a snapshot store.</summary>
 /// <param name="Kind">The kind of event.</param>
 /// <param name="Tag">For read and corrupt chunks: the tag of the read request.</param>
-/// <param name="Chunk">For read chunks: the whole chunk, including its header.</param>
+/// <param name="Chunk">For read chunks: the full chunk, including its header.</param>
 /// <param name="IsLast">For read chunks: whether this is the last one.</param>
 /// <param name="Text">For corrupt chunks and failures: the reason.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -45,7 +45,7 @@ public readonly record struct SnapshotStoreEvent(
 public sealed class SnapshotStore
 {
     /// <summary>
-    /// This bit is set in the tickets of all operations of a snapshot store, and never in those of the log.
+    /// This bit is set in the correlation ids of all operations of a snapshot store, and never in those of the log.
     /// </summary>
     public const ulong TicketBit = 1UL << 63;
 
@@ -194,7 +194,7 @@ public sealed class SnapshotStore
     }
 
     /// <summary>
-    /// Handles the completion of one of this store's disk operations, which have <see cref="TicketBit"/> in their tickets.
+    /// Handles the completion of one of this store's disk operations, which have <see cref="TicketBit"/> in their ids.
     /// </summary>
     public void Complete(in DiskCompletion completion)
     {

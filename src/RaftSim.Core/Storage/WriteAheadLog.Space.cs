@@ -83,7 +83,7 @@ public sealed partial class WriteAheadLog
         }
     }
 
-    // Returns whether there was no space. Frames that fit into existing zeros are still written.
+    // Returns whether there was no space. Frames that fit into preallocated space are still written.
     private bool CheckOutOfSpace()
     {
         if (_lacksSpace)

@@ -51,7 +51,7 @@ public sealed partial class WriteAheadLog
     private bool _markInFlight;
     private bool _markUnsynced;
 
-    // The steps of starting a segment, in order. Each one waits for the previous one.
+    // The steps of a segment rollover, in order. Each one waits for the previous one.
     private enum Activation : byte
     {
         None,
@@ -92,7 +92,7 @@ public sealed partial class WriteAheadLog
             return;
         }
 
-        // Without space for more, write at least the frames that fit into the existing zeros.
+        // Without space for more, write at least the frames that fit into the preallocated space.
         long end = _capacity - LogFormat.FrameHeaderBytes;
         int count = _writing.CountThatFit(end - _position, out int bytes);
         if (_waitsForSpace && _writing.CountThatFit(Math.Min(end, _filled) - _position, out int fewerBytes) is > 0 and int fewer)
@@ -155,7 +155,7 @@ public sealed partial class WriteAheadLog
         _events.Enqueue(new(WriteAheadLogEventKind.Durable, _flushingSequence));
     }
 
-    /// <summary>Writes a mark if the log is idle. See <see cref="WriteAheadLogOptions.MarksOnRequest"/>.</summary>
+    /// <summary>Writes a sync mark if the log is idle. See <see cref="WriteAheadLogOptions.MarksOnRequest"/>.</summary>
     internal void MarkIfIdle()
     {
         if (_phase == Phase.Open && !_flushing && _deferred.Count == 0 && _activation == Activation.None
@@ -293,7 +293,7 @@ public sealed partial class WriteAheadLog
         }
     }
 
-    // Writes the header as soon as the new file has enough zeros for the waiting frame.
+    // Writes the header as soon as the new file has enough preallocated space for the waiting frame.
     private void WriteHeader()
     {
         long needed = LogFormat.SegmentHeaderBytes + WaitingFrameBytes + LogFormat.FrameHeaderBytes;

@@ -17,7 +17,7 @@ public sealed record WriteAheadLogOptions
     public required DiskId NewDisk { get; init; }
 
     /// <summary>
-    /// Whether marks are written only by <see cref="WriteAheadLog.MarkIfIdle"/>, and not whenever no batch is waiting. With
+    /// Whether sync marks are written only by <see cref="WriteAheadLog.MarkIfIdle"/>, and not whenever no batch is waiting. With
     /// sequential clients, that would write a mark after every batch.
     /// </summary>
     internal bool MarksOnRequest { get; init; }

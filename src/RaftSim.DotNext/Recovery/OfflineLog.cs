@@ -110,8 +110,8 @@ internal sealed class OfflineLog
     /// <summary>Returns the name of one of the server's own files, relative to the data directory.</summary>
     public static FileId InServerDirectory(FileId file) => new($"{EngineMarker.ServerDirectory}/{file}");
 
-    // A server with an on-disk state machine starts from that state's checkpoint, which may be later than the stub snapshot.
-    // DotNext then deletes the pages before the checkpoint.
+    // A server with an on-disk state machine starts from that state's checkpoint, which may be later than its metadata-only
+    // snapshot. DotNext then deletes the pages before the checkpoint.
     private LogPosition FindStartOfStateOnDisk()
     {
         LogPosition start = _entries.FindStart(Start, StoredVote.Read(LogPath, _serversByName).Term);

@@ -68,7 +68,7 @@ internal sealed class MembershipApi(ApiPipeline api)
         ServerLabel? found = null;
         ApiResult response = await CallAsync(request, new GetRaftConfigurationRequest(false), (RaftConfigurationReply reply) =>
         {
-            // A replaced server stays in the list of absent servers, so a name resolves to the current member first.
+            // A replaced server stays in the list of removed servers, so a name resolves to the current member first.
             ServerSelector choice = new(node, NamedPeer.LabelsOf(reply.Servers, request.Server.Region));
             choice = choice.IsUnknown ? new(node, NamedPeer.LabelsOf(reply.Absent, request.Server.Region)) : choice;
             found = choice.Server;

@@ -6,13 +6,13 @@ namespace RaftSim.Http;
 
 /// <summary>The metrics of a server at one moment, with the names that dashboards for Nomad expect.</summary>
 /// <param name="Gauges">The names and values of the gauges.</param>
-/// <param name="Leader">The counter and the samples; <see langword="null"/> while the server does not run.</param>
+/// <param name="Leader">The leader metrics; <see langword="null"/> while the server is not running.</param>
 internal sealed record MetricsSnapshot(IReadOnlyList<KeyValuePair<string, double>> Gauges, LeaderStats? Leader)
 {
-    /// <summary>The name of the counter of entries.</summary>
+    /// <summary>The name of the counter of committed entries.</summary>
     public const string AppliedName = "nomad.raft.apply";
 
-    /// <summary>The name of the samples of the last contact.</summary>
+    /// <summary>The name of the last-contact summary.</summary>
     public const string ContactsName = "nomad.raft.leader.lastContact";
 
     /// <summary>Gets the metrics from a server. Only a leader has an autopilot.</summary>

@@ -9,7 +9,7 @@ namespace RaftSim.Http.Ui;
 /// <summary>Gives the web UI the location of the variables API and its token's permissions on variables.</summary>
 internal sealed class UiVariables(ApiPipeline calls)
 {
-    /// <summary>The prefix under which a lab also serves variables, through any running server.</summary>
+    /// <summary>The prefix under which the control API also serves variables, through any running server.</summary>
     public const string LabPrefix = "/ui/lab";
 
     /// <summary>

@@ -70,7 +70,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
     }
 
     /// <summary>
-    /// Buffers a request until <see cref="ReleaseBatch"/> or the next posted request, but no longer than the limit. Returns false
+    /// Buffers a request until <see cref="ReleaseBatch"/> or the next posted request, but at most for the timeout. Returns false
     /// if the server has stopped.
     /// </summary>
     public bool TryAddToBatch(ulong id, ServerRequest request, Duration limit)
@@ -99,7 +99,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
     }
 
     /// <summary>
-    /// Posts an input that can wait for the next round, for <see cref="EndDeferral"/>, or for the limit, whichever comes first.
+    /// Posts an input that can wait for the next round, for <see cref="EndDeferral"/>, or for the timeout, whichever comes first.
     /// Returns false when the server has stopped.
     /// </summary>
     public bool TryDefer(in ServerInput input, Duration limit)

@@ -28,7 +28,7 @@ public sealed record LocalClusterOptions
     /// <summary>Creates a server's state machine, given its name, on every start; <see langword="null"/> for none.</summary>
     public Func<string, IStateMachine>? StateMachine { get; init; }
 
-    /// <summary>Runs on the leader, like <see cref="ILeaderJob.RunAsync"/>; <see langword="null"/>: nothing.</summary>
+    /// <summary>Runs on the leader, like <see cref="ILeaderJob.RunAsync"/>; <see langword="null"/> for none.</summary>
     public Func<Tenure, CancellationToken, Task>? LeaderJob { get; init; }
 
     /// <summary>The time provider; <see langword="null"/> for the system's.</summary>

@@ -5,7 +5,7 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 /// <summary>The sizes of the parts of an archived state.</summary>
-/// <param name="ClusterBytes">Bytes of the cluster's own state: autopilot settings and membership.</param>
+/// <param name="ClusterBytes">Bytes of the cluster metadata: autopilot settings and membership.</param>
 /// <param name="Sessions">The number of open client sessions.</param>
 /// <param name="SessionBytes">Bytes of the client sessions.</param>
 /// <param name="MachineBytes">Bytes of the user's state machine.</param>
@@ -16,7 +16,7 @@ internal readonly record struct ArchiveContents(long ClusterBytes, int Sessions,
 /// </summary>
 internal sealed class StateValidator : IDisposable
 {
-    // The header, and the length of the cluster's own state.
+    // The header, and the length of the cluster metadata.
     private readonly byte[] _prefix = new byte[SnapshotArchive.HeaderBytes + sizeof(int)];
     private readonly ByteCounter _counter = new();
     private readonly SessionMachine _machine;

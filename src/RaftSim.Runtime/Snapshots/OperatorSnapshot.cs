@@ -7,7 +7,7 @@ namespace RaftSim.Runtime;
 /// <summary>Saves and restores the replicated state of a cluster through any of its servers, a part at a time.</summary>
 internal static class OperatorSnapshot
 {
-    // When a leader is replaced, its copy of the state is lost, and so is an unfinished restore.
+    // When a leader is replaced, its snapshot export is lost, and so is an unfinished restore.
     private const int Attempts = 3;
 
     /// <summary>
@@ -47,7 +47,7 @@ internal static class OperatorSnapshot
     }
 
     /// <summary>
-    /// Passes the parts of the state to <paramref name="onPart"/>, while the next one is fetched. If the copy is lost, the
+    /// Passes the parts of the state to <paramref name="onPart"/>, while the next one is fetched. If the export is lost, the
     /// transfer restarts at part 0. Returns the error, or <see langword="null"/> after the last part.
     /// </summary>
     public static async Task<ErrorReply?> CopyAsync(
@@ -144,7 +144,7 @@ internal static class OperatorSnapshot
             new RestoreSnapshotRequest(new(verb, restore, number) { SavedIndex = new(meta.Index) }, payload), cancellation);
     }
 
-    // The state cannot change before the final step, so an unknown outcome of an earlier step is reported as a refusal.
+    // The state cannot change before the final step, so an unknown outcome of an earlier step is reported as a rejection.
     private static ErrorReply? AsRefusal(ServerReply? reply) =>
         reply is ErrorReply { Kind: ServerErrorKind.OutcomeUnknown } error
         ? error with { Kind = ServerErrorKind.Refused, Text = "the leader was lost; nothing was changed" }

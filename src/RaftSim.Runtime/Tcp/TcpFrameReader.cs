@@ -23,7 +23,7 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Account memory)
     private int _start;
     private int _end;
 
-    // The body that is being received. Its length is 0 without one, and its array is null while it is collected in
+    // The body that is being received. Its length is 0 if there is none, and its array is null while it is collected in
     // blocks.
     private int _length;
     private int _filled;

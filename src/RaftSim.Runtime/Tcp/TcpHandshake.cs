@@ -165,6 +165,6 @@ internal sealed class TcpHandshakeException : Exception
     /// <summary>Whether TLS was offered, and the peer closed the connection without sending anything.</summary>
     public bool IsWithoutTls { get; init; }
 
-    /// <summary>The cause under which the log counts it.</summary>
+    /// <summary>The category under which the rejection log counts it.</summary>
     public TcpRejection Cause { get; init; } = TcpRejection.UnknownProtocol;
 }

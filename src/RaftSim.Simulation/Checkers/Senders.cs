@@ -7,7 +7,7 @@ namespace RaftSim.Simulation.Checkers;
 internal static class Senders
 {
     /// <summary>
-    /// Returns whether a message comes from the member that a configuration names. Messages from a copy of that member, or from
+    /// Returns whether a message comes from the member that a configuration names. Messages from a clone of that member, or from
     /// the same server with an earlier disk or address, may be ignored.
     /// </summary>
     public static bool IsMember(Configuration configuration, in Envelope envelope) =>

@@ -159,14 +159,14 @@ internal sealed class WorldCheckers(SimWorld world)
         return [checker];
     }
 
-    // Returns whether a checker observes copies, too. Checkers that find servers by id or disk do not. So a copy's messages
-    // never count toward a majority for them, and a leader that counts a copy is detected.
+    // Returns whether a checker observes clones, too. Checkers that find servers by id or disk do not. So a clone's messages
+    // never count toward a majority for them, and a leader that counts a clone is detected.
     private static bool SeesCopies(IChecker checker) =>
         checker is not (ServerRegistry or CommittedOnQuorum or ElectedByMajority or ElectionsBegin or StateCoverage
             or RunTimesRecorder
             or VoteLiveness or CommitLiveness or ResponseLiveness or Checkers.Reconnections);
 
-    /// <summary>Returns the time between the rounds of a server's autopilot; null while it must not act.</summary>
+    /// <summary>Returns the reconcile interval of a server's autopilot; null while it must not act.</summary>
     private Duration? AutopilotRoundOf(int server) =>
         world.At(server) is { Node.Autopilot.IsPassive: false, Options: { ReconciliationEnabled: true } options }
             ? options.AutopilotReconcileInterval

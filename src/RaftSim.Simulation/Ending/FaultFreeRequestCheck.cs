@@ -5,9 +5,9 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation.Ending;
 
 /// <summary>
-/// Sends operator requests to a cluster that has recovered. Under faults, almost any request may time out. Here each one has a
-/// single correct reply, which must arrive before the RPC hold timeout. Finally the leader is stopped, or servers are removed and
-/// rejoin.
+/// Sends operator requests to a cluster that has recovered. Under faults, almost any request may time out. Here a request passed
+/// to <c>Require</c> has a single correct reply, which must arrive within three quarters of the RPC hold timeout. Other requests
+/// are retried until they succeed. Finally the leader is stopped, or servers are removed and rejoin.
 /// </summary>
 internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
 {
@@ -25,7 +25,7 @@ internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
     /// <summary>Runs the world, and throws <see cref="SimulationFailedException"/> at a wrong reply.</summary>
     public void Check()
     {
-        // A disk with a latent fault is lost when its server stops.
+        // A disk with a latent fault may be lost when its server stops.
         int[] present = [.. Enumerable.Range(0, world.ServerCount).Where(world.IsPresent)];
         if (present.Length < 2 || present.Any(server => world.At(server).PendingLoss != PendingDiskLoss.None)
             || !world.RunUntil(() => IsStable(present), _retryInterval * 4))

@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Ending;
 
 /// <summary>
 /// Checks that a world recovers after its faults. Within bounds of virtual time there must be a leader, every server must accept
-/// a command and get it committed, every request must get a reply, and every server must have the whole log. Every server must be
+/// a command and get it committed, every request must get a reply, and every server must have the full log. Every server must be
 /// a voter in the configurations of all servers, and alive in the leader's view. With zones, read replicas or several versions,
 /// the voters must be those that the autopilot's policy wants.
 /// </summary>

@@ -32,7 +32,7 @@ internal abstract class ServiceCheck(SimWorld world) : IChecker
     /// <summary>Runs the world, and throws <see cref="SimulationFailedException"/> at a wrong outcome.</summary>
     public void Run()
     {
-        // A disk with a latent fault is lost when its server stops.
+        // A disk with a latent fault may be lost when its server stops.
         Members = [.. Enumerable.Range(0, world.ServerCount).Where(world.IsPresent)];
         if (Members.Length <= ServersMax
             && Array.TrueForAll(Members, server => world.At(server).PendingLoss == PendingDiskLoss.None)

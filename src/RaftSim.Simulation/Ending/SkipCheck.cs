@@ -4,9 +4,9 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation.Ending;
 
 /// <summary>
-/// Sends poison commands, which stop every server, while the world restarts each one with the setting that its error names.
-/// Nothing may be skipped while a member is down. Then every server must serve again, also after a start without the setting, and
-/// a session must learn of the skip. A mistyped setting must cause a warning and nothing else.
+/// Sends poison commands, which stop every server, while the world restarts each one with the skip setting from its error
+/// message. Nothing may be skipped while a member is down. Then every server must serve again, also after a start without the
+/// setting, and a session must learn of the skip. A mistyped setting must cause a warning and nothing else.
 /// </summary>
 internal sealed class SkipCheck(SimWorld world, Prng random) : ServiceCheck(world), IChecker
 {

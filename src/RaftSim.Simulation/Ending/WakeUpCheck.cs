@@ -11,7 +11,7 @@ internal static class WakeUpCheck
 
     private static readonly Duration _timeout = Duration.Seconds(90);
 
-    /// <summary>Lets the world run until the leader's state machine has been woken, if its wake-up is due soon.</summary>
+    /// <summary>Lets the world run until the leader's state machine has had its wake-up, if that is due soon.</summary>
     public static void Require(SimWorld world)
     {
         if (world.Leader is not int leader || world.At(leader).Apply?.Machine.WakeAt is not { } due

@@ -3,10 +3,10 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Faults;
 
-// Faults that run copied data directories beside their originals, as when a machine is cloned and both are switched on.
+// Faults that run a clone of a server (a copy of its data directory) beside the original, as when a machine is cloned.
 internal static class CopyFaults
 {
-    // The part of a copy's draw that belongs to its clients. The disturbances have the parts from 1 on.
+    // The part of a clone's draw that belongs to its clients. The disturbances have the parts from 1 on.
     private const int RequestPart = 0;
 
     private static readonly Duration _lifetimeMin = Duration.Seconds(2);
@@ -35,8 +35,8 @@ internal static class CopyFaults
         SendRequests(fault, copy, 1);
     }
 
-    // Gives other servers opportunities to wrongly accept the copy, by forcing elections and isolating the original. Also
-    // restarts the copy.
+    // Gives other servers opportunities to wrongly accept the clone, by forcing elections and isolating the original. Also
+    // restarts the clone.
     private static void Disturb(FaultContext fault, int original, int copy, ulong count)
     {
         SimWorld world = fault.World;
@@ -69,7 +69,7 @@ internal static class CopyFaults
         });
     }
 
-    // Lets clients that have the address of the copy write and read through it.
+    // Lets clients that have the address of the clone write and read through it.
     private static void SendRequests(FaultContext fault, int copy, ulong count)
     {
         Draw draw = fault.Draw.At(copy).At(RequestPart).At(count);
@@ -88,7 +88,7 @@ internal static class CopyFaults
         });
     }
 
-    // Draw keys for a copied disk.
+    // Draw keys for a clone.
     private abstract class CopyKey : InjectionKey
     {
         public const ushort IsInPlace = 5;

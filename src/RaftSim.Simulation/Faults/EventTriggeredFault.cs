@@ -5,7 +5,7 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation.Faults;
 
 /// <summary>
-/// Waits for a trigger event on servers, and injects a fault into about half of them a moment later. A multi-step operation is
+/// Waits for trigger events on servers, and injects a fault shortly after about half of these events. A multi-step operation is
 /// most vulnerable at these points, and random faults seldom hit the few milliseconds that matter.
 /// </summary>
 internal sealed class EventTriggeredFault(FaultContext fault) : IFaultTrigger

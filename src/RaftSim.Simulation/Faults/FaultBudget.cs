@@ -34,7 +34,7 @@ internal sealed class FaultBudget(SimWorld world, bool ignoresSuspects)
 
     /// <summary>
     /// Returns whether servers may return at new addresses while the others keep running. Their votes do not count
-    /// until a leader has dealt with the move.
+    /// until a leader has recorded the new addresses.
     /// </summary>
     public bool MayMove(ReadOnlySpan<int> servers) => Allows(servers, PendingRemovals());
 

@@ -45,7 +45,7 @@ public sealed class FaultCounts
     }
 
     /// <summary>
-    /// Returns the kinds that occurred, with their counts. Kinds of <paramref name="asked"/> that did not occur have a
+    /// Returns the kinds that occurred, with their counts. Requested kinds (<paramref name="asked"/>) that did not occur have a
     /// count of 0.
     /// </summary>
     public string Describe(IReadOnlyList<FaultKind> asked)

@@ -193,7 +193,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
         _triggers.Remove(trigger);
     }
 
-    /// <summary>Notifies the triggers that a server has changed, so that they may inject a fault.</summary>
+    /// <summary>Notifies the triggers that a server's state has changed, so that they may inject a fault.</summary>
     public void Observe(in ServerObservation seen)
     {
         foreach (IFaultTrigger trigger in _triggers)

@@ -1,7 +1,7 @@
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// Callbacks that wait for a fault to have an effect. A link may be slow before anything is sent on it, and a disk may
+/// One-shot callbacks for a fault's first effect. A link may be slow before anything is sent on it, and a disk may
 /// be full before anything is written. Each callback is called once, at the first effect. So only faults that had an
 /// effect are counted.
 /// </summary>

@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Faults;
 /// <summary>Waits for a certain event on servers, and then injects a fault.</summary>
 internal interface IFaultTrigger
 {
-    /// <summary>Called after a server has changed.</summary>
+    /// <summary>Called after a server's state has changed.</summary>
     void Observe(in ServerObservation seen);
 
     /// <summary>Called after a server has started, before it reads its disk.</summary>

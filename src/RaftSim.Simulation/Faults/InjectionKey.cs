@@ -17,7 +17,7 @@ internal abstract class InjectionKey
     public const ushort Order = 16;
 }
 
-/// <summary>Draw keys for a fault that draws one more number: how many, how much or how long.</summary>
+/// <summary>Draw keys for a fault that draws its severity: a count, a factor or a duration.</summary>
 internal abstract class DegreeKey : InjectionKey
 {
     public const ushort Degree = 5;

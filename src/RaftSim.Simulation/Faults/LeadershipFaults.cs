@@ -130,7 +130,7 @@ internal static class LeadershipFaults
         });
     }
 
-    // Delays all messages to a server by about this long for a while.
+    // Temporarily raises the latency of all messages to a server to about the given value.
     private static void Delay(FaultContext fault, int server, Duration late)
     {
         SimNetwork network = fault.World.Network;

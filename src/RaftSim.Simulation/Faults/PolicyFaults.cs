@@ -8,8 +8,8 @@ internal static class PolicyFaults
 {
     private const int CascadeMin = 2;
 
-    // Autopilot deals with a dead server within this time, or never: it needs the failure timeout, a state update that shows the
-    // failure, and the next reconciliation round.
+    // Autopilot removes or demotes a dead server within this time, or never: it needs the failure timeout, a state update that
+    // shows the failure, and the next reconciliation round.
     private static readonly Duration _reactionMax = Duration.Seconds(20);
     private static readonly Duration _longOutage = Duration.Seconds(10);
 

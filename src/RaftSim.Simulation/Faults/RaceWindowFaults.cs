@@ -16,7 +16,7 @@ internal sealed class RaceWindowFaults(FaultContext fault, int leader)
     // The next leader also commits what other clients have sent meanwhile, and the tail must reach beyond that.
     private const int TailEntries = 100;
 
-    // The log allocates space in steps of this size.
+    // The log preallocates space in steps of this size.
     private const int StepBytes = 1 << 20;
     private const int LargeCommandBytes = 32 << 10;
 
@@ -152,7 +152,7 @@ internal sealed class RaceWindowFaults(FaultContext fault, int leader)
         }
     }
 
-    // The logs outgrow the space that was allocated in advance, and then their segments. One disk may be full meanwhile.
+    // The logs outgrow their preallocated space, and then their segments. One disk may be full meanwhile.
     private void OutgrowSpace()
     {
         if (fault.Draw.PerMille(WindowKey.IsFull, 500))

@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Faults;
 // Operators save the replicated state, in chunks (parts). Some pause, retry a part, request a wrong one, or abort.
 internal static class SaveFaults
 {
-    // A server's copy of the state expires after 30 s, so some of these pauses are too long.
+    // A server's snapshot export expires after 30 s, so some of these pauses are too long.
     private static readonly Duration _longPauseMin = Duration.Seconds(15);
     private static readonly Duration _longPauseMax = Duration.Seconds(40);
 
@@ -21,7 +21,7 @@ internal static class SaveFaults
     public static void Save(FaultContext fault, Draw draw, bool isStale, bool neverPauses, Action<SavedPartReply> saved) =>
         new SaveOperation(fault, draw, isStale, neverPauses, saved).RequestPart(0);
 
-    // A server keeps four copies, so up to six operators save concurrently.
+    // A server keeps four exports, so up to six operators save concurrently.
     private static void Inject(FaultContext fault)
     {
         bool isStale = fault.Draw.PerMille(SaveKey.IsStale, 500);
@@ -64,7 +64,7 @@ internal static class SaveFaults
         {
             if (reply is not SavedPartReply read)
             {
-                // The reply may have been lost. If the copy has been evicted, the operator starts over.
+                // The reply may have been lost. If the export has been evicted, the operator starts over.
                 if (reply is ErrorReply { Kind: ServerErrorKind.NotFound })
                 {
                     (_save, part) = (0, 0);

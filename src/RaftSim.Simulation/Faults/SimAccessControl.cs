@@ -18,7 +18,7 @@ internal sealed class SimAccessControl(SimWorld world, int server)
     /// <summary>Whether the server still runs.</summary>
     public bool IsOpen => world.IsUp(server) && world.At(server).Incarnation == _incarnation;
 
-    /// <summary>The latest cached copy of the ACL records.</summary>
+    /// <summary>The cache of the ACL records.</summary>
     public RecordCache<RecordSet> Copy { get; private set; } = new(Prefix, RecordSet.None);
 
     /// <summary>Checks a token, and continues whatever the verdict is. The callback is not called if the server stops.</summary>
@@ -76,7 +76,7 @@ internal sealed class SimAccessControl(SimWorld world, int server)
         }
     }
 
-    /// <summary>Refreshes the cached copy, and reports to the callback whether that succeeded.</summary>
+    /// <summary>Refreshes the cache, and reports to the callback whether that succeeded.</summary>
     public void Update(FaultContext fault, bool isStale, Action<bool> onDone, Duration? timeout = null)
     {
         if (isStale && IsOpen && world.Node(server) is { IsStarted: true } node && Copy.Includes(node.State.RecordsIndex))
@@ -92,7 +92,7 @@ internal sealed class SimAccessControl(SimWorld world, int server)
         });
     }
 
-    // Unless the copy specifies a timeout, the API waits as long as the server takes.
+    // Unless the cache specifies a timeout, the API waits as long as the server takes.
     private void Send(FaultContext fault, ServerRequest request, Duration? timeout, Action<ServerReply?> onDone)
     {
         if (IsOpen)

@@ -61,7 +61,7 @@ internal sealed class UpgradeMigrationDriver(SimWorld world, FaultInjector injec
 
         if (_draw.PerMille(MigrationKey.Retires, 500))
         {
-            // Until then the old servers can step in for new ones that fail.
+            // Until then the old servers can replace new ones that fail.
             Duration retireDelay = _draw.Between(MigrationKey.RetireDelay, Duration.Zero, duration * 2 / 3);
             injector.Later(end + retireDelay, PollForRetirement);
         }

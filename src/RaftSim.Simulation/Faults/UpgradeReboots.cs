@@ -5,8 +5,8 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Faults;
 
 /// <summary>
-/// Reboots voters at the two moments of a <see cref="UpgradeMigrationDriver"/> that faults seldom hit: between its
-/// promotions and its demotions, and after it, when the older servers must step in again. Each reboot is long enough for a
+/// Reboots voters at the two moments of an <see cref="UpgradeMigrationDriver"/> that faults seldom hit: between its
+/// promotions and its demotions, and after it, when the older servers must be promoted again. Each reboot is long enough for a
 /// removal.
 /// </summary>
 internal sealed class UpgradeReboots(SimWorld world, FaultInjector injector, Draw draw)

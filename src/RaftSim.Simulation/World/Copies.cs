@@ -5,17 +5,17 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// Copies of data directories that run beside their originals, as when a running machine is cloned. They are extra servers,
+/// Clones: servers that start from a copy of another's data directory and run beside the original, as a cloned VM does. They are
 /// numbered after all others. Faults, clients and liveness checkers skip them.
 /// </summary>
 internal sealed class Copies(SimWorld world)
 {
-    // The number is limited because checkers keep data for each copy.
+    // The number is limited because checkers keep data for each clone.
     private const int CopiesMax = 8;
 
     private readonly List<SimServer> _copies = [];
 
-    /// <summary>All copies, including those that were stopped.</summary>
+    /// <summary>All clones, including those that were stopped.</summary>
     public IReadOnlyList<SimServer> All => _copies;
 
     /// <inheritdoc cref="SimWorld.CopyDisk"/>
@@ -66,7 +66,7 @@ internal sealed class Copies(SimWorld world)
         }
     }
 
-    /// <summary>Stops all copies permanently.</summary>
+    /// <summary>Stops all clones permanently.</summary>
     public void EndCopies()
     {
         foreach (SimServer copy in _copies)
@@ -76,7 +76,7 @@ internal sealed class Copies(SimWorld world)
     }
 
     /// <summary>
-    /// Returns whether one more copy can run beside a server. A copy whose peer list has half of the voters or fewer, and itself
+    /// Returns whether another clone can run beside a server. A clone whose peer list has half of the voters or fewer, and itself
     /// in place of its original, could not be distinguished from a server that has moved.
     /// </summary>
     public bool MayCopy(int server, bool isInPlace) => _copies.Count < CopiesMax
@@ -98,8 +98,8 @@ internal sealed class Copies(SimWorld world)
         return false;
     }
 
-    // Ends a copy when a configuration contains its address. Otherwise the copy would become the server, and the
-    // original its copy.
+    // Stops a clone when a configuration contains its address. Otherwise the clone would become the server, and the
+    // original its clone.
     public void EndCopiesInConfiguration(in ServerObservation observation)
     {
         if (_copies.Count == 0 || (observation.Changes & RaftChanges.Configuration) == RaftChanges.None)

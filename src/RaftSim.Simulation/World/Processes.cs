@@ -67,7 +67,7 @@ internal sealed class Processes(SimWorld world)
         MonoTime now = server.TimeAt(world.Timeline.Now);
         ServerOptions options = server.Options with
         {
-            // The wall clock is wrong only by its skew, whatever the monotonic clock shows.
+            // The wall clock is wrong only by its skew, regardless of the monotonic clock.
             WallClockOrigin = server.Options.WallClockOrigin + server.WallSkew
                 + new Duration(world.Timeline.Now - now.Nanos),
             Raft = server.Options.Raft with { Codec = world.Configurations },
@@ -166,7 +166,7 @@ internal sealed class Processes(SimWorld world)
 
         if (killed.PendingLoss == PendingDiskLoss.Lost)
         {
-            // After a kill, the data of a sync that lied would still be there, but only until the machine stops. So the
+            // After a kill, data that a faulty sync did not persist would still exist, but only until the machine stops. So the
             // server crashes instead.
             Crash(server);
             return;
@@ -363,7 +363,7 @@ internal sealed class Processes(SimWorld world)
         return true;
     }
 
-    // Sometimes the whole machine stops, and nothing refuses connections. No server connects to a copy.
+    // Sometimes the whole machine stops, and nothing refuses connections. No server connects to a clone.
     private void ScheduleRefusals(SimServer stopped)
     {
         Draw draw = Draw.Of(world.Seed, RandomStream.ConnectionRefusal).At(stopped.Number).At(stopped.Incarnation);

@@ -66,14 +66,14 @@ public sealed record SimOptions
     public Func<int, ServerOptions, ServerOptions> Configure { get; init; } = (_, options) => options;
 
     /// <summary>
-    /// The number of servers that join later. They have the highest numbers; the others form the cluster without them. They are
+    /// The number of joining servers, which start later. They have the highest numbers; the others form the cluster. They are
     /// added during <see cref="SimWorld.Run"/>, or by <see cref="SimWorld.Admit()"/>. Must be less than the total number of
     /// servers; default 0.
     /// </summary>
     public int Newcomers { get; init; }
 
     /// <summary>
-    /// Whether those servers join with a join request, each through any member, so that no other server restarts. Default: every
+    /// Whether joining servers send a join request, each to any member, so that no other server restarts. Default: every
     /// server restarts with a longer list of initial peers.
     /// </summary>
     public bool NewcomersJoin { get; init; }

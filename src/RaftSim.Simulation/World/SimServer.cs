@@ -55,6 +55,7 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
 
     private FirstEffect _pauseEffect;
     private ServerInput[] _inbox = new ServerInput[16];
+    // The last simulation time that was converted, and the server's local time for it.
     private (long World, MonoTime Shown) _cached = (-1, default);
 
     public int Number { get; } = number;

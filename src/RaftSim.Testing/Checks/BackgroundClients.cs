@@ -3,7 +3,7 @@ using RaftSim.Server;
 namespace RaftSim.Testing;
 
 /// <summary>
-/// A writer and a reader on each server, so that every fault meets requests in flight, and the log grows and is compacted.
+/// A writer and a reader on each server, so that requests are in flight during every fault, and the log grows and is compacted.
 /// </summary>
 internal sealed class BackgroundClients(ClusterDriver cluster, RequestHistory history)
 {
@@ -24,7 +24,7 @@ internal sealed class BackgroundClients(ClusterDriver cluster, RequestHistory hi
 
     public void Stop() => _isStopped = true;
 
-    // A server's own counter makes most writes succeed. On the shared one, servers compete.
+    // Most writes go to a per-server counter and succeed. The shared counter causes contention.
     private void Write(int server, long round, Action<ServerReply> responded)
     {
         if (cluster.BackgroundCommand is { } command && round % 2 == 0)

@@ -1,6 +1,6 @@
 namespace RaftSim.Testing;
 
-/// <summary>One of the checks that every run makes has failed.</summary>
+/// <summary>A built-in check of a fault test has failed.</summary>
 internal sealed class CheckFailedException(string message) : Exception(message)
 {
     public static void ThrowIf(string? violation)

@@ -13,7 +13,7 @@ internal sealed class ConvergenceCheck(ScheduleRun run)
 {
     private readonly ClusterDriver _cluster = run.Cluster;
 
-    /// <summary>Ends all faults, and waits until the members agree, while the clients continue.</summary>
+    /// <summary>Heals all faults, and waits for one configuration on all members, while the clients continue.</summary>
     public Task ConvergeAsync()
     {
         _cluster.Heal();
@@ -21,7 +21,7 @@ internal sealed class ConvergenceCheck(ScheduleRun run)
         return run.RequireAsync("the servers did not converge on one configuration", HasConvergedAsync);
     }
 
-    /// <summary>Does the same, stops the clients, and compares the states.</summary>
+    /// <summary>Waits for convergence, stops the clients, and compares the states.</summary>
     public async Task RunAsync()
     {
         await ConvergeAsync();
@@ -30,7 +30,7 @@ internal sealed class ConvergenceCheck(ScheduleRun run)
         await run.RequireAsync("the servers did not apply the same log", HasSameStatesAsync);
     }
 
-    // During an upgrade, servers of the new version may rightly wait for their votes.
+    // During an upgrade, servers of the new version may legitimately remain non-voters.
     private static bool OwesVote(AutopilotState health) =>
         health.Servers.Any(static one => one is { HasVotingRights: false, Server.NodeType: NodeType.Voter, Health.Healthy: true })
         && health.Servers.DistinctBy(static one => one.Server.Version, StringComparer.Ordinal).Count() == 1;

@@ -9,7 +9,8 @@ namespace RaftSim.Testing;
 /// <remarks>
 /// Nothing is known about the user's state machine, so its requests are checked by their log indexes. Values are checked on
 /// counters in the cluster's own records, which share the log, the snapshots and the read path with the state machine. A counter
-/// only grows, by check-and-set, so its history is linearizable if no response goes back and each value has one write.
+/// is monotonic and updated by check-and-set, so its history is linearizable if no response regresses and each value is written
+/// once.
 /// </remarks>
 internal sealed class RequestHistory(ClusterDriver cluster)
 {
@@ -33,7 +34,7 @@ internal sealed class RequestHistory(ClusterDriver cluster)
     /// <summary>The commands and queries of the schedule.</summary>
     public IReadOnlyList<ClientRequest> Requests => Locked(() => _requests.ToArray());
 
-    /// <summary>Sends a command or query of the schedule.</summary>
+    /// <summary>Sends a command or query of the schedule, and records its outcome.</summary>
     public void SendListed(int server, ServerRequest request, Action<ServerReply> responded)
     {
         ClientRequest sent =
@@ -59,7 +60,7 @@ internal sealed class RequestHistory(ClusterDriver cluster)
         });
     }
 
-    /// <summary>Adds 1 to a counter, if it still has the highest value that any response has shown.</summary>
+    /// <summary>Adds 1 to a counter, if it still has the highest value observed in any response.</summary>
     public void Increment(int server, string counter, Action<ServerReply> responded)
     {
         CounterValue known = Locked(() => _counters.GetValueOrDefault(Prefix + counter));
@@ -156,6 +157,6 @@ internal sealed class RequestHistory(ClusterDriver cluster)
 
     private readonly record struct CounterValue(long Value, LogIndex Index);
 
-    // What the responses had shown when a request was sent.
+    // The indexes and counter values that had been observed when a request was sent.
     private sealed record Knowledge(LogIndex LastWrite, LogIndex LastCommand, KeyValuePair<string, CounterValue>[] Counters);
 }

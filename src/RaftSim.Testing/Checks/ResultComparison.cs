@@ -7,14 +7,14 @@ namespace RaftSim.Testing;
 
 /// <summary>
 /// Checks State Machine Safety on real nodes: at each index, all servers apply the same command with the same result, which is
-/// also what its client was told. Thread-safe.
+/// also what its client received. Thread-safe.
 /// </summary>
 internal sealed class ResultComparison
 {
     private readonly ConcurrentDictionary<LogIndex, (string Witness, byte[] Command, byte[] Result)> _first = new();
     private volatile string? _violation;
 
-    /// <summary>The first difference; <see langword="null"/> if there is none.</summary>
+    /// <summary>The first divergence; <see langword="null"/> if there is none.</summary>
     public string? Violation => _violation;
 
     public IApplyObserver ObserverOf(string server) => new Observer(this, server);
@@ -40,7 +40,7 @@ internal sealed class ResultComparison
     {
         public Lock Gate { get; } = new();
 
-        // Entries without a payload are the cluster's own, such as ticks of its clock.
+        // Entries without a payload are internal, such as cluster time ticks.
         public void Applied(in AppliedEntry entry, in ApplyResult result)
         {
             if (!entry.Payload.IsEmpty && result.Outcome == ApplyOutcome.Applied)

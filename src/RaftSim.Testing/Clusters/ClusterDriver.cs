@@ -32,13 +32,13 @@ internal abstract class ClusterDriver(ClusterSetup setup) : IAsyncDisposable
     /// <summary>The number of servers that have ever started.</summary>
     public abstract int Count { get; }
 
-    /// <summary>The running server that leads the highest term.</summary>
+    /// <summary>The running leader with the highest term.</summary>
     public int? Leader => Enumerable.Range(0, Count).Where(server => IsRunning(server) && StateOf(server).Role == RaftRole.Leader)
         .Cast<int?>().MaxBy(server => StateOf(server!.Value).Term);
 
     public abstract Task StartAsync();
 
-    /// <summary>Lets a tick pass. Throws if a server or one of the target's own checks has failed.</summary>
+    /// <summary>Advances time by one tick. Throws if a server or one of the target's own checks has failed.</summary>
     public abstract Task TickAsync();
 
     public abstract void After(int milliseconds, Action action);
@@ -76,10 +76,10 @@ internal abstract class ClusterDriver(ClusterSetup setup) : IAsyncDisposable
 
     public abstract void SetLoss(int percent);
 
-    /// <summary>Ends all faults of the network.</summary>
+    /// <summary>Heals all network faults.</summary>
     public abstract void Heal();
 
-    /// <summary>Notes that the removal of a server was acknowledged.</summary>
+    /// <summary>Records that the removal of a server was acknowledged.</summary>
     public virtual void NoteLeft(int server)
     {
     }

@@ -11,12 +11,12 @@ namespace RaftSim.Testing;
 internal sealed record ClusterSetup(
     FaultSchedule Schedule, Func<IStateMachine> CreateStateMachine, Action<RaftServerOptions>? Configure)
 {
-    /// <summary>The most servers that the schedule can start.</summary>
+    /// <summary>The maximum number of servers that the schedule can start.</summary>
     public int Capacity { get; init; } =
         Math.Min(
             LocalCluster.ServersMax, Schedule.Servers + Schedule.Steps.Count(static step => step.Kind == FaultStepKind.Join));
 
-    /// <summary>Sets the settings of a server, so that elections, snapshots and pruning all happen within seconds.</summary>
+    /// <summary>Configures a server, so that elections, snapshots and pruning all happen within seconds.</summary>
     public RaftServerOptions ApplyTo(RaftServerOptions options, int server)
     {
         options.Name = $"s{server}";

@@ -8,7 +8,7 @@ namespace RaftSim.Testing;
 /// <summary>Runs a schedule on a <see cref="LocalCluster"/> whose transports a <see cref="FaultyNetwork"/> wraps.</summary>
 internal class RealCluster : ClusterDriver
 {
-    // One cluster with its clients keeps most of a core busy, and FsCheck may start many at once.
+    // One cluster with its clients keeps most of a core busy, and FsCheck may start many concurrently.
     private static readonly SemaphoreSlim _cores = new(Environment.ProcessorCount);
 
     private readonly TransportFactory _transport;

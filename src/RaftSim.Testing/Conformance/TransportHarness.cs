@@ -6,7 +6,7 @@ namespace RaftSim.Testing;
 /// <param name="open">Opens the transport of an endpoint, and gives the endpoint an address if it has none yet.</param>
 internal class TransportHarness(Func<TransportEndpoint, ITransport> open) : IAsyncDisposable
 {
-    /// <summary>Only keeps a broken transport from hanging the test.</summary>
+    /// <summary>A generous timeout, so that a broken transport cannot hang the test.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     private static readonly TimeSpan _retryInterval = TimeSpan.FromMilliseconds(10);

@@ -3,12 +3,12 @@ using RaftSim.Runtime;
 
 namespace RaftSim.Testing;
 
-/// <summary>A cluster size and the steps that the cluster lives through. It prints as the C# code that creates it.</summary>
+/// <summary>A cluster size and the steps to run on the cluster. It prints as the C# code that creates it.</summary>
 public sealed class FaultSchedule
 {
     /// <summary>Creates a schedule.</summary>
     /// <param name="servers">The number of servers at the start, 1 to 9.</param>
-    /// <param name="seed">Decides everything else in the simulator, and only which messages are lost on real nodes.</param>
+    /// <param name="seed">Determines all randomness in the simulator; on real nodes, only message loss.</param>
     /// <param name="steps">The steps, in order.</param>
     public FaultSchedule(int servers, ulong seed, IEnumerable<FaultStep> steps)
     {

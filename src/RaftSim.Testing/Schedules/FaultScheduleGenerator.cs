@@ -66,7 +66,7 @@ public sealed class FaultScheduleGenerator
         return Arb.From(schedules, Shrink);
     }
 
-    // Leaves out halves, then quarters, and so on. After that, it simplifies what remains.
+    // Removes half of the steps, then quarters, and so on. After that, it simplifies what remains.
     private static IEnumerable<FaultSchedule> Shrink(FaultSchedule schedule)
     {
         FaultStep[] steps = [.. schedule.Steps];

@@ -8,11 +8,11 @@ namespace RaftSim.Testing;
 
 /// <summary>
 /// One step of a <see cref="FaultSchedule"/>. Servers are numbered from 0, and a number that is too high wraps around. A step
-/// that cannot apply, such as crashing a crashed server, does nothing, so that every part of a schedule is a schedule.
+/// that cannot apply, such as crashing a crashed server, does nothing, so every subsequence of a schedule is valid.
 /// </summary>
 public sealed class FaultStep
 {
-    /// <summary>In place of a server's number: whichever server leads at that moment, or else the first running one.</summary>
+    /// <summary>In place of a server's number: the current leader, or else the first running one.</summary>
     public const int Leader = -1;
 
     private readonly string _code;
@@ -31,10 +31,10 @@ public sealed class FaultStep
     /// <summary>The command or query; <see langword="null"/> for other steps.</summary>
     internal ServerRequest? Request { get; private init; }
 
-    /// <summary>The same request without <see cref="Via"/>; <see langword="null"/> if this is that one.</summary>
+    /// <summary>The same request without <see cref="Via"/>; <see langword="null"/> if the step has no route.</summary>
     internal FaultStep? ViaLeader { get; private init; }
 
-    /// <summary>Lets time pass.</summary>
+    /// <summary>Waits for a time.</summary>
     public static FaultStep Wait(int milliseconds) =>
         new(FaultStepKind.Wait, run => run.WaitAsync(milliseconds), Print(milliseconds));
 
@@ -56,7 +56,7 @@ public sealed class FaultStep
     public static FaultStep Crash(int server) =>
         new(FaultStepKind.Crash, run => run.CrashAsync(run.Resolve(server)), PrintServer(server));
 
-    /// <summary>Starts a server that has crashed. One that runs crashes first.</summary>
+    /// <summary>Restarts a server. If it is running, it is crashed first.</summary>
     public static FaultStep Restart(int server) =>
         new(FaultStepKind.Restart, run => run.RestartAsync(run.Resolve(server)), PrintServer(server));
 
@@ -64,7 +64,7 @@ public sealed class FaultStep
     public static FaultStep Pause(int server, int milliseconds) => new(
         FaultStepKind.Pause, run => run.PauseAsync(run.Resolve(server), milliseconds), PrintServer(server), Print(milliseconds));
 
-    /// <summary>Cuts a group of servers off from all others. Partitions add up.</summary>
+    /// <summary>Partitions a group of servers from all others. Partitions are cumulative.</summary>
     public static FaultStep Partition(params int[] group) =>
         new(FaultStepKind.Partition, Do(run => run.Partition([.. group.Select(run.Resolve)])), [.. group.Select(PrintServer)]);
 
@@ -77,7 +77,7 @@ public sealed class FaultStep
         FaultStepKind.Latency, Do(run => run.SetLatency(run.Resolve(one), run.Resolve(other), milliseconds)),
         PrintServer(one), PrintServer(other), Print(milliseconds));
 
-    /// <summary>Loses a share of all messages, from 0 to 100 percent.</summary>
+    /// <summary>Drops a percentage of all messages, from 0 to 100.</summary>
     public static FaultStep Loss(int percent)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(percent, 100);
@@ -87,14 +87,14 @@ public sealed class FaultStep
     /// <summary>Ends all partitions, latency and loss.</summary>
     public static FaultStep Heal() => new(FaultStepKind.Heal, Do(static run => run.Cluster.Heal()));
 
-    /// <summary>Brings back a server that has left, or else starts a new one that asks to join, up to nine in all.</summary>
+    /// <summary>Restarts a server that has left, or else starts a new joining server, up to nine in all.</summary>
     public static FaultStep Join() => new(FaultStepKind.Join, static run => run.JoinAsync());
 
-    /// <summary>Asks a server to leave the cluster. If that is acknowledged, it stays away until a <see cref="Join"/>.</summary>
+    /// <summary>Sends a leave request to a server. If acknowledged, the server stays down until a <see cref="Join"/>.</summary>
     public static FaultStep Leave(int server) =>
         new(FaultStepKind.Leave, run => run.LeaveAsync(run.Resolve(server)), PrintServer(server));
 
-    /// <summary>Asks the leader to transfer leadership to a server.</summary>
+    /// <summary>Requests a leadership transfer to a server.</summary>
     public static FaultStep TransferLeadership(int to) => new(
         FaultStepKind.TransferLeadership,
         run => run.RequestAsync(

@@ -34,7 +34,7 @@ internal sealed class ScheduleRun
 
     public BackgroundClients Clients { get; }
 
-    /// <summary>The running servers, without those that the leader's configuration lacks.</summary>
+    /// <summary>The running servers, except those outside the leader's configuration.</summary>
     public int[] Members
     {
         get
@@ -49,7 +49,7 @@ internal sealed class ScheduleRun
     }
 
     /// <summary>
-    /// The servers that must be members after healing. A later server needs an earlier one to ask for admission.
+    /// The servers that must be members after healing. A joining server needs an initial server for its join request.
     /// </summary>
     public IEnumerable<int> ExpectedMembers =>
         Enumerable.Range(0, Cluster.Setup.Schedule.Servers).All(_mayHaveLeft.Contains)
@@ -65,12 +65,12 @@ internal sealed class ScheduleRun
         Array.ForEach(Members, Clients.Start);
     }
 
-    /// <summary>Returns the server that a step's number means now.</summary>
+    /// <summary>Resolves a step's server number against the current cluster.</summary>
     public int Resolve(int server) => server == FaultStep.Leader
         ? Cluster.Leader ?? Enumerable.Range(0, Cluster.Count).FirstOrDefault(Cluster.IsRunning)
         : server % Cluster.Count;
 
-    /// <summary>Lets a tick pass. Throws if a check has failed.</summary>
+    /// <summary>Advances time by one tick. Throws if a check has failed.</summary>
     public async Task TickAsync()
     {
         await Cluster.TickAsync();
@@ -81,7 +81,7 @@ internal sealed class ScheduleRun
 
     public Task WaitAsync(int milliseconds) => WaitUntilAsync(static () => false, milliseconds);
 
-    /// <summary>Waits until a condition holds, but no longer than a limit.</summary>
+    /// <summary>Waits until a condition holds or the timeout expires.</summary>
     public async Task WaitUntilAsync(Func<bool> condition, int milliseconds)
     {
         for (long end = _now + milliseconds; _now < end && !condition();)
@@ -90,7 +90,7 @@ internal sealed class ScheduleRun
         }
     }
 
-    /// <summary>Repeats an attempt until it succeeds. Fails the run if that takes longer than any recovery should.</summary>
+    /// <summary>Retries an attempt until it succeeds. Fails the run if that takes longer than any recovery should.</summary>
     public async Task RequireAsync(string failure, Func<Task<bool>> attempt)
     {
         for (long end = _now + RecoveryLimitMilliseconds; !await attempt(); await TickAsync())
@@ -111,11 +111,11 @@ internal sealed class ScheduleRun
     public Task SendAsync(int server, ServerRequest request) =>
         ResponseOfAsync(responded => History.SendListed(server, request, responded), StepWaitMilliseconds);
 
-    /// <summary>Sends a request. Returns <see langword="null"/> if it is still in flight after a time.</summary>
+    /// <summary>Sends a request. Returns <see langword="null"/> if it is still in flight at the timeout.</summary>
     public Task<ServerReply?> RequestAsync(int server, ServerRequest request, int milliseconds = StepWaitMilliseconds) =>
         ResponseOfAsync(responded => History.Send(server, request, responded), milliseconds);
 
-    /// <summary>Returns whether a write and a read get through a server.</summary>
+    /// <summary>Returns whether a server completes a write and a read.</summary>
     public async Task<bool> ServesAsync(int server) =>
         await ResponseOfAsync(responded => History.Increment(server, "probe", responded), ResponseLimitMilliseconds)
             is WriteRecordsReply
@@ -203,7 +203,7 @@ internal sealed class ScheduleRun
     public Task LeaveAsync(int server) =>
         RemoveAsync(server, RequestAsync(server, new LeaveRequest(), ResponseLimitMilliseconds));
 
-    /// <summary>Waits for the response to a removal, and stops the server for good if it is acknowledged.</summary>
+    /// <summary>Waits for the response to a removal, and stops the server permanently if it is acknowledged.</summary>
     public async Task RemoveAsync(int server, Task<ServerReply?> response)
     {
         _mayHaveLeft.Add(server);

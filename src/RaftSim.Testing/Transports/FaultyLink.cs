@@ -20,7 +20,7 @@ public sealed class FaultyLink
 
     internal FaultyLink(Prng random) => _random = random;
 
-    /// <summary>The time that is added to all messages and data. Not negative.</summary>
+    /// <summary>The latency that is added to all messages and data. Not negative.</summary>
     public TimeSpan Latency
     {
         get;
@@ -31,7 +31,7 @@ public sealed class FaultyLink
         }
     }
 
-    /// <summary>The share of messages that are lost, and of a stream's segments that are retransmitted. 0 to 100.</summary>
+    /// <summary>The percentage of messages that are lost, and of stream segments that are retransmitted. 0 to 100.</summary>
     public int LossPercent
     {
         get;
@@ -46,7 +46,7 @@ public sealed class FaultyLink
     /// <summary>The bandwidth of each stream; 0 for no limit. <see cref="Heal"/> keeps it.</summary>
     internal int BytesPerSecond { get; set; }
 
-    /// <summary>How many times the latency passes before a stream is open.</summary>
+    /// <summary>The number of one-way trips in the handshake that opens a stream.</summary>
     internal int HandshakeTrips { get; set; } = 1;
 
     /// <summary>Whether new streams are refused.</summary>
@@ -58,7 +58,7 @@ public sealed class FaultyLink
     /// <summary>Reorders the data of streams, until the link is healed.</summary>
     internal IStreamInterceptor? Interceptor { get; set; }
 
-    /// <summary>Lets nothing arrive: messages are lost, and streams stall.</summary>
+    /// <summary>Blocks the link: messages are lost, and streams stall.</summary>
     public void Block()
     {
         lock (_gate)
@@ -92,7 +92,7 @@ public sealed class FaultyLink
         }
     }
 
-    /// <summary>Loses a message, or delivers it now or after the latency. Returns false if it is refused.</summary>
+    /// <summary>Drops a message, or delivers it now or after the latency. Returns false if it is refused.</summary>
     internal bool Send(Func<bool> deliver)
     {
         lock (_gate)
@@ -128,7 +128,7 @@ public sealed class FaultyLink
         }
     }
 
-    /// <summary>Forgets a stream that has ended.</summary>
+    /// <summary>Unregisters a stream that has ended.</summary>
     internal void Remove(Stream stream)
     {
         lock (_gate)

@@ -5,7 +5,7 @@ namespace RaftSim.Testing;
 
 /// <summary>
 /// Injects faults into any transport, for its messages and its streams. Wrap the transport of every server, and then change the
-/// links between them. Faults add up until <see cref="Heal"/>. Thread-safe.
+/// links between them. Faults accumulate until <see cref="Heal"/>. Thread-safe.
 /// </summary>
 /// <param name="seed">Decides which messages are lost.</param>
 public sealed class FaultyNetwork(ulong seed = 0)
@@ -35,7 +35,7 @@ public sealed class FaultyNetwork(ulong seed = 0)
         }
     }
 
-    /// <summary>Returns a transport that sends through another one, and owns it. It has streams if the other one has.</summary>
+    /// <summary>Returns a transport that sends through another one, and owns it. It supports streams if that one does.</summary>
     /// <param name="address">The address of the server that uses the transport.</param>
     /// <param name="transport">The transport.</param>
     public ITransport Wrap(ServerAddress address, ITransport transport)

@@ -11,7 +11,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Testing;
 
-/// <summary>The WebSocket transport together with a web server of its own.</summary>
+/// <summary>The WebSocket transport with a dedicated web server.</summary>
 internal sealed class HostedWebSocketTransport : IStreamTransport, IAsyncDisposable
 {
     private static readonly string _secret = RandomNumberGenerator.GetHexString(32);

@@ -3,12 +3,12 @@ using System.Net.Sockets;
 
 namespace RaftSim.Testing;
 
-/// <summary>Hands out unused addresses on the loopback interface. Thread-safe.</summary>
+/// <summary>Allocates unused addresses on the loopback interface. Thread-safe.</summary>
 internal static class LoopbackAddresses
 {
     private const int RememberedMax = 2_000;
 
-    // A port is free again while its server restarts, so the system alone might hand it out twice.
+    // A port is free again while its server restarts, so the OS might assign it twice.
     private static readonly Queue<IPEndPoint> _recent = [];
     private static int _hosts;
 
@@ -33,7 +33,7 @@ internal static class LoopbackAddresses
     }
 
     /// <summary>
-    /// Returns an IP address. Where all of 127.0.0.0/8 is local, it is one at which no other process takes ports.
+    /// Returns an IP address. Where all of 127.0.0.0/8 is local, it is one at which no other process binds ports.
     /// </summary>
     public static IPAddress NextHost()
     {

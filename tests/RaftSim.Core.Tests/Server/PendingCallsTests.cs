@@ -7,10 +7,10 @@ public sealed class PendingCallsTests
 {
     // A command waits for earlier commands, a query for any caller, and both for a busy pool. A watch is no load.
     [Theory]
-    [InlineData("", false, true, "Alone Alone Alone")]
-    [InlineData("w", false, true, "Alone Alone Alone")]
-    [InlineData("", true, true, "Held Deferred Alone")]
-    [InlineData("c", false, true, "Held Deferred Posted")]
+    [InlineData("", false, true, "Inline Inline Inline")]
+    [InlineData("w", false, true, "Inline Inline Inline")]
+    [InlineData("", true, true, "Batched Deferred Inline")]
+    [InlineData("c", false, true, "Batched Deferred Posted")]
     [InlineData("qw", false, true, "Posted Deferred Posted")]
     [InlineData("c", true, false, "Posted Posted Posted")]
     public void A_request_waits_only_for_a_reason(string open, bool isPoolBusy, bool mayGather, string routes) => Assert.Equal(

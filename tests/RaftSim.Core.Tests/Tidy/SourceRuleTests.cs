@@ -74,11 +74,11 @@ public sealed class SourceRuleTests
     [InlineData("src/RaftSim.Core/Raft/A.cs", "namespace RaftSim.Raft;", false)]
     [InlineData("src/RaftSim.Core/A.cs", "namespace RaftSim;", false)]
     [InlineData("src/RaftSim.Core/Server/Local/A.cs", "namespace RaftSim.Server;", false)]
-    [InlineData("src/RaftSim.Http/Nomad/A.cs", "namespace RaftSim.Http.Bodies;", false)]
+    [InlineData("src/RaftSim.Http/Bodies/A.cs", "namespace RaftSim.Http.Bodies;", false)]
     [InlineData("src/RaftSim.Core/Raft/A.cs", "namespace RaftSim.Core.Raft;", true)]
     [InlineData("src/RaftSim.Core/Raft/A.cs", "namespace RaftSim;", true)]
-    [InlineData("src/RaftSim.Http/Nomad/A.cs", "namespace RaftSim.Http;", false)]
-    [InlineData("src/RaftSim.Http/Nomad/A.cs", "namespace RaftSim;", true)]
+    [InlineData("src/RaftSim.Http/Bodies/A.cs", "namespace RaftSim.Http;", false)]
+    [InlineData("src/RaftSim.Http/Bodies/A.cs", "namespace RaftSim;", true)]
     [InlineData("src/RaftSim.Http/A.cs", "namespace RaftSim.Http.Bodies;", true)]
     public void A_namespace_of_another_folder_is_detected(string file, string line, bool isBad) =>
         Assert.Equal(isBad ? 1 : 0, SourceRules.OtherNamespace(file, ["using System;", line]).Count());

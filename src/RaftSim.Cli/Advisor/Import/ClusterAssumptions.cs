@@ -9,7 +9,7 @@ namespace RaftSim.Cli.Advisor;
 /// <summary>Describes what is unknown about a running cluster, and what the simulator does not model.</summary>
 internal static class ClusterAssumptions
 {
-    // Two of autopilot's rounds at their default length.
+    // Two autopilot reconcile rounds at the default interval.
     private static readonly Duration _promotionMax = Duration.Seconds(20);
 
     /// <summary>Returns one line for each assumption, the most specific first.</summary>

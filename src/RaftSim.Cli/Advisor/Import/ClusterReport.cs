@@ -44,7 +44,7 @@ internal sealed class ClusterReport
     /// <summary>The servers of the Raft configuration, in the order of their names.</summary>
     public IReadOnlyList<ReportedServer> Servers { get; }
 
-    /// <summary>The leader; null if no server leads.</summary>
+    /// <summary>The leader; null if there is none.</summary>
     public ReportedServer? Leader { get; }
 
     /// <summary>The queried server; null if it did not describe itself, or is not one of <see cref="Servers"/>.</summary>

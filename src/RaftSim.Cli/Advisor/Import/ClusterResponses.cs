@@ -16,7 +16,7 @@ internal sealed record ClusterResponses
     /// <summary>The servers of the Raft configuration; if the token may not read that, those of the health report.</summary>
     public required IReadOnlyList<RaftPeer> Servers { get; init; }
 
-    /// <summary>The servers that the membership knows, in all regions.</summary>
+    /// <summary>The member list, across all regions.</summary>
     public required IReadOnlyList<ClusterMember> Members { get; init; }
 
     /// <summary>The autopilot settings.</summary>

@@ -10,7 +10,7 @@ namespace RaftSim.Cli.Advisor;
 /// <param name="IsComplete">Whether all other followers have shown that they are up.</param>
 internal sealed record LivenessProbe(IReadOnlyList<string> Unresponsive, bool IsComplete)
 {
-    // Two rounds and their timeout, so that one slow response does not make a server suspect.
+    // Two stats fetches and their timeout, so that one slow response does not make a server suspect.
     private const int PollsMax = 50;
 
     private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(100);

@@ -5,7 +5,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Cli.Advisor;
 
-/// <summary>A server of a running cluster, as Raft, the membership and the health report describe it together.</summary>
+/// <summary>A server of a running cluster, merged from the Raft configuration, member list and health report.</summary>
 internal sealed record ReportedServer
 {
     // Longer than any network delay, so a server with an older last contact is not merely slow.
@@ -48,7 +48,7 @@ internal sealed record ReportedServer
     /// <summary>The identifiers by which an operator can refer to it.</summary>
     public ServerLabel Label { get; }
 
-    /// <summary>Its entry in the membership; null if it has none.</summary>
+    /// <summary>Its entry in the member list; null if it has none.</summary>
     public ClusterMember? Member { get; }
 
     /// <summary>Its name in the cluster, without the region.</summary>
@@ -72,22 +72,22 @@ internal sealed record ReportedServer
     /// <summary>Whether it was started as a read replica.</summary>
     public bool IsMarkedReplica => Tag(ServerTraits.NonVoterTag) is "1" or "true";
 
-    /// <summary>Whether it has a vote.</summary>
+    /// <summary>Whether it is a voter.</summary>
     public bool IsVoter { get; }
 
-    /// <summary>Whether it leads.</summary>
+    /// <summary>Whether it is the leader.</summary>
     public bool IsLeader { get; }
 
-    /// <summary>Its status in the membership; empty if it has none.</summary>
+    /// <summary>Its status in the member list; empty if it has none.</summary>
     public string Status { get; }
 
-    /// <summary>Whether it has failed or left, or the membership does not know it.</summary>
+    /// <summary>Whether it has failed or left, or is missing from the member list.</summary>
     public bool IsFailedOrLeft { get; }
 
     /// <summary>Whether it still counts as alive, but does not respond to the leader.</summary>
     public bool IsUnresponsive { get; }
 
-    /// <summary>Whether it still takes part, but is shutting down.</summary>
+    /// <summary>Whether it is still a member, but is shutting down.</summary>
     public bool IsLeaving { get; }
 
     /// <summary>Whether it is treated as down although the cluster has not declared it failed.</summary>

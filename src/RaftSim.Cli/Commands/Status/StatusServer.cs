@@ -26,7 +26,7 @@ internal sealed record StatusServer(ServerLabel Label, string Role, string Healt
     /// <summary>Whether it is in the Raft configuration.</summary>
     public bool IsPeer => Role is not "none";
 
-    /// <summary>Whether it is known to have a vote.</summary>
+    /// <summary>Whether it is known to be a voter.</summary>
     public bool IsVoter => Role is "leader" or "voter";
 
     /// <summary>Whether it is in the Raft configuration, but has failed, has left or is unreachable.</summary>

@@ -11,7 +11,7 @@ using RaftSim.Storage;
 namespace RaftSim.Cli.Commands;
 
 /// <summary>
-/// <c>raftsim storage recover</c>: gives a new membership to a stopped server after its cluster has permanently lost
+/// <c>raftsim storage recover</c>: forces a new Raft configuration on a stopped server after its cluster has permanently lost
 /// its majority.
 /// </summary>
 internal static class StorageRecovery

@@ -7,7 +7,7 @@ using static System.FormattableString;
 namespace RaftSim.Cli.Commands.WhatIf;
 
 /// <summary>
-/// Renders a run as an HTML swimlane chart: one lane for writes, one for the reported health, and one per server. Styled by
+/// Renders a run as an HTML timeline chart: one row for writes, one for the reported health, and one per server. Styled by
 /// lanes.css.
 /// </summary>
 /// <param name="run">The run.</param>

@@ -60,7 +60,7 @@ internal sealed class WhatIfPage
         return page.End();
     }
 
-    /// <summary>Returns the verdict and the lane chart, shown above the timeline of the worst run.</summary>
+    /// <summary>Returns the verdict and the overview chart, shown above the timeline of the worst run.</summary>
     public static string TimelineHeader(WhatIfSubject subject, WhatIfOutcome outcome, RunStory worst)
     {
         string verdict = Encode(string.Join(' ', [.. subject.SuspectWarning, VerdictOf(outcome)]));

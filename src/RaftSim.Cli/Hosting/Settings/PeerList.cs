@@ -5,7 +5,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Cli.Settings;
 
-/// <summary>A list of servers as users type it: NAME=IP:PORT,… or IP:PORT,…</summary>
+/// <summary>A list of servers as users type it: NAME=HOST:PORT,… or HOST:PORT,…; HOST is an IP address or a DNS name.</summary>
 internal static class PeerList
 {
     /// <summary>
@@ -32,7 +32,7 @@ internal static class PeerList
         return peers;
     }
 
-    /// <summary>Reads addresses without names: IP:PORT,…</summary>
+    /// <summary>Reads addresses without names: IP:PORT,… or HOST:PORT,…</summary>
     public static IEnumerable<ServerAddress> ParseAddresses(string text, Func<string, Exception> createError) =>
         text.Split(',', StringSplitOptions.TrimEntries).Select(item => Canonical(item) is { } address
             ? new ServerAddress(address)

@@ -5,7 +5,8 @@ namespace RaftSim.Server;
 
 // The risks, and why each is safe:
 // 1. Replicas diverge while some have no state machine. Until a command has required a version, the state machine gets no
-//    command, is never woken, and has an empty snapshot. Every command that it gets requires a version, which CommandGate guards.
+//    command, gets no Wake call, and has an empty snapshot. Every command that it gets requires a version, which CommandGate
+//    guards.
 // 2. Servers disagree on whether it is in use. That follows from the log and the snapshot alone, and is never reverted.
 // 3. A server is downgraded to an old release, ignores the commands, and passes on an empty state. Every release stops at a
 //    command or snapshot that requires a higher version, or cannot read it.

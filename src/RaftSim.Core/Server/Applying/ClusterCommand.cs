@@ -9,8 +9,8 @@ namespace RaftSim.Server;
 public abstract record ClusterCommand
 {
     /// <summary>
-    /// The <see cref="Announcement.CommandLevel"/> that restores and records need. A server's level grows with each new kind of
-    /// command, so that a leader can wait until every server is upgraded.
+    /// The <see cref="Announcement.CommandLevel"/> that restores and records need. A server's feature level grows with each new
+    /// kind of command, so that a leader can wait until every server is upgraded.
     /// </summary>
     public const int Level = 1;
 

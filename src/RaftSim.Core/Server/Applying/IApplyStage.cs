@@ -133,7 +133,8 @@ public enum SnapshotOpKind : byte
     AbandonRestore,
 
     /// <summary>
-    /// Like <see cref="Capture"/>, but for an operator's backup. It is kept alongside any other captured state until its release.
+    /// Like <see cref="Capture"/>, but for a snapshot export (an operator's backup). It is kept alongside any other captured
+    /// state until its release.
     /// </summary>
     CaptureCopy,
 

@@ -24,8 +24,8 @@ public enum SessionVerb : byte
 /// <param name="Session">The session, from <see cref="SessionReply"/>.</param>
 /// <param name="Number">The sequence number within the session, from 1; a retried command has the same number.</param>
 /// <param name="OldestOpen">
-/// The lowest sequence number that still awaits its reply: 1 to <paramref name="Number"/>, and less than
-/// <see cref="Limits.SessionWindow"/> below it. Older results are evicted. Never decreases within a session.
+/// The low watermark, which is the lowest sequence number that still awaits its reply: 1 to <paramref name="Number"/>, and less
+/// than <see cref="Limits.SessionWindow"/> below it. Older results are evicted. Never decreases within a session.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SessionNumber(LogIndex Session, ulong Number, ulong OldestOpen);

@@ -3,8 +3,8 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Joins a cluster whose initial peers do not include this server, and invites other servers. For the rules, see
-/// docs/decisions/0009-joining-by-request.md.
+/// Joins an existing cluster by request, and invites other servers. An initial peer with join addresses first probes them, and
+/// bootstraps a cluster only if no member responds. For the rules, see docs/decisions/0009-joining-by-request.md.
 /// </summary>
 internal sealed class JoinCoordinator(
     ThisServer self, Reporter events, MemberDirectory members, ServerOutbox outbox, Compatibility compatibility,

@@ -103,8 +103,8 @@ internal sealed class MisroutedMessageHandler(
 
     /// <summary>
     /// Leader only: probes members that it has not heard from recently. The built-in engine already sends to them continuously.
-    /// Messages of other engines carry no identities, so a server that has taken over a member's address would otherwise never
-    /// learn of this cluster.
+    /// Messages of custom engines carry no server or disk ids, so a server that has taken over a member's address would otherwise
+    /// never learn of this cluster.
     /// </summary>
     public void ProbeSilentServers(MonoTime now)
     {

@@ -4,7 +4,8 @@ namespace RaftSim.Server;
 
 // Failure modes, and why they cannot occur:
 // 1. Replicas diverge, because one applies a command that it does not support. The required version is in the entry, and in every
-//    later snapshot. A server with a lower version halts there (Applier.Outdated), regardless of what a leader assumed about it.
+//    later snapshot. A server with a lower version halts there (Applier.FatalError), regardless of what a leader assumed about
+//    it.
 // 2. Servers halt during a rolling upgrade. A version is first used when all servers in the latest configuration have announced
 //    it, and from then on no older server is admitted. A leader admits servers only after the entries of earlier terms are
 //    applied.

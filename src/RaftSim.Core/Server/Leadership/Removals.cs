@@ -17,8 +17,8 @@ namespace RaftSim.Server;
 // 4. It has failed, and another member has moved to its address (TryEvictAddressOwner).
 //
 // In case 1, the removal is permanent: the server is readmitted only if it requests to join or is among the leader's initial
-// peers. In the other cases, it is recorded as absent, and is readmitted when it returns. Without a leader, servers can be
-// removed only by an operator's offline recovery: MembershipRecovery.
+// peers. In the other cases, it is recorded as temporarily removed (Configuration.Absent), and is readmitted when it returns.
+// Without a leader, servers can be removed only by an operator's offline recovery: MembershipRecovery.
 
 /// <summary>Decides when a server is removed from the Raft configuration, on the leader.</summary>
 internal sealed class Removals(ThisServer self, MemberDirectory members, ClientRequests clients, ConfigurationChanges changes)
@@ -50,7 +50,7 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, ClientR
                 return;
             }
 
-            // An operator permanently removes a server that autopilot has recorded as absent.
+            // An operator permanently removes a server that autopilot has temporarily removed.
             if (request.Id is { Length: > 0 } id && self.Raft.Configuration.FindAbsent(new(id)) is not null)
             {
                 RemoveOnRequest(pending, new ServerId(id), now);

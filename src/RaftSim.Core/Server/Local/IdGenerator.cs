@@ -34,6 +34,6 @@ internal sealed class IdGenerator(Prng prng)
 
     public SnapshotId NewSnapshotId() => new(prng.NextUInt64(), prng.NextUInt64() | 1);
 
-    /// <summary>Returns the id of a state copy that an operator saves; never 0.</summary>
+    /// <summary>Returns the id of a snapshot export; never 0.</summary>
     public ulong NewCopyId() => prng.NextUInt64() | 1;
 }

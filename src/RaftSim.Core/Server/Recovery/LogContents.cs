@@ -62,7 +62,7 @@ public sealed class LogContents
     /// </summary>
     public bool IsLogReplaced { get; private set; }
 
-    /// <summary>Whether the snapshot is a stub, because the state machine keeps the state on disk.</summary>
+    /// <summary>Whether the snapshot is metadata-only, because the state machine keeps the state on disk.</summary>
     public bool HasStateOnDisk { get; private set; }
 
     /// <summary>

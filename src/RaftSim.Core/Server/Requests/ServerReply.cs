@@ -38,8 +38,8 @@ public sealed record SessionReply(LogIndex Session) : ServerReply;
 public sealed record TransferLeadershipReply(
     ServerId From, ServerAddress FromAddress, ServerId To, ServerAddress ToAddress) : ServerReply;
 
-/// <summary>A part of a copy of the replicated state.</summary>
-/// <param name="Save">Identifies the copy.</param>
+/// <summary>A part of a snapshot export.</summary>
+/// <param name="Save">Identifies the export.</param>
 /// <param name="Part">The number of the part, from 0.</param>
 /// <param name="Last">The last entry that the state includes.</param>
 /// <param name="Content">The bytes. The parts in order make up the state.</param>
@@ -70,7 +70,7 @@ public sealed record RaftConfigurationReply(LogIndex Index, IReadOnlyList<RaftCo
     /// <summary>The responding server's commit index; 0 if its release does not report it.</summary>
     public LogIndex Commit { get; init; }
 
-    /// <summary>Servers that autopilot removed because they failed, and that may return.</summary>
+    /// <summary>Temporarily removed servers: autopilot removed them because they failed, and they may rejoin.</summary>
     public IReadOnlyList<RaftConfigurationServer> Absent { get; init; } = [];
 }
 

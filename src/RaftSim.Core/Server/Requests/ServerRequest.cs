@@ -237,12 +237,12 @@ public sealed record QueryRequest(ReadOnlyMemory<byte> Query, bool Stale = false
 }
 
 /// <summary>
-/// Reads a copy of the whole replicated state, part by part. Unless it is stale, the copy is the leader's and contains every
-/// write that was acknowledged before this request. An idle copy expires after 30 s. Reply: <see cref="SavedPartReply"/>.
+/// Exports a snapshot of the replicated state, part by part. Unless it is stale, the export is the leader's and contains every
+/// write that was acknowledged before this request. An idle export expires after 30 s. Reply: <see cref="SavedPartReply"/>.
 /// </summary>
-/// <param name="Stale">Whether to copy the receiving server's local state, which may be stale, even without a leader.</param>
+/// <param name="Stale">Whether to export the receiving server's local state, which may be stale, even without a leader.</param>
 /// <param name="Save">
-/// The id of the copy: the <see cref="SavedPartReply.Save"/> of its first part. 0 creates a copy and reads its first part.
+/// The id of the export: the <see cref="SavedPartReply.Save"/> of its first part. 0 starts an export and reads its first part.
 /// </param>
 /// <param name="Part">The number of the part, from 0: the next part, or the last one again.</param>
 public sealed record SaveSnapshotRequest(bool Stale, ulong Save = 0, ulong Part = 0) : ServerRequest

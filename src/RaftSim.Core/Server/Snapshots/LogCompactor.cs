@@ -4,25 +4,26 @@ using RaftSim.Storage;
 namespace RaftSim.Server;
 
 // Safety argument (each hazard, then what prevents it):
-// 1. Compaction drops entries that the on-disk state lacks. The engine compacts only what a stored snapshot covers. A stub is
-//    written only for a durable checkpoint, and a full snapshot is replaced only by one with at least the same index.
-// 2. A lost or rolled-back state is used. The state must reach the stub's index, or the server does not start.
-// 3. A peer receives a stub. Only a snapshot taken or fetched since the last startup is sent.
+// 1. Compaction drops entries that the on-disk state lacks. The engine compacts only what a stored snapshot covers. A
+//    metadata-only snapshot is written only for a durable checkpoint, and a full snapshot is replaced only by one with at least
+//    the same index.
+// 2. A lost or rolled-back state is used. The state must reach the stored snapshot's index, or the server does not start.
+// 3. A peer receives a metadata-only snapshot. Only a snapshot taken or fetched since the last startup is sent.
 // 4. A follower never catches up. The snapshot and the log after it are retained until the follower has them, unless that log is
 //    larger than two snapshots and the disk is low on space.
 // 5. There is a gap between the stored snapshot and the stored log, which tools report as corruption. If startup finds the state
-//    ahead of the log, the log is not written until the stub is. That stub never waits for anything that needs more entries, such
-//    as the end of a restore.
+//    ahead of the log, the log is not written until the metadata-only snapshot is. That snapshot never waits for anything that
+//    needs more entries, such as the end of a restore.
 
 /// <summary>
-/// Drives log compaction for an on-disk state machine. Usually it stores a stub: a snapshot with only the manifest, which lets
+/// Drives log compaction for an on-disk state machine. Usually it stores a metadata-only snapshot (just the manifest), which lets
 /// the consensus engine compact its log. A full snapshot is taken when a peer requests one.
 /// </summary>
 internal sealed class LogCompactor(
     ThisServer self, Reporter events, Applier applier, Checkpoints checkpoints, SnapshotTaker taker, SnapshotSender sender,
     SnapshotSchedule schedule, SnapshotStore store)
 {
-    // The stub to write once all followers have reached it. It stays fixed, so that they can catch up with it.
+    // The checkpoint to compact to once all followers have reached it. It stays fixed, so that they can catch up with it.
     private Checkpoints.CheckpointInfo? _nextStub;
     private MonoTime _checkAt;
 
@@ -39,7 +40,7 @@ internal sealed class LogCompactor(
 
     private LogIndex StoredEnd => store.Current?.Last.Index ?? LogIndex.Zero;
 
-    /// <summary>Starts a stub or a full snapshot if one is due. The store must be idle.</summary>
+    /// <summary>Starts a metadata-only or a full snapshot if one is due. The store must be idle.</summary>
     public void BeginIfDue(MonoTime now)
     {
         _startedAt ??= self.Raft.SnapshotEnd.Index;
@@ -129,7 +130,7 @@ internal sealed class LogCompactor(
         long bytes = applier.BytesCommitted - _bytesAtSnapshot;
         ulong entries = applier.Submitted - StoredEnd;
 
-        // By default only bytes count, because many small entries cost far less than a copy of the state.
+        // By default only bytes count, because many small entries cost far less than a full snapshot.
         bool isLong = bytes / SnapshotSchedule.LogGrowthFactorMax >= self.Options.SnapshotBytes
             || (self.Options.HasSnapshotEntries && entries / SnapshotSchedule.LogGrowthFactorMax >= self.Options.SnapshotEntries);
         return (isLong && bytes / 2 >= _fullBytes && !schedule.MayRetainLog(entries, bytes, now))
@@ -140,7 +141,7 @@ internal sealed class LogCompactor(
     {
         if (self.Raft.Role != RaftRole.Leader)
         {
-            // With another engine, the winner of an election may have to send a snapshot before it counts as the leader.
+            // With a custom engine, the winner of an election may have to send a snapshot before it counts as the leader.
             return now < _awaitedUntil || schedule.IsServing(now);
         }
 

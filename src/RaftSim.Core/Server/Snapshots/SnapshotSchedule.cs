@@ -12,7 +12,7 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
     // The multiple of its usual size that the log may reach while retained for a peer, regardless of free space.
     public const int LogGrowthFactorMax = 4;
 
-    // Other engines may not cope with a very long log. DotNext keeps a file open for every few entries.
+    // Custom engines may not cope with a very long log. DotNext keeps a file open for every few entries.
     public const ulong OtherEngineEntriesMax = 250_000;
 
     // The servers that have requested the stored snapshot, and are not known to have caught up since.

@@ -17,7 +17,7 @@ internal sealed class SnapshotSender(
     // Peers waiting for a snapshot to be taken: the index that each is missing, and when that record expires.
     private readonly SortedDictionary<ServerId, (LogIndex MissingIndex, MonoTime Until)> _waiting = [];
 
-    /// <summary>Whether the stored snapshot may be sent. With on-disk state, it is usually a stub.</summary>
+    /// <summary>Whether the stored snapshot may be sent. With on-disk state, it is usually metadata-only.</summary>
     public bool HasFullSnapshot => !self.HasStateOnDisk || store.Current?.Id == _fullSnapshot;
 
     /// <summary>Whether another server needs a snapshot that has to be taken first.</summary>

@@ -24,7 +24,7 @@ internal sealed class SnapshotTaker(
 
     public bool IsTaking => _current is not null;
 
-    /// <summary>The latest stub that was begun.</summary>
+    /// <summary>The latest metadata-only snapshot that was begun.</summary>
     public SnapshotId Stub { get; private set; }
 
     /// <summary>Whether the log begins after the stored snapshot, because the on-disk state was ahead of both.</summary>
@@ -55,7 +55,7 @@ internal sealed class SnapshotTaker(
     public bool CanBegin(MonoTime now) =>
         IsIdle(now) && !_isUnsupported && !applier.Gate.IsBlocked && applier.Restores.Current is null;
 
-    /// <summary>Whether a stub can be begun. It does not involve the state machine.</summary>
+    /// <summary>Whether a metadata-only snapshot can be begun. It does not involve the state machine.</summary>
     public bool IsIdle(MonoTime now) => _current is null && !applier.HasPendingSnapshot && now >= _notBefore;
 
     /// <summary>Begins a snapshot that has only the manifest of a durable checkpoint.</summary>

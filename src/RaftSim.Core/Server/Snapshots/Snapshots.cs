@@ -63,7 +63,7 @@ internal sealed class Snapshots
         return _installer.IsRecovered;
     }
 
-    /// <summary>Drops unused copies, and persists the state or takes a snapshot if that is due.</summary>
+    /// <summary>Drops idle exports, and persists the state or takes a snapshot if that is due.</summary>
     public void RunDueWork(MonoTime now)
     {
         Copies.Expire(now);

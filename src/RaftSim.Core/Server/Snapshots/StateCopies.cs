@@ -1,13 +1,13 @@
 namespace RaftSim.Server;
 
 /// <summary>
-/// Keeps copies of the replicated state for operators to save. Each copy is captured between two commands, like a snapshot, and
+/// Serves snapshot exports (<c>operator snapshot save</c>). Each export is captured between two commands, like any snapshot, and
 /// read part by part on the server that serves the request. It does not affect the log.
 /// </summary>
 internal sealed class StateCopies(
     ThisServer self, IdGenerator identities, ClientRequests callers, Applier applier, IApplyStage apply, Checkpoints checkpoints)
 {
-    // Beyond this, the least recently used copy is evicted.
+    // Beyond this, the least recently used export is evicted.
     private const int CopiesMax = 4;
 
     private readonly List<StateCopy> _copies = [];
@@ -15,10 +15,10 @@ internal sealed class StateCopies(
     /// <summary>How long an operator's save or restore may be idle before it is aborted.</summary>
     public static Duration IdleTimeout => Duration.Seconds(30);
 
-    /// <summary>When the next unused copy expires.</summary>
+    /// <summary>When the next idle export expires.</summary>
     public MonoTime NextDeadline { get; private set; } = MonoTime.Never;
 
-    /// <summary>Replies to a request for a part of a copy, immediately or once the part has been read.</summary>
+    /// <summary>Replies to a request for a part of an export, immediately or once the part has been read.</summary>
     public void Save(PendingRequest pending, SaveSnapshotRequest request)
     {
         if (request.Save == 0)
@@ -48,7 +48,7 @@ internal sealed class StateCopies(
         }
     }
 
-    /// <summary>Handles the completion of a step in the apply stage, if it belongs to a copy.</summary>
+    /// <summary>Handles the completion of a step in the apply stage, if it belongs to an export.</summary>
     public void HandleStep(ulong number, SnapshotOpResult result)
     {
         if (_copies.Find(copy => copy.Number == number) is { } copy)
@@ -57,7 +57,7 @@ internal sealed class StateCopies(
         }
     }
 
-    /// <summary>Drops the copies that have not been read for too long.</summary>
+    /// <summary>Drops the exports that have not been read for too long.</summary>
     public void Expire(MonoTime now)
     {
         if (_copies.Count == 0)
@@ -137,7 +137,7 @@ internal sealed class StateCopies(
         }
         else
         {
-            // The copy is retained in case the reply is lost.
+            // The export is retained in case the reply is lost.
             SavedPartReply part = copy.EndPart(result.Length);
             if (part.IsLast)
             {

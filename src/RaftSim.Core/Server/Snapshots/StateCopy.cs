@@ -1,7 +1,7 @@
 namespace RaftSim.Server;
 
-/// <summary>A copy of the replicated state that an operator saves. It is read once, part by part.</summary>
-/// <param name="saveId">The id that clients use. It is random, so that it does not collide with copies on other servers.</param>
+/// <summary>A snapshot of the replicated state that an operator exports. It is read once, part by part.</summary>
+/// <param name="saveId">The id that clients use. It is random, so that it does not collide with exports on other servers.</param>
 /// <param name="number">Identifies its operations in the apply stage.</param>
 /// <param name="last">The last entry that it includes.</param>
 /// <param name="prefix">The first bytes of its content.</param>
@@ -20,7 +20,7 @@ internal sealed class StateCopy(ulong saveId, ulong number, LogPosition last, Re
     public string StateMachine { get; set; } = "";
 
     /// <summary>
-    /// When the copy is dropped if it is not read further; <see cref="MonoTime.Never"/> if that time has yet to be set.
+    /// When the export is dropped if it is not read further; <see cref="MonoTime.Never"/> if that time has yet to be set.
     /// </summary>
     public MonoTime ExpiresAt { get; set; } = MonoTime.Never;
 

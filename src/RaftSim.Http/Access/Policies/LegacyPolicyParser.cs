@@ -16,7 +16,7 @@ internal sealed class LegacyPolicyParser
 
     private LegacyPolicyParser(string text) => _text = text;
 
-    /// <summary>Returns the rules of a policy, or <see langword="null"/> if version 0.1 refused it.</summary>
+    /// <summary>Returns the rules of a policy, or <see langword="null"/> if version 0.1 rejected it.</summary>
     public static PolicyRules? Read(string text)
     {
         try

@@ -4,7 +4,7 @@ using RaftSim.Server;
 namespace RaftSim.Http.Lab;
 
 /// <summary>
-/// An in-process cluster for interactive fault injection, driven by the keys of <c>raftsim cluster</c> and by <c>/ui/lab</c>.
+/// Controls an in-process cluster for interactive fault injection, from the keys of <c>raftsim cluster</c> and <c>/ui/lab</c>.
 /// Thread-safe.
 /// </summary>
 /// <param name="cluster">The cluster.</param>

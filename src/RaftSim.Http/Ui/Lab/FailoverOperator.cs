@@ -4,11 +4,11 @@ using RaftSim.Server;
 namespace RaftSim.Http.Lab;
 
 /// <summary>
-/// Sends requests to one lab server, and fails over to any running one while that server is unavailable. So a page served by a
+/// Sends requests to one local server, and fails over to any running one while that server is unavailable. So a page served by a
 /// killed server still shows the cluster, and tokens still resolve.
 /// </summary>
 /// <param name="primary">The preferred server.</param>
-/// <param name="lab">The lab that provides the other servers.</param>
+/// <param name="lab">Provides the other servers.</param>
 internal sealed class FailoverOperator(IOperator primary, ClusterLab lab) : IOperator
 {
     /// <inheritdoc/>

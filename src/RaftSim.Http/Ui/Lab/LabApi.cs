@@ -12,7 +12,7 @@ using static RaftSim.Http.ApiPipeline;
 
 namespace RaftSim.Http.Lab;
 
-/// <summary><c>/ui/lab</c>: lists the servers of a lab and executes actions on them.</summary>
+/// <summary><c>/ui/lab</c>: lists the servers of a local cluster and executes actions on them.</summary>
 internal sealed class LabApi(ApiPipeline calls, BodyReader bodies, ClusterLab lab)
 {
     private const string ExpectedBody = """must be an object such as {"Action":"kill","Server":"s2"}""";
@@ -123,15 +123,15 @@ internal sealed class LabApi(ApiPipeline calls, BodyReader bodies, ClusterLab la
     });
 }
 
-/// <summary>The body of a request to the lab.</summary>
+/// <summary>The body of a request to the control API.</summary>
 internal sealed record LabBody(string? Action, string? Server);
 
-/// <summary>Maps the lab's endpoint.</summary>
+/// <summary>Maps the control API's endpoint.</summary>
 internal static class LabEndpoints
 {
     /// <summary>
-    /// Maps <c>/ui/lab</c> if a lab is registered. Returns the server for the web UI to poll: the given one, with failover to
-    /// another while it is killed.
+    /// Maps <c>/ui/lab</c> if a <see cref="ClusterLab"/> is registered. Returns the server for the web UI to poll: the given one,
+    /// with failover to another while it is killed.
     /// </summary>
     public static IOperator MapClusterLab(this IEndpointRouteBuilder endpoints, IOperator server)
     {

@@ -6,8 +6,8 @@ namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
 /// The model that all autopilot checkers share. It distinguishes autopilot's actions from other changes, describes the members
-/// as a leader sees them, and keeps its own voter count. It never reports a violation, and it must observe a step before the
-/// checkers that read it.
+/// as a leader sees them, and tracks the voter target independently. It never reports a violation, and it must observe a
+/// step before the checkers that read it.
 /// </summary>
 /// <param name="settings">The history of the autopilot settings.</param>
 /// <param name="contacts">The contacts between the servers, and the state of a leader's autopilot.</param>
@@ -19,7 +19,7 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
     /// <inheritdoc/>
     public string Name => "autopilot";
 
-    /// <summary>The count of voters.</summary>
+    /// <summary>Tracks the number of voters that an upgrade must keep.</summary>
     public VoterTargetTracker Census { get; } = new(registry);
 
     /// <summary>What autopilot did in the step that is being observed; <see langword="null"/> for nothing.</summary>
@@ -37,7 +37,7 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
     public static bool IsWarmingUp(AutopilotState state, AutopilotConfig config, WallTime now) =>
         now - state.FirstStateTime <= config.ServerStabilizationTime;
 
-    /// <summary>Returns the members in a state, in the order of voters.</summary>
+    /// <summary>Returns the members in a state, in the documented sort order of voters.</summary>
     public static IEnumerable<ModelMember> MembersOf(AutopilotState state, AutopilotConfig config, WallTime now)
     {
         bool isWarmingUp = IsWarmingUp(state, config, now);
@@ -59,7 +59,7 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
             return;
         }
 
-        // An action is announced before it is executed, so this is the state that it was decided on.
+        // The Issued event precedes the action, so this is the state that it was decided on.
         LeaderState leader = _leaders[server];
         MonoTime now = contacts.ViewOf(server).Now;
         if (raised.Code.Phase == EventPhase.Issued)
@@ -167,7 +167,7 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
         }
     }
 
-    // An action that autopilot has announced. It is the first of its round unless another one ended at the same moment.
+    // An action that autopilot has issued. It is the first of its round unless another one ended at the same moment.
     private sealed record Announcement(ServerId Subject, MonoTime At, AutopilotState? State, bool IsFirst);
 
     private sealed class LeaderState

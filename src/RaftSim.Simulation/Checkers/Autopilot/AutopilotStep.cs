@@ -24,7 +24,7 @@ internal enum AutopilotAct : byte
 /// <summary>One action by a leader's autopilot.</summary>
 /// <param name="Leader">The number of the leader.</param>
 /// <param name="Term">Its term.</param>
-/// <param name="Act">What it did.</param>
+/// <param name="Act">The kind of action.</param>
 /// <param name="Subject">The affected server, as it was configured before.</param>
 /// <param name="Views">
 /// The leader's view of the members before the action, once for each version of the settings that it may have used.

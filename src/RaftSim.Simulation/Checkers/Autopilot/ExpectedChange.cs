@@ -14,7 +14,7 @@ internal sealed record ExpectedChange(string Checker, string Reason)
     /// <summary>Returns an expected change; <see langword="null"/> if the cluster may stay as it is.</summary>
     public static ExpectedChange? Find(ModelCluster view)
     {
-        // A healthy server may keep its vote until those that could replace it are stable.
+        // A healthy server may remain a voter until those that could replace it are stable.
         bool isWaiting = Array.Exists(view.Eligible, static one => one is { IsVoter: false, IsHealthy: true, IsStable: false });
         if (MissingVoter(view) is { } missing)
         {

@@ -129,10 +129,10 @@ internal sealed class ModelCluster
     public bool HasEnoughNewer =>
         MustTakeOver && (Zones.Length > 0 || ReadyNewer >= ReferenceRules.VotersNeeded(VoterTarget.Max));
 
-    /// <summary>Whether a zone may have two voters because votes are moving to newer servers.</summary>
+    /// <summary>Whether a zone may have two voters because an upgrade migration is in progress.</summary>
     public bool IsMigrating => OlderVoters > 0 && MayTakeOver;
 
-    /// <summary>Whether the leader is older, and MinQuorum allows no other older voter to be demoted.</summary>
+    /// <summary>Whether the leader may transfer leadership: it is older, and no other older voter can be demoted.</summary>
     public bool IsLeaderNext => Leader is { IsReplica: false, IsOutdated: true } && !Array.Exists(
         Older, one => one.IsVoter && one != Leader && (IsAboveMinQuorum || (one.IsHealthy && Config.EnableRedundancyZones)));
 

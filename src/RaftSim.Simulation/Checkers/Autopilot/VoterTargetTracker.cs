@@ -5,7 +5,7 @@ namespace RaftSim.Simulation.Checkers;
 /// <summary>
 /// Bounds the number of voters that an upgrade must keep. The exact number depends on what each leader knew.
 /// </summary>
-/// <param name="Min">The lower bound. With fewer successors, older servers must keep their votes.</param>
+/// <param name="Min">The lower bound. With fewer successors, older servers must remain voters.</param>
 /// <param name="Max">The upper bound. With that many, they must be demoted.</param>
 /// <param name="Upgrade">The oldest and the newest version; <see langword="null"/> if they are the same.</param>
 internal readonly record struct VoterBounds(int Min, int Max, string? Upgrade = null)

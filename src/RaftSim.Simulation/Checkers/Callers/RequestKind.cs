@@ -18,7 +18,7 @@ internal sealed record RequestKind(string Name, Type Request, Type Result, Immut
     /// </summary>
     public ImmutableArray<ServerErrorKind> Rejections { get; init; } = [];
 
-    /// <summary>Whether the receiving server replies without a leader.</summary>
+    /// <summary>Whether the receiving server serves the request locally, without a leader.</summary>
     public bool IsLocal { get; init; }
 
     /// <summary>Whether the request can change the cluster, so that its outcome can be unknown.</summary>

@@ -80,7 +80,7 @@ internal sealed class RestoreHistory
         /// <summary>The autopilot settings in the saved state.</summary>
         public AutopilotConfig? Settings => Manifest.Autopilot;
 
-        /// <summary>The cluster's own part of the saved state.</summary>
+        /// <summary>The manifest: the cluster metadata in the saved state.</summary>
         public SnapshotManifest Manifest { get; } = SnapshotMap.Decode(
             State.AsMemory(sizeof(int), BinaryPrimitives.ReadInt32LittleEndian(State)));
     }

@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Checkers;
 /// <summary>
 /// Checks that the parts of a snapshot save form exactly one committed state, that of the index they report. The state
 /// includes everything committed before the request; for a stale save, everything that its server had applied. A server keeps
-/// its four latest state copies for 30 s after their last use, and no others.
+/// its four latest snapshot exports for 30 s after their last use, and no others.
 /// </summary>
 internal sealed class SnapshotSaveChecker(
     SimWorld world, CommitHistory history, SettingsHistory settings, RecordHistory records,
@@ -105,7 +105,7 @@ internal sealed class SnapshotSaveChecker(
         }
     }
 
-    // Returns the copies of the server that replied, if that is certain.
+    // Returns the exports of the server that replied, if that is certain.
     private StateCopyTracker? HolderOf(int server, SaveSnapshotRequest request, Call call)
     {
         if (request.Stale)
@@ -127,7 +127,7 @@ internal sealed class SnapshotSaveChecker(
             return false;
         }
 
-        // A reader that waits for a copy is rejected just before the copy that replaces it is made.
+        // A reader that waits for an export is rejected just before the export that evicts it is captured.
         int capacity = isRefused ? CopiesMax - 1 : CopiesMax;
         if (request.Save == 0)
         {
@@ -246,7 +246,7 @@ internal sealed class SnapshotSaveChecker(
 
     private ViolationException NewViolation(int server, string detail) => new(Name, $"server {server} {detail}");
 
-    // What was known at a request: the index that a new copy must include, the server's term, and the save's newest part.
+    // What was known at a request: the index that a new export must include, the server's term, and the save's newest part.
     private readonly record struct Call(LogIndex LowerBound, Term Term, ulong Newest);
 
     private sealed record Save(SavedPartReply First, StateCopyTracker? Holder)

@@ -3,13 +3,13 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Tracks the state copies (for snapshot saves) that one server incarnation has captured, as seen by its apply stage.
+/// Tracks the snapshot exports (for snapshot saves) that one server incarnation has captured, as seen by its apply stage.
 /// </summary>
 internal sealed class StateCopyTracker
 {
     private readonly List<Copy> _copies = [];
 
-    /// <summary>How many copies are not released.</summary>
+    /// <summary>How many exports are not released.</summary>
     public int Count { get; private set; }
 
     /// <summary>Records an operation that the server submits to the apply stage, or that the stage has completed.</summary>
@@ -38,10 +38,10 @@ internal sealed class StateCopyTracker
         }
     }
 
-    /// <summary>Returns how many copies were in use at or after a time.</summary>
+    /// <summary>Returns how many exports were in use at or after a time.</summary>
     public int UsedSince(Duration time) => _copies.Count(copy => !(copy.UsedAt < time));
 
-    /// <summary>Returns whether a copy is still held that was last used before a time.</summary>
+    /// <summary>Returns whether an export is still held that was last used before a time.</summary>
     public bool HasUnusedSince(Duration time)
     {
         foreach (Copy copy in _copies)

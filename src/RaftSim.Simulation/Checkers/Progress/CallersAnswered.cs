@@ -4,7 +4,7 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that clients do not wait too long for a write that was sent to a leader that has since been replaced. The receiving
+/// Checks that clients get a timely response to a write that was forwarded to a since-deposed leader. The receiving
 /// server must report an unknown outcome within one election timeout of following the next leader, by its own clock. Only a
 /// write that waits for the state machine may take longer.
 /// </summary>

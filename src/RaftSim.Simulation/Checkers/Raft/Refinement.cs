@@ -26,7 +26,7 @@ public sealed partial class Refinement : IChecker
     public string Name => "refinement";
 
     /// <summary>
-    /// Returns whether a copy of another server's data runs at an address. The responses of a copy do not count.
+    /// Returns whether a clone of another server runs at an address. The responses of a clone do not count.
     /// </summary>
     internal Func<ServerAddress, bool> IsCopy { get; init; } = _ => false;
 

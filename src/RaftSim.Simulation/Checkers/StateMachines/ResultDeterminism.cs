@@ -165,8 +165,8 @@ internal sealed class ResultDeterminism(SimWorld world)
         return [.. samples];
     }
 
-    // Restores a copy from a snapshot and compares its results. If isLate is true, more commands are applied between capturing
-    // the state and reading it.
+    // Restores a clone from a snapshot and compares its results. If readsLate is true, more commands are applied between
+    // capturing the state and reading it.
     private void RequireSnapshot(MachineReplica replica, QuerySample[] samples, bool isLate)
     {
         ulong from = isLate ? FirstCommandSeed + ExtraCommands : FirstCommandSeed;

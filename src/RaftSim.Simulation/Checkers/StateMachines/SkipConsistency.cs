@@ -1,6 +1,6 @@
 namespace RaftSim.Simulation.Checkers;
 
-/// <summary>Checks that a command is skipped by every server that gets past it, or by none.</summary>
+/// <summary>Checks that a command is skipped by every server that applies beyond its index, or by none.</summary>
 internal sealed class SkipConsistency
 {
     /// <summary>The name of the checker.</summary>
@@ -8,7 +8,7 @@ internal sealed class SkipConsistency
 
     private readonly SortedDictionary<LogIndex, (int Server, bool IsSkipped)> _first = [];
 
-    /// <summary>Whether a server has got past the fatal command.</summary>
+    /// <summary>Whether a server has skipped or applied the fatal command.</summary>
     public bool HasChecked => _first.Count > 0;
 
     /// <summary>Checks whether a server, like the others, skipped or applied an entry with the fatal command.</summary>

@@ -50,7 +50,7 @@ internal sealed class StatesOnDisk(SimWorld world) : IChecker
     /// <summary>Handles the commit of an operator's restore.</summary>
     public void Replaced(int server, LogIndex index) => _runs[server].Replaced = index;
 
-    /// <summary>Handles the capture of a whole snapshot that the server will store.</summary>
+    /// <summary>Handles the capture of a full snapshot that the server will store.</summary>
     public void Captured(int server, LogIndex index)
     {
         Run run = _runs[server];
@@ -124,7 +124,7 @@ internal sealed class StatesOnDisk(SimWorld world) : IChecker
     /// <summary>The metadata that a server persists alongside the state of its state machine.</summary>
     internal readonly record struct Extras(int Sessions, RunningChecksum Checksum);
 
-    // What is known of one incarnation.
+    // The tracked state of one incarnation.
     private sealed class Run
     {
         public bool IsOpen { get; init; }
@@ -135,7 +135,7 @@ internal sealed class StatesOnDisk(SimWorld world) : IChecker
 
         public LogIndex Replaced { get; set; }
 
-        /// <summary>The highest index of a whole snapshot that the server may have stored.</summary>
+        /// <summary>The highest index of a full snapshot that the server may have stored.</summary>
         public LogIndex InSnapshot { get; set; }
 
         /// <summary>The requests for chunks that have not caused a snapshot.</summary>

@@ -25,13 +25,13 @@ public sealed record LinkOptions
     /// <summary>The probability that a message arrives a second time, after <see cref="LateMean"/> on average.</summary>
     public int LateCopyPerMille { get; init; }
 
-    /// <summary>How much later such a copy arrives, on average. Default 10 s.</summary>
+    /// <summary>How much later such a duplicate arrives, on average. Default 10 s.</summary>
     public Duration LateMean { get; init; } = Duration.Seconds(10);
 
     /// <summary>The probability that a message is corrupted in transit, which resets its connection.</summary>
     public int CorruptPerMille { get; init; }
 
-    /// <summary>The probability that a message may be reordered within its lane.</summary>
+    /// <summary>The probability that a message may be reordered within its lane (traffic class).</summary>
     public int ReorderPerMille { get; init; }
 
     /// <summary>The probability that a message is delayed further, by <see cref="SlowMean"/> on average.</summary>

@@ -8,7 +8,7 @@ namespace RaftSim.Simulation;
 /// <summary>
 /// The simulated network of a world, with one transport per server. It drops, delays, duplicates and reorders messages
 /// according to its <see cref="Options"/>, and it can be partitioned. The outcome of the n-th message on a link depends only on
-/// the seed, the link and n. Without reordering, each lane of a link is FIFO.
+/// the seed, the link and n. Without reordering, each lane (traffic class) of a link is FIFO.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class SimNetwork

@@ -15,7 +15,7 @@ public readonly record struct Verdict
     /// <summary>The additional delay.</summary>
     public Duration Late { get; private init; }
 
-    /// <summary>Delays a message, and with it the later messages in its lane of the link.</summary>
+    /// <summary>Delays a message, and with it the later messages in its lane (traffic class) of the link.</summary>
     /// <param name="late">
     /// The additional delay. If it is negative, <see cref="ArgumentOutOfRangeException"/> is thrown.
     /// <see cref="Duration.Zero"/> is <see cref="Keep"/>.

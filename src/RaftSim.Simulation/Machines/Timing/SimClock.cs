@@ -4,14 +4,14 @@ namespace RaftSim.Simulation;
 /// The monotonic clock of one incarnation of a server. It starts at a random origin, which exposes bugs that persist or send
 /// its readings. It may drift.
 /// </summary>
-/// <param name="StartedAt">When the clock started, in nanoseconds of world time.</param>
+/// <param name="StartedAt">When the clock started, in nanoseconds of simulated time.</param>
 /// <param name="Origin">The clock's initial reading.</param>
 /// <param name="DriftPpm">The drift in parts per million; positive if the clock runs fast.</param>
 internal readonly record struct SimClock(long StartedAt, long Origin, int DriftPpm)
 {
     private const int Million = 1_000_000;
 
-    /// <summary>Returns the clock's reading at a world time.</summary>
+    /// <summary>Returns the clock's reading at a simulated time.</summary>
     public MonoTime At(long world)
     {
         long elapsed = world - StartedAt;
@@ -24,7 +24,7 @@ internal readonly record struct SimClock(long StartedAt, long Origin, int DriftP
         return new(Origin + elapsed + (elapsed / Million * DriftPpm) + (elapsed % Million * DriftPpm / Million));
     }
 
-    /// <summary>Returns the earliest world time at which the clock reads <paramref name="time"/> or more.</summary>
+    /// <summary>Returns the earliest simulated time at which the clock reads <paramref name="time"/> or more.</summary>
     public long WorldTimeOf(MonoTime time)
     {
         if (time == MonoTime.Never)

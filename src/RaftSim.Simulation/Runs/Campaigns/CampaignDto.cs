@@ -39,18 +39,21 @@ internal sealed record CampaignDto
 
     public required string TraceSum { get; init; }
 
+    // The number of injections of each kind of fault.
     public required SortedDictionary<string, long> Struck { get; init; }
 
     public required IReadOnlyList<string> Reached { get; init; }
 
     public required SortedDictionary<string, ulong> Sometimes { get; init; }
 
+    // Per-checker coverage: the number of worlds with a non-vacuous check.
     public required SortedDictionary<string, ulong> Judged { get; init; }
 
     public required HistogramDto Commands { get; init; }
 
     public required HistogramDto Failovers { get; init; }
 
+    // The longest unavailability.
     public required long StandstillNanos { get; init; }
 
     public required IReadOnlyList<FailureDto> Failures { get; init; }

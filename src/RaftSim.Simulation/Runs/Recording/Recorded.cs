@@ -1,7 +1,7 @@
 namespace RaftSim.Simulation.Recording;
 
 /// <summary>
-/// A server's state in its timeline lane. The page's scripts depend on the values; the first four equal the Raft roles.
+/// A server's state in its timeline row. The page's scripts depend on the values; the first four equal the Raft roles.
 /// </summary>
 internal enum LaneState : byte
 {

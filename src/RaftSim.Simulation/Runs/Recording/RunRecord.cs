@@ -47,7 +47,7 @@ public sealed class RunRecord
     /// </summary>
     public SimulationResult? Result { get; set; }
 
-    /// <summary>False if the run was cancelled, which the page then indicates. Default: true.</summary>
+    /// <summary>Whether the run is complete. False if it was cancelled, which the page then indicates. Default: true.</summary>
     public bool IsWhole { get; set; } = true;
 
     internal RecordedMessages Messages { get; }
@@ -117,7 +117,7 @@ public sealed class RunRecord
     }
 
     /// <summary>
-    /// Records a step of a running server. This captures the cluster-level changes that the server's lane omits.
+    /// Records a step of a running server. This captures the cluster-level changes that the server's row omits.
     /// </summary>
     internal void RecordStep(SimServer server)
     {
@@ -127,7 +127,7 @@ public sealed class RunRecord
         }
     }
 
-    /// <summary>Adds a lane for a cloned server (a copy of a server's data) to the initial lanes.</summary>
+    /// <summary>Adds a timeline row for a cloned server (a copy of a server's data) to the initial rows.</summary>
     internal void AddClone(int copy) => First = [.. First, new LaneChange(KeptFrom.Nanos, copy, LaneState.NotProvisioned)];
 
     /// <summary>Records that a server starts, stops, or is permanently removed.</summary>
@@ -249,7 +249,7 @@ public sealed class RunRecord
         }
     }
 
-    // Picks a cutoff time from the oldest part of the messages or lane changes, whichever are more, and drops all earlier
+    // Picks a cutoff time from the oldest part of the messages or row changes, whichever are more, and drops all earlier
     // items.
     private void DropOldest()
     {

@@ -12,7 +12,7 @@ internal static class ScenarioAddition
     public static int CountOf(string[] words) => int.Parse(words[1], CultureInfo.InvariantCulture);
 
     /// <summary>Adds the servers to the cluster, numbered after the existing ones.</summary>
-    /// <param name="words">The words of the line, starting with its verb.</param>
+    /// <param name="words">The tokens of the line, starting with its verb.</param>
     /// <param name="initialCount">The number of servers at the start of the run.</param>
     /// <param name="cluster">The cluster.</param>
     public static LineError? TryRead(string[] words, int initialCount, ref ScenarioCluster cluster)

@@ -50,7 +50,8 @@ internal sealed record ScenarioCluster
     public bool ListsNonVoters => Servers.Any(static server => server.Waiting is not null);
 
     /// <summary>
-    /// Whether the scenario describes the cluster's state at one point in time. Autopilot changes nothing before that time.
+    /// Whether the scenario describes an initial cluster state, which holds at a given time. Autopilot changes nothing before
+    /// that time.
     /// </summary>
     public bool IsSnapshot => Leader is not null || ListsNonVoters || Servers.Any(static server => server.HasJustFailed);
 
@@ -170,7 +171,7 @@ internal sealed record ScenarioCluster
         InitialAutopilot = Config,
     };
 
-    // The voters form the cluster, and the non-voters join it.
+    // The voters bootstrap the cluster, and the non-voters join it.
     private ServerOptions AssignPeers(int server, int initialCount, ServerOptions options)
     {
         if (!ListsNonVoters || server >= initialCount)

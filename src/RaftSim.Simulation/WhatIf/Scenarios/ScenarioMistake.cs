@@ -16,7 +16,7 @@ public sealed record ScenarioMistake(int Line, int Column, string Text, string R
     /// <summary>The valid words, from which a suggestion is made; empty if any text is allowed.</summary>
     public IReadOnlyList<string> Choices { get; init; } = [];
 
-    /// <summary>The line and column, formatted as the prefix of an error message.</summary>
+    /// <summary>The location (line and column), formatted as the prefix of an error message.</summary>
     public string Place => string.Create(CultureInfo.InvariantCulture, $"line {Line}, column {Column}");
 
     /// <summary>Returns one line with the location, the value and the rule.</summary>

@@ -30,10 +30,10 @@ internal sealed record ScenarioServer
     public bool IsDead => IsDown || HasJustFailed;
 
     /// <summary>
-    /// For a listed non-voter, how long it has been healthy; null if the promotion policy decides its suffrage.
+    /// For a declared non-voter, how long it has been healthy; null if the promotion policy decides its suffrage.
     /// </summary>
     public Duration? Waiting { get; init; }
 
-    /// <summary>Whether it is neither a read replica nor a listed non-voter.</summary>
+    /// <summary>Whether it is neither a read replica nor a declared non-voter.</summary>
     public bool IsVoter => !IsReplica && Waiting is null;
 }

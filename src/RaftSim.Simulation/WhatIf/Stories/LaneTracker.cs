@@ -21,7 +21,7 @@ internal enum LaneRole : byte
     Leader,
 }
 
-/// <summary>The state of a server in its lane of the timeline chart.</summary>
+/// <summary>The state of a server in its row of the timeline chart.</summary>
 /// <param name="Role">Its role.</param>
 /// <param name="Fault">Its actual fault, if any.</param>
 /// <param name="IsUnhealthy">Whether a leader reports it as unhealthy.</param>

@@ -158,7 +158,7 @@ internal sealed class OutageTracker(SimBackend backend, ReportEventLog log, Memb
             return;
         }
 
-        // A stop without an end is no repetition of an earlier one.
+        // An outage that never ends gets a different key, so that it is not folded as a repetition of an earlier one.
         log.Add(log.Create(ReportEventKind.WritesStop, "writes stop", -1, hasEnded ? "" : " last") with { At = since });
         if (hasEnded)
         {

@@ -42,7 +42,7 @@ internal enum ReportEventKind : byte
     /// <summary>One more failure would stop the cluster.</summary>
     AtMinQuorum,
 
-    /// <summary>Writes stop for long enough to be noticed.</summary>
+    /// <summary>A write outage begins that is long enough to be reported.</summary>
     WritesStop,
 
     /// <summary>Writes complete again.</summary>

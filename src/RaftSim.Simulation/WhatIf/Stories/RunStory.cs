@@ -60,7 +60,7 @@ public sealed record RunStory
     /// <summary>The lines, with each long period of health flapping collapsed into one line.</summary>
     internal IReadOnlyList<StoryLine> ShortLines { get => field ?? Lines; init; }
 
-    /// <summary>Every change of a server's state.</summary>
+    /// <summary>Every change of a server's state, for the timeline chart.</summary>
     internal IReadOnlyList<(Duration At, int Server, LaneState State)> Lanes { get; init; } = [];
 
     /// <summary>The resilience at the start.</summary>

@@ -7,6 +7,8 @@ namespace RaftSim.Simulation;
 internal sealed class RequestBursts(ulong seed, bool isOn)
 {
     private const int Size = 5;
+
+    // The sub-stream of a burst's draw that its requests share.
     private const int RequestPart = 0;
 
     private readonly Draw _draw = Draw.Of(seed, RandomStream.RequestBurst);

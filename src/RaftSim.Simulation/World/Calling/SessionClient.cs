@@ -6,6 +6,7 @@ namespace RaftSim.Simulation;
 /// </summary>
 internal sealed class SessionClient(SimWorld world)
 {
+    // The sub-stream of a step's draw for a new session.
     private const int SessionPart = 0;
 
     private SimSession? _session;

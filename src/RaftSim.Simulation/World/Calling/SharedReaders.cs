@@ -8,6 +8,7 @@ namespace RaftSim.Simulation;
 /// </summary>
 internal sealed class SharedReaders(SimWorld world, ServerRequest query)
 {
+    // The sub-stream of a round's draw for the next round.
     private const int NextRoundPart = 0;
 
     private static readonly Duration _cancelDelay = Duration.Milliseconds(2);

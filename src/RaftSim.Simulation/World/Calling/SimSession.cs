@@ -9,6 +9,7 @@ namespace RaftSim.Simulation;
 /// </summary>
 internal sealed class SimSession
 {
+    // The sub-stream of the session's draw for its connection.
     private const int LinkPart = 0;
 
     private readonly SimWorld _world;

@@ -8,6 +8,7 @@ namespace RaftSim.Simulation;
 /// </summary>
 internal static class SwarmWorlds
 {
+    // Sub-streams of the swarm's draw.
     private const int SwarmPart = 1_000;
 
     private const int StateLimitsPart = 1;

@@ -56,7 +56,7 @@ public sealed record SimulationResult
     /// <summary>How often each kind of fault occurred.</summary>
     public required FaultCounts Faults { get; init; }
 
-    /// <summary>The kinds of faults that could be injected, without those that the seed left out.</summary>
+    /// <summary>The requested kinds of faults that could be injected, without those that the seed left out.</summary>
     public required IReadOnlyList<FaultKind> Asked { get; init; }
 
     /// <summary>The configuration of the world, as drawn from the seed, in one human-readable line.</summary>

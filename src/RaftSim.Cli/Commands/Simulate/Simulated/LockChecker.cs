@@ -8,13 +8,13 @@ namespace RaftSim.Cli.Commands.Simulated;
 /// <param name="Operation">The operation, as worded in violation messages.</param>
 /// <param name="LockId">The lock under which the operation ran; <see langword="null"/> for none.</param>
 /// <param name="Index">The index in the reply.</param>
-/// <param name="Restores">The number of restores before it.</param>
+/// <param name="Restores">The number of snapshot restores before it.</param>
 /// <param name="SentAt">When the request was sent.</param>
 /// <param name="RepliedAt">When the reply arrived.</param>
 internal sealed record LockObservation(
     string Path, string Operation, string? LockId, LogIndex Index, int Restores, Duration SentAt, Duration RepliedAt)
 {
-    /// <summary>The lock that the client acquired or renewed.</summary>
+    /// <summary>The parameters of the lock that the client acquired or renewed.</summary>
     public LockTerms? Grant { get; init; }
 
     /// <inheritdoc/>
