@@ -74,7 +74,7 @@ internal static class MutationDraw
         IfStatementSyntax { Statement: BlockSyntax { Statements: [ThrowStatementSyntax thrown] } } =>
             !TextOf(thrown).StartsWith("throw new Argument", StringComparison.Ordinal),
         MethodDeclarationSyntax method => method.Identifier.Text is not "ToString"
-            && !method.ParameterList.Parameters.Any(parameter => TextOf(parameter.Type!) is "SettingProblems"),
+            && !method.ParameterList.Parameters.Any(parameter => TextOf(parameter.Type!) is "SettingErrors"),
         _ => node is not InterpolatedStringExpressionSyntax,
     };
 

@@ -110,7 +110,7 @@ public static class CommandLine
     {
         // Nomad lists several causes on indented lines.
         string line =
-            PlainText.Cell(Secrets.Redact(error).Replace("\n\t", " ", StringComparison.Ordinal).ReplaceLineEndings(" "));
+            PlainText.EscapeCell(Secrets.Redact(error).Replace("\n\t", " ", StringComparison.Ordinal).ReplaceLineEndings(" "));
         return line.Length <= 1_500 ? line : $"{line[..500]} ... {line[^995..]}";
     }
 

@@ -19,23 +19,23 @@ internal static class BlockingCall
     /// <summary>Waits for a task, and throws its exception.</summary>
     public static void Wait(Task task)
     {
-        bool isRaised = !task.IsCompleted && Thread.CurrentThread.IsThreadPoolThread && AddToMinimum(1);
+        bool isRaised = !task.IsCompleted && Thread.CurrentThread.IsThreadPoolThread && AdjustMinThreads(1);
         try
         {
             task.GetAwaiter().GetResult();
         }
         finally
         {
-            _ = isRaised && AddToMinimum(-1);
+            _ = isRaised && AdjustMinThreads(-1);
         }
     }
 
-    private static bool AddToMinimum(int threads)
+    private static bool AdjustMinThreads(int threads)
     {
         lock (_gate)
         {
-            ThreadPool.GetMinThreads(out int workers, out int ports);
-            return ThreadPool.SetMinThreads(Math.Max(1, workers + threads), ports);
+            ThreadPool.GetMinThreads(out int workers, out int ioThreads);
+            return ThreadPool.SetMinThreads(Math.Max(1, workers + threads), ioThreads);
         }
     }
 }

@@ -68,7 +68,7 @@ public sealed class ClusterClient : IDisposable
         ArgumentNullException.ThrowIfNull(settings);
         string path = $"{AutopilotConfiguration.Path}?cas={settings.ModifyIndex}";
         ApiResponse response = await WriteAsync(HttpMethod.Put, path, settings.ToJson(), cancellationToken).ConfigureAwait(false);
-        bool isApplied = response.Read(static json => json).Flag;
+        bool isApplied = response.Read(static json => json).Bool;
         return isApplied || !response.IsOutcomeUnknown
             ? isApplied
             : throw (response with { ErrorMessage = "an attempt got no response, and the retry hit a conflict" }).ToException();
@@ -156,7 +156,7 @@ public sealed class ClusterClient : IDisposable
             throw new ArgumentOutOfRangeException(nameof(options), $"Ttl {options.Ttl}, Delay {options.Delay}: must be above 0");
         }
 
-        LockAcquisition acquisition = new(Variables, _lockQueues, VarData.CleanPath(path), options);
+        LockAcquisition acquisition = new(Variables, _lockQueues, VarData.NormalizePath(path), options);
         return acquisition.RunAsync(timeout, cancellationToken);
     }
 

@@ -51,7 +51,7 @@ public static partial class ClusterClientExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(client);
-        return builder.Add(new VariableSource(client.Variables, VarData.CleanPath(path), optional));
+        return builder.Add(new VariableSource(client.Variables, VarData.NormalizePath(path), optional));
     }
 
     private static IServiceCollection Register(IServiceCollection services, Func<IServiceProvider, ClusterClient> create)

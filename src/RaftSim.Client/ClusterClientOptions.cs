@@ -47,7 +47,7 @@ public sealed class ClusterClientOptions
     /// <summary>Disables certificate verification, so anyone can impersonate a server. <c>NOMAD_SKIP_VERIFY</c>.</summary>
     public bool TlsSkipVerify
     {
-        get => Resolve(NomadEnvironment.SkipVerify)?.ToFlag() ?? false;
+        get => Resolve(NomadEnvironment.SkipVerify)?.ToBool() ?? false;
         set => Set(NomadEnvironment.SkipVerify, value ? "true" : "false");
     }
 
@@ -66,7 +66,7 @@ public sealed class ClusterClientOptions
     public TimeProvider Time { get; set; } = TimeProvider.System;
 
     /// <summary>Looks up an environment variable, or the command-line option that overrides it.</summary>
-    internal Func<string, SourcedValue?> Defaults { get; init; } =
+    internal Func<string, SourcedValue?> LookupEnv { get; init; } =
         static name => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? new(name, value) : null;
 
     /// <summary>Maps an environment variable to the name that error messages use for its setting.</summary>
@@ -89,7 +89,7 @@ public sealed class ClusterClientOptions
 
     /// <summary>Returns the effective value of a setting, identified by its environment variable, with its source.</summary>
     internal SourcedValue? Resolve(string variable) =>
-        _overrides.TryGetValue(variable, out SourcedValue? set) ? set : Defaults(variable);
+        _overrides.TryGetValue(variable, out SourcedValue? set) ? set : LookupEnv(variable);
 
     private void Set(string variable, string? value, [CallerMemberName] string property = "") =>
         _overrides[variable] = string.IsNullOrEmpty(value) ? null : new(property, value);

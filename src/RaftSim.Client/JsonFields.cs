@@ -22,11 +22,11 @@ internal sealed class JsonFields(JsonElement json)
         _ => "",
     };
 
-    public bool Flag => json.ValueKind is JsonValueKind.True;
+    public bool Bool => json.ValueKind is JsonValueKind.True;
 
     public ulong Number => json.ValueKind is JsonValueKind.Number && json.TryGetUInt64(out ulong number) ? number : 0;
 
-    public TimeSpan? Span => GoDuration.Parse(Text);
+    public TimeSpan? Duration => GoDuration.Parse(Text);
 
     public DateTimeOffset Time =>
         DateTimeOffset.TryParse(Text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)
@@ -38,7 +38,7 @@ internal sealed class JsonFields(JsonElement json)
         json.ValueKind is JsonValueKind.Array ? [.. json.EnumerateArray().Select(static item => new JsonFields(item))] : [];
 
     /// <summary>The elements of an array, as strings.</summary>
-    public string[] Texts => Array.ConvertAll(Items, static item => item.Text);
+    public string[] Strings => Array.ConvertAll(Items, static item => item.Text);
 
     public JsonFields this[string name] =>
         json.ValueKind is JsonValueKind.Object && json.TryGetProperty(name, out JsonElement element) ? new(element) : None;
@@ -90,6 +90,6 @@ internal sealed class JsonFields(JsonElement json)
         return map;
     }
 
-    private JsonFields Require(JsonValueKind kind, string problem) =>
-        json.ValueKind == kind ? this : throw new FormatException(problem);
+    private JsonFields Require(JsonValueKind kind, string error) =>
+        json.ValueKind == kind ? this : throw new FormatException(error);
 }

@@ -46,7 +46,7 @@ public readonly partial record struct Duration
         }
         else
         {
-            AppendClock(text, magnitude);
+            AppendHms(text, magnitude);
         }
 
         return text.ToString();
@@ -84,7 +84,7 @@ public readonly partial record struct Duration
         error = rest.IsEmpty ? Invalid(text) : "";
         while (error.Length == 0 && !rest.IsEmpty)
         {
-            error = ReadTerm(text, ref rest, ref total);
+            error = ReadComponent(text, ref rest, ref total);
         }
 
         // Only a negative duration can have the magnitude 2^63.
@@ -98,7 +98,7 @@ public readonly partial record struct Duration
     }
 
     // Reads one decimal number with its unit and adds it to the total. Returns Go's error message, or an empty string on success.
-    private static string ReadTerm(string text, ref ReadOnlySpan<char> rest, ref ulong total)
+    private static string ReadComponent(string text, ref ReadOnlySpan<char> rest, ref ulong total)
     {
         int before = rest.Length;
         if (!TryReadInteger(ref rest, out ulong whole))
@@ -106,7 +106,7 @@ public readonly partial record struct Duration
             return Invalid(text);
         }
 
-        bool digits = rest.Length != before;
+        bool hasDigits = rest.Length != before;
         ulong fraction = 0;
         double scale = 1;
         if (rest is ['.', ..])
@@ -114,10 +114,10 @@ public readonly partial record struct Duration
             rest = rest[1..];
             before = rest.Length;
             ReadFraction(ref rest, out fraction, out scale);
-            digits |= rest.Length != before;
+            hasDigits |= rest.Length != before;
         }
 
-        if (!digits)
+        if (!hasDigits)
         {
             return Invalid(text);
         }
@@ -147,17 +147,17 @@ public readonly partial record struct Duration
             return false;
         }
 
-        ulong term = whole * unit;
+        ulong component = whole * unit;
 
         // This is the only place that uses floating point, and on purpose: Go reads the digits after the point this way, so
         // that 0.3333333333333333333h is twenty minutes. IEEE 754 doubles give the same result on every platform.
-        term += (ulong)(fraction * (unit / scale));
-        if (term > MagnitudeMax - total)
+        component += (ulong)(fraction * (unit / scale));
+        if (component > MagnitudeMax - total)
         {
             return false;
         }
 
-        total += term;
+        total += component;
         return true;
     }
 
@@ -188,17 +188,17 @@ public readonly partial record struct Duration
     {
         value = 0;
         scale = 1;
-        bool full = false;
+        bool overflowed = false;
         while (rest is [>= '0' and <= '9', ..])
         {
-            if (!full && value <= (MagnitudeMax - 1) / 10 && (value * 10) + (uint)(rest[0] - '0') <= MagnitudeMax)
+            if (!overflowed && value <= (MagnitudeMax - 1) / 10 && (value * 10) + (uint)(rest[0] - '0') <= MagnitudeMax)
             {
                 value = (value * 10) + (uint)(rest[0] - '0');
                 scale *= 10;
             }
             else
             {
-                full = true;
+                overflowed = true;
             }
 
             rest = rest[1..];
@@ -216,7 +216,7 @@ public readonly partial record struct Duration
         _ => 0,
     };
 
-    private static void AppendClock(StringBuilder text, ulong magnitude)
+    private static void AppendHms(StringBuilder text, ulong magnitude)
     {
         if (magnitude >= NanosPerHour)
         {

@@ -29,7 +29,7 @@ internal readonly record struct LogBudget(long Bytes)
     public long Page => Bytes / 8;
 
     /// <summary>The budget for a follower's entries that are not yet durable. A leader with the same budget sends less.</summary>
-    public long Received => Tail - Page;
+    public long ReceiveWindow => Tail - Page;
 
     /// <summary>Returns the memory cost of an entry, in bytes.</summary>
     public static long CostOf(in LogEntry entry) => entry.Payload.Length + EntryOverheadBytes;

@@ -33,7 +33,7 @@ public sealed record RecoveredState
     internal UnloadedLog? Unloaded { get; init; }
 
     /// <summary>The entries that are in memory. They include all configurations.</summary>
-    internal IReadOnlyList<LogEntry> Loaded => Unloaded?.AlwaysLoaded ?? Entries;
+    internal IReadOnlyList<LogEntry> LoadedEntries => Unloaded?.AlwaysLoaded ?? Entries;
 
     /// <summary>The index of the last entry.</summary>
     internal LogIndex LastIndex => Unloaded?.Last.Index ?? LogStart.Index + (ulong)Entries.Count;

@@ -31,7 +31,7 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
     private readonly List<RaftMessage> _messages = [];
     private readonly ReadOnlyMemory<LogEntry>[] _slices = new ReadOnlyMemory<LogEntry>[1];
     private Leadership? _leadership;
-    private MonoTime? _ledAt;
+    private MonoTime? _lastLedAt;
     private MonoTime _now;
     private MonoTime _heartbeatAt;
 
@@ -64,7 +64,7 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
     public ServerId Leader { get; private set; }
 
     /// <inheritdoc/>
-    public LogIndex LastIndex => _bootstrap.IsEmpty ? LogIndex.Zero : new((ulong)Math.Max(1, Node?.Log.LastEntryIndex ?? 0));
+    public LogIndex LastIndex => _bootstrap.HasEmptyLog ? LogIndex.Zero : new((ulong)Math.Max(1, Node?.Log.LastEntryIndex ?? 0));
 
     /// <inheritdoc/>
     public LogIndex Commit => _cursor.Delivered;
@@ -128,7 +128,7 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
     bool IConsensus.HasCapacity => !IsChangingMembers;
 
     /// <inheritdoc/>
-    ConfigurationChange? IConsensus.UnrecordedChange => HasCommittedThisTerm ? _leadership!.Membership.Unrecorded : null;
+    ConfigurationChange? IConsensus.UnrecordedChange => HasCommittedThisTerm ? _leadership!.Membership.UnrecordedChange : null;
 
     private DotNextNode? Node => _bootstrap.Node;
 
@@ -194,7 +194,7 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
         LogBatch? write = _bootstrap.TakeWrite();
 
         // A new leader may need this server to commit its first entry, so fetching the snapshot must not wait for that commit.
-        SnapshotOffer? offer = _cursor.TakeOffer(Node, Leader.IsNone ? _peers.Elected : Leader);
+        SnapshotOffer? offer = _cursor.TakeOffer(Node, Leader.IsNone ? _peers.LeaderElect : Leader);
         ready = new()
         {
             Write = write,
@@ -344,7 +344,7 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
 
         // A new leader sends heartbeats immediately, because the other servers discover it through them.
         _heartbeatAt = IsLeader && Leader != _start.Id ? _now : _heartbeatAt;
-        _ledAt = IsLeader ? _now : _ledAt;
+        _lastLedAt = IsLeader ? _now : _lastLedAt;
         Leader = IsLeader ? _start.Id : FindLeader(node);
     }
 
@@ -359,9 +359,9 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
     // heartbeats also count as contact, but only while DotNext's messages keep arriving.
     private MonoTime? LeaderContact()
     {
-        if (IsLeader || Node?.HeardLeaderAt is not { } heard || heard < _ledAt)
+        if (IsLeader || Node?.LeaderContactAt is not { } heard || heard < _lastLedAt)
         {
-            return _ledAt;
+            return _lastLedAt;
         }
 
         if (_peers.LeaderHeartbeat is var (_, term, at) && term == Term && at > heard && at - heard <= _options.ElectionTimeout)
@@ -402,10 +402,10 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
         PeerHeartbeat heartbeat = new()
         {
             LeaderTerm = IsLeader ? Term : Term.Zero,
-            ElectedTerm = !IsLeader && Node?.Log.LedTerm == (long)Term.Value ? Term : Term.Zero,
+            ElectedTerm = !IsLeader && Node?.Log.ElectedTerm == (long)Term.Value ? Term : Term.Zero,
             Configuration = _bootstrap.ConfigurationToSend,
             Members = _leadership is null && Node is { } node ? MemberAdvertisement.Of(node) : null,
-            Level = _protocolLevel,
+            ProtocolLevel = _protocolLevel,
             SentAt = _now,
         };
         foreach (ConfiguredServer server in Configuration.Servers)

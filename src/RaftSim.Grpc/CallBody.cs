@@ -19,7 +19,7 @@ internal sealed class CallBody(PipeReader body, CallMemory memory, bool isCompre
     private const int MessageBytesMax = 4 << 20;
 
     // The maximum expansion ratio of DEFLATE.
-    private const int Expansion = 1_032;
+    private const int DeflateRatioMax = 1_032;
 
     private ReadResult _read;
     private long _consumed;
@@ -32,7 +32,7 @@ internal sealed class CallBody(PipeReader body, CallMemory memory, bool isCompre
     /// <summary>The memory budgets of the call's client.</summary>
     public CallMemory Memory => memory;
 
-    /// <summary>The bytes reserved by <see cref="TryHoldReply"/>.</summary>
+    /// <summary>The bytes reserved by <see cref="TryReserveReply"/>.</summary>
     public long ReplyBytes { get; private set; }
 
     /// <inheritdoc/>
@@ -73,7 +73,8 @@ internal sealed class CallBody(PipeReader body, CallMemory memory, bool isCompre
     {
         long bytes = _consumed + _read.Buffer.Slice(0, examined).Length;
         _consumed += _read.Buffer.Slice(0, consumed).Length;
-        long charge = CallMemory.ChargeFor(isCompressed ? Math.Max(bytes, Math.Min(bytes * Expansion, MessageBytesMax)) : bytes);
+        long charge =
+            CallMemory.ChargeFor(isCompressed ? Math.Max(bytes, Math.Min(bytes * DeflateRatioMax, MessageBytesMax)) : bytes);
         if (charge > _reserved)
         {
             _isOverBudget |= !memory.Messages.TryReserve(charge - _reserved);
@@ -111,7 +112,7 @@ internal sealed class CallBody(PipeReader body, CallMemory memory, bool isCompre
     /// <summary>
     /// Reserves memory for a unary call's response until the call ends; false if that would exceed the budget.
     /// </summary>
-    public bool TryHoldReply(int bytes)
+    public bool TryReserveReply(int bytes)
     {
         bool fits = memory.Replies.TryReserve(CallMemory.ChargeFor(bytes));
         ReplyBytes = fits ? CallMemory.ChargeFor(bytes) : 0;
@@ -129,7 +130,7 @@ internal sealed class CallBody(PipeReader body, CallMemory memory, bool isCompre
     {
         if (_isOverBudget)
         {
-            throw ProtocolMap.ToException(CallMemory.Full);
+            throw ProtocolMap.ToException(CallMemory.Exhausted);
         }
     }
 }

@@ -23,7 +23,7 @@ namespace RaftSim.Grpc;
 internal sealed class CallGuard(IOptions<OperatorApiOptions> options, CallMemory memory, TimeProvider? time = null)
 {
     /// <summary>The header of a call that was rejected before any of its messages was read.</summary>
-    public const string UnreadHeader = "raftsim-unread";
+    public const string RejectedHeader = "raftsim-unread";
 
     private readonly AccessControl _access = new(options.Value.Validated().Access, time ?? TimeProvider.System);
     private readonly TimeSpan _idleTimeout =
@@ -37,10 +37,10 @@ internal sealed class CallGuard(IOptions<OperatorApiOptions> options, CallMemory
 
     /// <summary>Returns the client's effective permissions for this service.</summary>
     public async ValueTask<AclPermissions> GetPermissionsAsync(
-        HttpContext context, IOperator server, AclPermissions needed = AclPermissions.OperatorRead)
+        HttpContext context, IOperator server, AclPermissions required = AclPermissions.OperatorRead)
     {
-        AclPermissions perms = await _access.GetPermissionsAsync(context, server, needed).ConfigureAwait(false);
-        if (perms.HasFlag(AclPermissions.Management) || !perms.HasFlag(needed) || ReferenceEquals(_serverWithoutRules, server))
+        AclPermissions perms = await _access.GetPermissionsAsync(context, server, required).ConfigureAwait(false);
+        if (perms.HasFlag(AclPermissions.Management) || !perms.HasFlag(required) || ReferenceEquals(_serverWithoutRules, server))
         {
             return perms;
         }
@@ -71,7 +71,7 @@ internal sealed class CallGuard(IOptions<OperatorApiOptions> options, CallMemory
     }
 
     /// <summary>Passes a call on to gRPC if it fits the memory budget and the client has the required permission.</summary>
-    public async Task ServeAsync(HttpContext context, AclPermissions needed, RequestDelegate grpc)
+    public async Task ServeAsync(HttpContext context, AclPermissions required, RequestDelegate grpc)
     {
         IHeaderDictionary headers = context.Request.Headers;
         long bytes = CallMemory.CallBytes
@@ -80,12 +80,13 @@ internal sealed class CallGuard(IOptions<OperatorApiOptions> options, CallMemory
         try
         {
             IOperator server = context.RequestServices.GetRequiredService<IOperator>();
-            AclPermissions perms = await GetPermissionsAsync(context, server, needed).ConfigureAwait(false);
+            AclPermissions perms = await GetPermissionsAsync(context, server, required).ConfigureAwait(false);
             CallMemory share = perms.HasFlag(AclPermissions.Management) ? memory : ShareOf(context, server);
-            if ((AccessControl.Denial(perms, needed) ?? (share.Calls.TryReserve(bytes) ? null : CallMemory.Full)) is { } refusal)
+            if ((AccessControl.Denial(perms, required)
+                ?? (share.Calls.TryReserve(bytes) ? null : CallMemory.Exhausted)) is { } rejection)
             {
-                LogDenial(context, refusal);
-                Reject(context.Response, refusal);
+                LogDenial(context, rejection);
+                Reject(context.Response, rejection);
                 return;
             }
 
@@ -112,7 +113,7 @@ internal sealed class CallGuard(IOptions<OperatorApiOptions> options, CallMemory
     }
 
     private CallMemory ShareOf(HttpContext context, IOperator server) =>
-        _access.Identify(context, _access.CacheOf(server).Latest.Known).Token is { Value: var token }
+        _access.Identify(context, _access.CacheOf(server).Latest.View).Token is { Value: var token }
             ? _shares.GetValue(token, _ => memory.Share())
             : memory;
 
@@ -123,6 +124,6 @@ internal sealed class CallGuard(IOptions<OperatorApiOptions> options, CallMemory
         response.ContentType = "application/grpc";
         response.Headers.GrpcStatus = ((int)status.StatusCode).ToString(CultureInfo.InvariantCulture);
         response.Headers.GrpcMessage = status.Detail;
-        response.Headers[UnreadHeader] = "1";
+        response.Headers[RejectedHeader] = "1";
     }
 }

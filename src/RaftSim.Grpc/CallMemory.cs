@@ -24,7 +24,7 @@ internal sealed class CallMemory
         (parent.Calls.HalfShare(), parent.Messages.HalfShare(), parent.Requests.HalfShare(), parent.Replies.HalfShare());
 
     /// <summary>The reply to a call that exceeds a budget.</summary>
-    public static ErrorReply Full { get; } =
+    public static ErrorReply Exhausted { get; } =
         new(ServerErrorKind.Busy, "the server holds too many calls or messages; try again later");
 
     /// <summary>Open calls.</summary>

@@ -13,7 +13,7 @@ internal sealed class PipelineClient : IAsyncDisposable
     private readonly BatchWriter<PendingRpc> _requests;
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, PendingRpc> _pending = [];
-    private readonly Task _reading;
+    private readonly Task _readTask;
     private ulong _lastId;
     private ErrorReply? _closedError;
 
@@ -22,7 +22,7 @@ internal sealed class PipelineClient : IAsyncDisposable
         _call = call;
         _server = server;
         _requests = new(WriteAsync);
-        _reading = ReadAsync();
+        _readTask = ReadAsync();
     }
 
     /// <summary>Whether the call has ended, so that a further request needs a new one.</summary>
@@ -68,7 +68,7 @@ internal sealed class PipelineClient : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         End("the connection was closed");
-        await _reading.ConfigureAwait(false);
+        await _readTask.ConfigureAwait(false);
     }
 
     private async Task WriteAsync(IReadOnlyList<PendingRpc> requests)
@@ -77,7 +77,7 @@ internal sealed class PipelineClient : IAsyncDisposable
         {
             // Until the server has accepted the call, no request can have been executed, so every failure is a definite
             // rejection.
-            if (await IsUnreadAsync().ConfigureAwait(false))
+            if (await WasRejectedAsync().ConfigureAwait(false))
             {
                 return;
             }
@@ -101,10 +101,10 @@ internal sealed class PipelineClient : IAsyncDisposable
 
     private async Task ReadAsync()
     {
-        bool isUnread = false;
+        bool wasRejected = false;
         try
         {
-            isUnread = await IsUnreadAsync().ConfigureAwait(false);
+            wasRejected = await WasRejectedAsync().ConfigureAwait(false);
             IAsyncStreamReader<ReplyBatch> replies = _call.ResponseStream;
             while (await replies.MoveNext(CancellationToken.None).ConfigureAwait(false))
             {
@@ -122,9 +122,9 @@ internal sealed class PipelineClient : IAsyncDisposable
 
             End("the server closed the connection");
         }
-        catch (RpcException e) when (isUnread)
+        catch (RpcException e) when (wasRejected)
         {
-            End(e.Status.Detail, ProtocolMap.FromRefusal(e.Status));
+            End(e.Status.Detail, ProtocolMap.FromRejection(e.Status));
         }
         catch (Exception e)
         {
@@ -132,18 +132,18 @@ internal sealed class PipelineClient : IAsyncDisposable
         }
     }
 
-    private async Task<bool> IsUnreadAsync() =>
-        (await _call.ResponseHeadersAsync.ConfigureAwait(false)).Get(CallGuard.UnreadHeader) is not null;
+    private async Task<bool> WasRejectedAsync() =>
+        (await _call.ResponseHeadersAsync.ConfigureAwait(false)).Get(CallGuard.RejectedHeader) is not null;
 
     // Fails all outstanding requests. A write that was sent may have been executed.
-    private void End(string reason, ErrorReply? refusal = null)
+    private void End(string reason, ErrorReply? rejection = null)
     {
         // Nothing can be sent after this point, so unsent requests were definitely not executed.
         _call.Dispose();
         PendingRpc[] remaining;
         lock (_gate)
         {
-            _closedError ??= refusal ?? new(ServerErrorKind.Refused, $"{_server} cannot be reached: {reason}")
+            _closedError ??= rejection ?? new(ServerErrorKind.Refused, $"{_server} cannot be reached: {reason}")
             {
                 Reason = ReasonCode.Unavailable,
             };

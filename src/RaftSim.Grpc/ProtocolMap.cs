@@ -12,7 +12,7 @@ internal static class ProtocolMap
     /// Returns why a request cannot be sent; <see langword="null"/> if it can. An oversized request would abort the pipeline
     /// call that all requests share.
     /// </summary>
-    public static string? Problem(ServerRequest request) => request switch
+    public static string? Validate(ServerRequest request) => request switch
     {
         ProposeRequest or Server.QueryRequest or Server.OpenSessionRequest or Server.KeepSessionRequest
             or Server.CloseSessionRequest => request.SizeProblem(),
@@ -142,7 +142,7 @@ internal static class ProtocolMap
         new(new Status(StatusCode.InvalidArgument, $"a message cannot be read: {exception.Message}"));
 
     /// <summary>Returns the reply to all requests of a call that was rejected based on its headers.</summary>
-    public static ErrorReply FromRefusal(Status status) => status.StatusCode switch
+    public static ErrorReply FromRejection(Status status) => status.StatusCode switch
     {
         StatusCode.PermissionDenied => new(ServerErrorKind.Refused, status.Detail) { Reason = ReasonCode.NotPermitted },
         StatusCode.ResourceExhausted => new(ServerErrorKind.Busy, status.Detail),

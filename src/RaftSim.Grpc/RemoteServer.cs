@@ -78,7 +78,7 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
             return await WaitAsync(wait, cancellationToken).ConfigureAwait(false);
         }
 
-        if (ProtocolMap.Problem(request) is { } problem)
+        if (ProtocolMap.Validate(request) is { } problem)
         {
             return new ErrorReply(ServerErrorKind.Refused, problem);
         }

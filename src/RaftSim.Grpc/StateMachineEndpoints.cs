@@ -51,10 +51,10 @@ public static class StateMachineEndpoints
         calls.Add(call =>
         {
             // The other endpoints only handle unimplemented methods, and read no request body.
-            if (call.Metadata.FirstOrDefault(static item => item is AclPermissions) is AclPermissions needed
+            if (call.Metadata.FirstOrDefault(static item => item is AclPermissions) is AclPermissions required
                 && call.RequestDelegate is { } grpc)
             {
-                call.RequestDelegate = context => guard.ServeAsync(context, needed, grpc);
+                call.RequestDelegate = context => guard.ServeAsync(context, required, grpc);
             }
         });
         return calls;

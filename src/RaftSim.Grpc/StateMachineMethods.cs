@@ -40,17 +40,17 @@ internal sealed class StateMachineMethods : IServiceMethodProvider<StateMachineS
 
         void Add<TRequest, TReply>(
             string name,
-            AclPermissions needed,
+            AclPermissions required,
             MessageParser<TRequest> parser,
             UnaryServerMethod<StateMachineService, TRequest, TReply> handler,
             string serviceName = Service)
             where TRequest : class, IMessage<TRequest>
             where TReply : class, IMessage
         {
-            MessageParser<TRequest> lean = parser.WithDiscardUnknownFields(true);
+            MessageParser<TRequest> discarding = parser.WithDiscardUnknownFields(true);
             context.AddUnaryMethod(
-                new Method<TRequest, TReply>(MethodType.Unary, serviceName, name, Reader(lean.ParseFrom), Writer<TReply>()),
-                [needed],
+                new Method<TRequest, TReply>(MethodType.Unary, serviceName, name, Reader(discarding.ParseFrom), Writer<TReply>()),
+                [required],
                 handler);
         }
     }

@@ -46,16 +46,16 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, IHo
         // The client waits for the headers, so that it knows whether its first requests can have been received.
         await context.WriteResponseHeadersAsync(Metadata.Empty).ConfigureAwait(false);
         using CancellationTokenSource lifetime = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
-        using CancellationTokenSource reading =
+        using CancellationTokenSource readCancel =
             CancellationTokenSource.CreateLinkedTokenSource(lifetime.Token, host.ApplicationStopping);
         CallMemory memory = context.GetHttpContext().Features.GetRequiredFeature<CallBody>().Memory;
         PipelineCall call = new(server, replies, memory, lifetime);
         try
         {
-            RpcException? refusal =
-                await ReadBatchesAsync(batches, call, context.GetHttpContext(), reading.Token).ConfigureAwait(false);
+            RpcException? rejection =
+                await ReadBatchesAsync(batches, call, context.GetHttpContext(), readCancel.Token).ConfigureAwait(false);
             await call.WhenDrainedAsync().ConfigureAwait(false);
-            context.Status = refusal?.Status ?? Status.DefaultSuccess;
+            context.Status = rejection?.Status ?? Status.DefaultSuccess;
         }
         catch (Exception e) when (e is OperationCanceledException or IOException)
         {
@@ -67,12 +67,12 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, IHo
 
     // Returns why a batch was rejected. The requests before it still get their replies.
     private async Task<RpcException?> ReadBatchesAsync(
-        IAsyncStreamReader<byte[]> batches, PipelineCall call, HttpContext http, CancellationToken reading)
+        IAsyncStreamReader<byte[]> batches, PipelineCall call, HttpContext http, CancellationToken readCancel)
     {
         CallBody body = http.Features.GetRequiredFeature<CallBody>();
         try
         {
-            while (await HasNextAsync(batches, reading).ConfigureAwait(false))
+            while (await HasNextAsync(batches, readCancel).ConfigureAwait(false))
             {
                 body.AdjustToActualSize(batches.Current.Length);
 
@@ -95,11 +95,11 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, IHo
     }
 
     // An open call must not keep the web server from stopping.
-    private static async Task<bool> HasNextAsync(IAsyncStreamReader<byte[]> batches, CancellationToken reading)
+    private static async Task<bool> HasNextAsync(IAsyncStreamReader<byte[]> batches, CancellationToken readCancel)
     {
         try
         {
-            return await batches.MoveNext(reading).ConfigureAwait(false);
+            return await batches.MoveNext(readCancel).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {
@@ -144,6 +144,7 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, IHo
                 throw new InvariantException($"{request.GetType().Name} has an unexpected reply type: {other.GetType().Name}"),
         };
         int bytes = message.CalculateSize();
-        return body.TryHoldReply(bytes) ? message : throw ProtocolMap.ToException(CallMemory.OverBudget(bytes, request.IsWrite));
+        return body.TryReserveReply(bytes) ? message : throw ProtocolMap.ToException(
+            CallMemory.OverBudget(bytes, request.IsWrite));
     }
 }

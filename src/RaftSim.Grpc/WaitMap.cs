@@ -31,7 +31,7 @@ internal static class WaitMap
     /// </summary>
     public static ErrorReply FromFailure(Status status, string server) => status.StatusCode switch
     {
-        StatusCode.PermissionDenied or StatusCode.ResourceExhausted => ProtocolMap.FromRefusal(status),
+        StatusCode.PermissionDenied or StatusCode.ResourceExhausted => ProtocolMap.FromRejection(status),
         StatusCode.FailedPrecondition => new(ServerErrorKind.Refused, status.Detail),
         StatusCode.Unimplemented =>
             new(ServerErrorKind.Refused, $"{server} runs a version that cannot watch or wait over gRPC: upgrade it first"),

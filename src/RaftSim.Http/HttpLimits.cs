@@ -43,14 +43,14 @@ public sealed class HttpLimits
     /// <summary>Validates the limits. Returns one line per error, naming the value and the violated rule.</summary>
     public IReadOnlyList<string> Problems()
     {
-        SettingProblems problems = new();
+        SettingErrors problems = new();
         problems.Check(ConnectionsMax > 0, nameof(ConnectionsMax), ConnectionsMax, "must be at least 1");
         problems.Check(HeaderBytesMax >= 1 << 10, nameof(HeaderBytesMax), HeaderBytesMax, "must be at least 1024");
         problems.Check(BodyBytesMax > 0, nameof(BodyBytesMax), BodyBytesMax, "must be at least 1");
         CheckTimeout(nameof(RequestTimeout), RequestTimeout);
         CheckTimeout(nameof(IdleTimeout), IdleTimeout);
         problems.Check(BytesPerSecondMin >= 0, nameof(BytesPerSecondMin), BytesPerSecondMin, "must not be negative");
-        return problems.Lines;
+        return problems.Messages;
 
         void CheckTimeout(string name, Duration value) => problems.Check(
             value >= Duration.Milliseconds(1) && value <= Duration.Seconds(24 * 60 * 60), name, value, "must be from 1ms to 24h");

@@ -106,7 +106,7 @@ public static class OperatorEndpoints
     {
         ArgumentNullException.ThrowIfNull(endpoints);
         RequestDelegate unmapped = context => Unmapped(context.Request).WriteAsync(context);
-        return endpoints.MapFallback("/{**path}", FailureGuard.Around(unmapped));
+        return endpoints.MapFallback("/{**path}", FailureGuard.Wrap(unmapped));
     }
 
     // The target is relative, because a proxy may serve all of this below a prefix.

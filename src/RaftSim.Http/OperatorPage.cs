@@ -34,15 +34,15 @@ public static class OperatorPage
 
         // The server is not created here, so that a problem with its settings is reported when the application starts.
         Lazy<IOperator> lazyServer = new(() => server ?? services.GetRequiredService<IOperator>());
-        ClusterPoller watch = new(lazyServer, services.GetService<TimeProvider>() ?? TimeProvider.System);
-        lifetime.ApplicationStarted.Register(() => _ = watch.RunAsync(lifetime.ApplicationStopping));
+        ClusterPoller poller = new(lazyServer, services.GetService<TimeProvider>() ?? TimeProvider.System);
+        lifetime.ApplicationStarted.Register(() => _ = poller.RunAsync(lifetime.ApplicationStopping));
         RouteGroupBuilder group = endpoints.MapGroup("");
         group.Serve(
-            "/ui/state", new UiStateEndpoint(api, watch, lifetime.ApplicationStopping).StateAsync, AclPermissions.OperatorRead);
+            "/ui/state", new UiStateEndpoint(api, poller, lifetime.ApplicationStopping).StateAsync, AclPermissions.OperatorRead);
         group.Serve("/ui/rights", new UiVariables(api).PermissionsAsync, AclPermissions.OperatorRead);
         RoutePattern files = RoutePatternFactory.Parse(
             "/ui/{**name}", defaults: null, new RouteValueDictionary { ["name"] = new ExactPath("/ui", isPrefix: true) });
-        group.Map(files, FailureGuard.Around(new UiAssets(api).FileAsync))
+        group.Map(files, FailureGuard.Wrap(new UiAssets(api).FileAsync))
             .WithDisplayName("/ui/*").WithMetadata(new EndpointAccess(AclPermissions.None, AclPermissions.None));
         return group;
     }

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
-using RaftSim.Http.Lab;
+using RaftSim.Http.Control;
 using RaftSim.Runtime;
 
 namespace RaftSim.Http;
@@ -29,7 +29,7 @@ public static class OperatorWebHost
 
         WebApplication app = builder.Build();
         app.MapOperatorApi(server);
-        app.MapOperatorPage(app.MapClusterLab(server));
+        app.MapOperatorPage(app.MapClusterControl(server));
         app.MapNomadConventions();
         return app;
     }

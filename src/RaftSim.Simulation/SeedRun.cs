@@ -18,16 +18,16 @@ internal sealed class SeedRun(SimWorld world)
 
     public FaultPlan Plan { get; private set; } = FaultPlan.None;
 
-    public Workload Work { get; private set; } = world.Options.Workload ?? new();
+    public Workload Workload { get; private set; } = world.Options.Workload ?? new();
 
     public IReadOnlyList<Requirement> Requirements { get; private set; } = [];
 
     public Duration Length { get; private set; } = Duration.Seconds(60);
 
-    public Duration? Planned { get; private set; }
+    public Duration? PlannedLength { get; private set; }
 
     /// <summary>The adapter through which a scenario drives this world; null if there is no scenario.</summary>
-    public WorldBackend? Stage { get; private set; }
+    public WorldBackend? Backend { get; private set; }
 
     /// <summary>Injects the faults; <see langword="null"/> before the run.</summary>
     public FaultInjector? Injector { get; private set; }
@@ -59,7 +59,7 @@ internal sealed class SeedRun(SimWorld world)
     {
         ArgumentNullException.ThrowIfNull(workload);
         workload.Validate();
-        Work = workload;
+        Workload = workload;
         return world;
     }
 
@@ -113,13 +113,13 @@ internal sealed class SeedRun(SimWorld world)
         {
             ["liveness"] = _liveness is not null,
             ["upgrade-ends"] = _liveness is { HasCheckedUpgrade: true },
-            [FalseAlarms.Name] = _liveness is { HasCheckedAlarms: true },
+            [FalseAlarmCheck.Name] = _liveness is { HasCheckedAlarms: true },
             ["one-voter-per-zone"] = _liveness is { HasCheckedZones: true },
             ["liveness-under-faults"] = _duringFaults is { HasChecked: true },
             ["all-follow"] = _duringFaults is { HasCheckedFollowers: true },
             ["leaders-stay"] = _duringFaults is { HasCheckedLeaders: true },
             ["same-state"] = world.Observer.HasComparedStates,
-            [SessionExpiry.Name] = world.Callers.HasUsedSession,
+            [SessionExpiry.Name] = world.Clients.HasUsedSession,
         };
         if (world.Checkers.Results is { } results && world.Commands.HasCustomCommands)
         {
@@ -140,7 +140,7 @@ internal sealed class SeedRun(SimWorld world)
         Injector?.Stop();
         Driver?.Stop();
         world.Checkers.Jobs?.StopCommands();
-        world.Copies.EndCopies();
+        world.Clones.StopClones();
         world.Record?.RecordSettled();
         world.Network.Options = LinkOptions.Calm;
         world.Network.Rule = null;
@@ -164,7 +164,7 @@ internal sealed class SeedRun(SimWorld world)
     public SimWorld WithPlanned(Duration length)
     {
         Rule.RequireLength(length, nameof(length));
-        Planned = length;
+        PlannedLength = length;
         return world;
     }
 
@@ -184,7 +184,7 @@ internal sealed class SeedRun(SimWorld world)
     /// <summary>Applies everything in a scenario except the world's topology and setup.</summary>
     public SimWorld WithScenario(SimScenario scenario)
     {
-        Stage = new WorldBackend(world, scenario);
+        Backend = new WorldBackend(world, scenario);
         return world;
     }
 
@@ -197,7 +197,7 @@ internal sealed class SeedRun(SimWorld world)
             Duration end = world.Now + duration;
             if (!world.Has(Profile.Checked))
             {
-                new QuiescenceDetector(world, Stage!.Scenario).RunUntilQuiescent();
+                new QuiescenceDetector(world, Backend!.Scenario).RunUntilQuiescent();
             }
 
             world.RunFor(end - world.Now);
@@ -217,32 +217,32 @@ internal sealed class SeedRun(SimWorld world)
     // Starts fault injection and the workload.
     private void Begin(Duration duration)
     {
-        if (Stage is { Scenario.StartsSettled: true })
+        if (Backend is { Scenario.StartsSettled: true })
         {
-            new WorldWarmUp(Stage).Prepare();
+            new WorldWarmUp(Backend).Prepare();
         }
 
         Length = duration;
-        Duration planned = Planned ?? duration;
+        Duration planned = PlannedLength ?? duration;
         Injector = new FaultInjector(world, Plan, planned);
-        Driver = new WorkloadDriver(world, Work);
+        Driver = new WorkloadDriver(world, Workload);
         Injector.Begin();
-        if (Stage?.Scenario.Cluster.Added is null or 0)
+        if (Backend?.Scenario.Cluster.Added is null or 0)
         {
             new UpgradeMigrationDriver(world, Injector, planned).Begin();
         }
 
         new StateMachineUpgrade(world, Injector, planned).Begin();
         Driver.Begin();
-        Stage?.Script.Begin(duration);
+        Backend?.Script.Begin(duration);
     }
 
     private void RunWithFaults()
     {
         // A fatal command stops a cluster until all of its servers are back.
-        bool isLive = Work.HasSteadyWrites && world.Filter.HasEveryRequest
+        bool expectsProgress = Workload.HasSteadyWrites && world.Filter.HasEveryRequest
             && (world.Options.FatalCommand is null || !world.Commands.HasCustomCommands);
-        UnderFaults = _duringFaults = isLive && world.Has(Profile.Checked) ? new LivenessUnderFaults(world) : null;
+        UnderFaults = _duringFaults = expectsProgress && world.Has(Profile.Checked) ? new LivenessUnderFaults(world) : null;
         world.RunFor(Length);
         world.Checkers.Times.End();
         if (QuietPeriod() is { Nanos: > 0 } quiet)
@@ -261,11 +261,11 @@ internal sealed class SeedRun(SimWorld world)
         _liveness = new Liveness(world);
         _liveness.Check();
         WakeUpCheck.Require(world);
-        world.Checkers.Jobs?.RequireRun();
+        world.Checkers.Jobs?.RequireRunning();
         Driver!.Finish();
         if (world.Options.OldRelease is not null)
         {
-            new NewFeatures(world).Require();
+            new NewFeatureCheck(world).Require();
         }
 
         if (!world.HasUserMachine)
@@ -285,7 +285,7 @@ internal sealed class SeedRun(SimWorld world)
         RequireSameResults();
         if (IsRecoverable)
         {
-            world.Checkers.Find<FinalChecksums>()?.Run();
+            world.Checkers.Find<FinalChecksumCheck>()?.Run();
         }
 
         RequireInjectedFaults();

@@ -71,7 +71,7 @@ public sealed class SimWorld
         StateDirectories = new(this);
         Links = new(this);
         Addresses = new(this);
-        Copies = new(this);
+        Clones = new(this);
         Membership = new(this);
         Versions = new(this);
         Calls = new(this);
@@ -204,10 +204,10 @@ public sealed class SimWorld
     internal bool HasUserMachine => Versions.Validator is not (TallyMachine or DiskTallyMachine);
 
     /// <summary>The clock and the timers of simulated clients.</summary>
-    internal SimClients Callers => field ??= new SimClients(Timeline);
+    internal SimClients Clients => field ??= new SimClients(Timeline);
 
     /// <summary>The number of server slots: the cluster's servers, then the clones, including removed ones.</summary>
-    internal int SlotCount => Servers.Length + Copies.All.Count;
+    internal int SlotCount => Servers.Length + Clones.All.Count;
 
     internal SeedRun Runner { get; }
 
@@ -233,7 +233,7 @@ public sealed class SimWorld
 
     internal Addresses Addresses { get; }
 
-    internal Copies Copies { get; }
+    internal Clones Clones { get; }
 
     internal Membership Membership { get; }
 
@@ -572,13 +572,13 @@ public sealed class SimWorld
     /// The clone's number, from <see cref="ServerCount"/> on, for <see cref="Crash"/>, <see cref="Request"/> and other
     /// methods.
     /// </returns>
-    public int CopyDisk(int server, bool isInPlace = false) => Copies.CopyDisk(server, isInPlace);
+    public int CopyDisk(int server, bool isInPlace = false) => Clones.CopyDisk(server, isInPlace);
 
     /// <summary>Removes a clone permanently. Does nothing if it is already removed.</summary>
     /// <param name="copy">
     /// The number that <see cref="CopyDisk"/> returned. For others, <see cref="ArgumentException"/> is thrown.
     /// </param>
-    public void EndCopy(int copy) => Copies.EndCopy(copy);
+    public void EndCopy(int copy) => Clones.StopClone(copy);
 
     /// <summary>
     /// Adds all joining servers to the cluster. They join by request (<see cref="SimOptions.NewcomersJoin"/>), or every
@@ -609,10 +609,10 @@ public sealed class SimWorld
     internal bool Has(Profile profile) => Options.Profile >= profile;
 
     /// <summary>Returns a server or a clone, by its number.</summary>
-    internal SimServer At(int number) => number < Servers.Length ? Servers[number] : Copies.All[number - Servers.Length];
+    internal SimServer At(int number) => number < Servers.Length ? Servers[number] : Clones.All[number - Servers.Length];
 
     /// <summary>Returns whether a number is that of a clone.</summary>
-    internal bool IsCopy(int number) => number >= Servers.Length;
+    internal bool IsClone(int number) => number >= Servers.Length;
 
     /// <summary>
     /// Returns whether a server is part of the world, up or down. One that joins later or was removed permanently is not.
@@ -658,7 +658,7 @@ public sealed class SimWorld
 
     internal SimServer ServerOf(int server, string name = "server")
     {
-        Rule.RequireServer(server, Servers.Length + Copies.All.Count, name);
+        Rule.RequireServer(server, Servers.Length + Clones.All.Count, name);
         return At(server);
     }
 

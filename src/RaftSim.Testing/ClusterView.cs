@@ -42,7 +42,7 @@ public sealed class ClusterView<TMachine>
     /// <summary>The schedule's commands and queries so far, in the order in which they were sent.</summary>
     public IReadOnlyList<ClientRequest> Requests { get; }
 
-    internal static async Task ShowAsync(ScheduleRun run, Action<ClusterView<TMachine>>? check)
+    internal static async Task CheckAsync(ScheduleRun run, Action<ClusterView<TMachine>>? check)
     {
         // The requests are also made without a check, so that adding one does not change a simulated run.
         AutopilotState? health = await run.GetHealthAsync();

@@ -59,12 +59,12 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine)
                 when = $"at step {index + 1}, {step}";
                 await step.Run(run);
                 await run.TickAsync();
-                await ClusterView<TMachine>.ShowAsync(run, AfterEachStep);
+                await ClusterView<TMachine>.CheckAsync(run, AfterEachStep);
             }
 
             when = "after healing";
             await new ConvergenceCheck(run).RunAsync();
-            await ClusterView<TMachine>.ShowAsync(run, AfterEachStep + AfterHealing);
+            await ClusterView<TMachine>.CheckAsync(run, AfterEachStep + AfterHealing);
         }
         catch (Exception cause)
         {

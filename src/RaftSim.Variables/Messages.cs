@@ -29,7 +29,7 @@ internal sealed record DeleteVariable(string Path, ulong? Cas = null) : Variable
 /// <param name="Path">The variable, which need not exist.</param>
 /// <param name="Items">Any number of keys and values.</param>
 /// <param name="Terms">The lock parameters: ID, TTL and delay.</param>
-internal sealed record AcquireLock(string Path, IReadOnlyDictionary<string, string> Items, LockTerms Terms)
+internal sealed record AcquireLock(string Path, IReadOnlyDictionary<string, string> Items, LockParameters Terms)
     : VariableCommand(Path);
 
 /// <summary>Resets the TTL of a lock, unless it has expired.</summary>

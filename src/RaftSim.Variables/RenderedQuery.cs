@@ -12,7 +12,7 @@ namespace RaftSim.Variables;
 internal static class RenderedQuery
 {
     [Flags]
-    private enum Kinds : byte
+    private enum QueryFlags : byte
     {
         None = 0,
         WithLocks = 1,
@@ -21,24 +21,26 @@ internal static class RenderedQuery
     }
 
     /// <summary>Encodes a query for one variable.</summary>
-    public static byte[] Read(byte[] path, bool withLocks) => [(byte)(withLocks ? Kinds.WithLocks : Kinds.None), .. path];
+    public static byte[] Read(byte[] path, bool withLocks) =>
+        [(byte)(withLocks ? QueryFlags.WithLocks : QueryFlags.None), .. path];
 
     /// <summary>Encodes a query for a page. Only clients without rules, which have a management token, see locks.</summary>
     public static byte[] Page(ListVariables list) =>
-        [(byte)(Kinds.Page | (list.Rules is null ? Kinds.WithLocks : Kinds.WithRules)), .. VariableJson.Serializer.ToBytes(list)];
+        [(byte)(QueryFlags.Page | (list.Rules is null ? QueryFlags.WithLocks : QueryFlags.WithRules)),
+            .. VariableJson.Serializer.ToBytes(list)];
 
     /// <summary>Whether a query is one of these.</summary>
     public static bool Is(ReadOnlyMemory<byte> query) => query.Span is [< 8, ..];
 
     /// <summary>Whether it may have to scan many paths.</summary>
-    public static bool IsSlow(ReadOnlyMemory<byte> query) => ((Kinds)query.Span[0]).HasFlag(Kinds.WithRules);
+    public static bool IsSlow(ReadOnlyMemory<byte> query) => ((QueryFlags)query.Span[0]).HasFlag(QueryFlags.WithRules);
 
     /// <summary>Writes the index, the length of the next page's first path, that path, and the body.</summary>
     public static void Execute(VariableTable table, ReadOnlyMemory<byte> query, IBufferWriter<byte> result)
     {
-        Kinds kind = (Kinds)query.Span[0];
+        QueryFlags flags = (QueryFlags)query.Span[0];
         using Utf8JsonWriter json = new(result, new JsonWriterOptions { SkipValidation = true });
-        if (!kind.HasFlag(Kinds.Page))
+        if (!flags.HasFlag(QueryFlags.Page))
         {
             Variable? found = table.Find(Encoding.UTF8.GetString(query.Span[1..]));
             WriteHeader(result, found?.Modified.Index ?? table.Index, "");
@@ -61,7 +63,7 @@ internal static class RenderedQuery
         {
             if (variable is not null)
             {
-                NomadFormat.Write(json, kind.HasFlag(Kinds.WithLocks) ? variable : variable with { Lock = null });
+                NomadFormat.Write(json, flags.HasFlag(QueryFlags.WithLocks) ? variable : variable with { Lock = null });
             }
         }
     }

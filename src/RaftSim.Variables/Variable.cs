@@ -10,7 +10,7 @@ internal sealed record Variable(
     string Path, IReadOnlyDictionary<string, string>? Items, Stamp Created, Stamp Modified, HeldLock? Lock)
 {
     /// <summary>Returns a variable that has nothing but its path.</summary>
-    public static Variable Named(string path) => new(path, Items: null, default, default, Lock: null);
+    public static Variable ForPath(string path) => new(path, Items: null, default, default, Lock: null);
 }
 
 /// <summary>The log index and the time of a change.</summary>
@@ -22,15 +22,16 @@ internal readonly record struct Stamp(ulong Index, long Time);
 /// <param name="Id">The holder's secret. The proposer chooses it, because a state machine must be deterministic.</param>
 /// <param name="Ttl">The time within which the holder must renew the lock.</param>
 /// <param name="Delay">How long the variable stays locked after the lock has expired.</param>
-internal sealed record LockTerms(string Id, Duration Ttl, Duration Delay);
+internal sealed record LockParameters(string Id, Duration Ttl, Duration Delay);
 
 /// <summary>A lock that was granted.</summary>
 /// <param name="Terms">The lock parameters that the holder requested.</param>
 /// <param name="ExpiresAt">The cluster time from which it cannot be renewed.</param>
-internal sealed record HeldLock(LockTerms Terms, TimeSpan ExpiresAt)
+internal sealed record HeldLock(LockParameters Terms, TimeSpan ExpiresAt)
 {
     /// <summary>Grants or renews a lock. Like Nomad, it allows twice the TTL, so that a late renewal still succeeds.</summary>
-    public static HeldLock From(TimeSpan now, LockTerms terms) => new(terms, now + (terms.Ttl * 2).ToTimeSpan());
+    public static HeldLock From(TimeSpan now, LockParameters parameters) =>
+        new(parameters, now + (parameters.Ttl * 2).ToTimeSpan());
 
     /// <summary>Returns the cluster time at which the variable is free again.</summary>
     public TimeSpan EndsAt() => ExpiresAt + Terms.Delay.ToTimeSpan();

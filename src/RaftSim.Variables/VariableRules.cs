@@ -14,7 +14,7 @@ internal static class VariableRules
     private const int LockIdLengthMax = 1_024;
 
     /// <summary>Returns the lock parameters for a client that specifies no TTL or delay.</summary>
-    public static LockTerms DefaultTerms(string id) => new(id, Ttl: Duration.Seconds(15), Delay: Duration.Seconds(15));
+    public static LockParameters DefaultLock(string id) => new(id, Ttl: Duration.Seconds(15), Delay: Duration.Seconds(15));
 
     /// <summary>Returns why a command is invalid in every state, or <see langword="null"/> if it is valid.</summary>
     public static string? Validate(VariableCommand? command) => command switch
@@ -55,11 +55,11 @@ internal static class VariableRules
         return bytes > ItemBytesMax ? "variables are limited to 64KiB in total size" : null;
     }
 
-    private static string? Validate(LockTerms? terms) => terms switch
+    private static string? Validate(LockParameters? parameters) => parameters switch
     {
         null => null,
         { Ttl.Nanos: < 0 } or { Delay.Nanos: < 0 } => "Lock delay and TTL must be positive",
-        _ when terms.Ttl < Duration.Seconds(10) || terms.Ttl > TimeSpan.FromHours(24) =>
+        _ when parameters.Ttl < Duration.Seconds(10) || parameters.Ttl > TimeSpan.FromHours(24) =>
             "TTL must be between 10 seconds and 24 hours",
         _ => null,
     };

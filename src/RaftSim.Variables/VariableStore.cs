@@ -119,11 +119,11 @@ public sealed class VariableStore : IStateMachine
         switch (command)
         {
             case SetVariable set:
-                HeldLock? held = old?.Lock ?? (set.LockId is { } id ? HeldLock.From(now, VariableRules.DefaultTerms(id)) : null);
+                HeldLock? held = old?.Lock ?? (set.LockId is { } id ? HeldLock.From(now, VariableRules.DefaultLock(id)) : null);
                 Change(set.Path, new(set.Path, set.Items, old?.Created ?? stamp, stamp, held), entry);
                 break;
-            case AcquireLock(var path, var items, var terms):
-                Change(path, new(path, items, old?.Created ?? stamp, stamp, HeldLock.From(now, terms)), entry);
+            case AcquireLock(var path, var items, var parameters):
+                Change(path, new(path, items, old?.Created ?? stamp, stamp, HeldLock.From(now, parameters)), entry);
                 break;
             case RenewLock:
 

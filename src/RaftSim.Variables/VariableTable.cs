@@ -62,7 +62,7 @@ internal sealed record VariableTable(
         };
     }
 
-    private int Search(string path) => All.BinarySearch(Variable.Named(path), _byPath);
+    private int Search(string path) => All.BinarySearch(Variable.ForPath(path), _byPath);
 
     private int LowerBound(string path) => Search(path) is var pos && pos < 0 ? ~pos : pos;
 

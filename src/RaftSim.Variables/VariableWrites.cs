@@ -74,7 +74,7 @@ internal static class VariableWrites
         RequestFields? lockJson = body.Fields("Lock");
         (string id, Duration ttl, Duration delay) =
             lockJson is null ? ("", default, default) : (lockJson.Text("ID"), lockJson.Span("TTL"), lockJson.Span("LockDelay"));
-        LockTerms defaults = VariableRules.DefaultTerms(id.Length > 0 ? id : NewLockId());
+        LockParameters defaults = VariableRules.DefaultLock(id.Length > 0 ? id : NewLockId());
         return operation switch
         {
             Acquire => new AcquireLock(
@@ -198,7 +198,7 @@ internal static class VariableWrites
             (Outcome.NotFound, _) => Failure(StatusCodes.Status404NotFound, "variable doesn't exist"),
             (Outcome.NotLocked, _) => Failure(StatusCodes.Status409Conflict, "variable doesn't hold a lock"),
             (_, RenewLock) => Failure(StatusCodes.Status409Conflict, "attempting to modify locked variable"),
-            _ => Conflict(call, client, ns, result.Variable ?? Variable.Named(call.Name)),
+            _ => Conflict(call, client, ns, result.Variable ?? Variable.ForPath(call.Name)),
         };
 
         // Nomad gives these errors their status only for a renewal.

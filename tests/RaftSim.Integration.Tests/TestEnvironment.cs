@@ -47,7 +47,7 @@ internal static partial class TestEnvironment
     private static void StopPassingOnIgnoredSignals()
     {
         nint noEffect = NativeLibrary.GetExport(NativeLibrary.GetMainProgramHandle(), "getpid");
-        foreach (int signal in (int[])[Signals.HangUp, Signals.Interrupt, Signals.Quit, Signals.Terminate, .. Signals.Suspending])
+        foreach (int signal in (int[])[Signals.SigHup, Signals.SigInt, Signals.SigQuit, Signals.SigTerm, .. Signals.JobControl])
         {
             // The handler is the first field of struct sigaction.
             nint[] action = new nint[64];

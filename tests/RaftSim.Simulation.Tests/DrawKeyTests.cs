@@ -18,7 +18,7 @@ public sealed class DrawKeyTests
         "EventFaultKey.Occasion = InjectionKey.FirstGap",
         "ConfigureKey.LastContact = InjectionKey.FirstGap",
         "CopyKey.IsInPlace = InjectionKey.FirstGap",
-        "DegreeKey.Degree = InjectionKey.FirstGap",
+        "InjectionKey.FirstGap = SeverityKey.Severity",
         "InjectionKey.FirstGap = JumpKey.Jump",
         "InjectionKey.FirstGap = MidUpgradeKey.IsPatient",
         "InjectionKey.FirstGap = MoveKey.Moved",

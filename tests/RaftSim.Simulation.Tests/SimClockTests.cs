@@ -14,7 +14,7 @@ public sealed class SimClockTests
         foreach (long span in (ReadOnlySpan<long>)[0, 1, 999, 1_000_000, 1_234_567_890, 86_400_000_000_000])
         {
             MonoTime deadline = new(123_456_789 + span);
-            long world = clock.WorldTimeOf(deadline);
+            long world = clock.SimTimeOf(deadline);
             Assert.True(clock.At(world) >= deadline);
             Assert.True(span == 0 || clock.At(world - 1) < deadline);
         }
@@ -22,5 +22,5 @@ public sealed class SimClockTests
 
     [Fact]
     public void The_clock_never_reaches_the_time_Never() =>
-        Assert.Equal(long.MaxValue, new SimClock(1, 2, 300).WorldTimeOf(MonoTime.Never));
+        Assert.Equal(long.MaxValue, new SimClock(1, 2, 300).SimTimeOf(MonoTime.Never));
 }

@@ -4,21 +4,22 @@ using RaftSim.Simulation.Stories;
 namespace RaftSim.Cli.Advisor;
 
 /// <summary>The remedies for a scenario in which the cluster is lost or an expectation fails.</summary>
-/// <param name="Working">Each remedy that works in all runs, as a sentence, with its cost and outcome.</param>
-/// <param name="Tried">The kinds of remedies that were run.</param>
+/// <param name="WorkingRemedies">Each remedy that works in all runs, as a sentence, with its cost and outcome.</param>
+/// <param name="TriedKinds">The kinds of remedies that were run.</param>
 /// <param name="LastResort">The fallback advice if no remedy works.</param>
 /// <param name="IsPartial">Whether the search was interrupted.</param>
 internal sealed record Advice(
-    IReadOnlyList<(string Text, string Cost, WhatIfOutcome Outcome)> Working, IReadOnlyList<string> Tried, string LastResort,
+    IReadOnlyList<(string Text, string Cost, WhatIfOutcome Outcome)> WorkingRemedies, IReadOnlyList<string> TriedKinds,
+        string LastResort,
     bool IsPartial)
 {
     /// <summary>The sentences after the remedies that work.</summary>
     public IReadOnlyList<string> Notes => this switch
     {
         { IsPartial: true } => ["Partial advice: the search was interrupted before all remedies were tried."],
-        { Working.Count: 0, Tried.Count: 0 } => ["None of the usual remedies applies to this scenario.", LastResort],
-        { Working.Count: 0 } =>
-            [$"None of these works with a margin, alone or in pairs: {ReportText.Join([.. Tried])}.", LastResort],
+        { WorkingRemedies.Count: 0, TriedKinds.Count: 0 } => ["None of the usual remedies applies to this scenario.", LastResort],
+        { WorkingRemedies.Count: 0 } =>
+            [$"None of these works with a margin, alone or in pairs: {ReportText.Join([.. TriedKinds])}.", LastResort],
         _ => [$"Each also holds if servers take up to {TimingJitter.StartDelayMax} to start, and steps come somewhat "
             + "early or late."],
     };

@@ -45,8 +45,8 @@ internal sealed record Check(string Name, string Title)
     public string GradedVerdict => Outcome switch
     {
         { IsUncertain: true } => "uncertain",
-        { Passes: true, Result.Grade: { Level: GradeLevel.Weakened, After: var left } } =>
-            $"weakened: {left.Voters} {(left.Voters == 1 ? "voter" : "voters")}, tolerance {left.Tolerance}",
+        { Passes: true, Result.Grade: { Level: GradeLevel.Weakened, After: var after } } =>
+            $"weakened: {after.Voters} {(after.Voters == 1 ? "voter" : "voters")}, tolerance {after.Tolerance}",
         { Passes: true, Result.Grade.Level: GradeLevel.Outage } => "survives with an outage",
         { Passes: true, Result.Grade: var grade } when grade.LowestTolerance < grade.After.Tolerance =>
             $"recovers from tolerance {grade.LowestTolerance}",

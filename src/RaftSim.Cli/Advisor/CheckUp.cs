@@ -48,7 +48,7 @@ internal sealed record CheckUp(WhatIfScenario Cluster, int Tolerance, IReadOnlyL
         + $"{(Runs == 1 ? "1 run" : $"{Runs} runs")} for each scenario";
 
     /// <summary>The line that describes the customizations from the file and the options; empty if there are none.</summary>
-    public IEnumerable<string> Changes => Cluster.Title.Length > 0 ? [$"With: {Cluster.Title}"] : [];
+    public IEnumerable<string> Customizations => Cluster.Title.Length > 0 ? [$"With: {Cluster.Title}"] : [];
 
     /// <summary>A one-line summary of the result.</summary>
     public string Verdict => (IsPartial ? "Partial check-up: it was interrupted. " : "") + (Failures.Count, IsPartial) switch
@@ -61,10 +61,11 @@ internal sealed record CheckUp(WhatIfScenario Cluster, int Tolerance, IReadOnlyL
     };
 
     /// <summary>Runs the scenarios, the remedies for those that fail, and the search for a runbook.</summary>
-    public static CheckUp Run(WhatIfSubject subject, WhatIfScenario cluster, WhatIfRunner runs)
+    public static CheckUp Run(WhatIfInput input, WhatIfScenario cluster, WhatIfRunner runner)
     {
         ulong[] seed = SeedList.Of(cluster.Arguments)[..1];
-        if (runs.Run(_ => cluster.Scenario with { Duration = WhatIfSubject.Start }, seed, "tolerance") is not [RunStory idle])
+        if (runner.Run(
+            _ => cluster.Scenario with { Duration = WhatIfInput.FirstEventTime }, seed, "tolerance") is not [RunStory idle])
         {
             throw new UsageException("interrupted before the first scenario");
         }
@@ -74,13 +75,14 @@ internal sealed record CheckUp(WhatIfScenario Cluster, int Tolerance, IReadOnlyL
 
         // Every scenario is parsed before the first one runs, so that errors are reported immediately.
         WhatIfScenario?[] scenarios =
-            Array.ConvertAll(checks, check => check.Arguments is { } arguments ? subject.BuildScenario(arguments) : null);
+            Array.ConvertAll(checks, check => check.Arguments is { } arguments ? input.BuildScenario(arguments) : null);
         checks = [.. checks.Zip(scenarios, (check, whatIf) =>
-            whatIf is null ? check : check with { Outcome = WhatIfOutcome.Of(subject, whatIf, runs, check.Title) })];
+            whatIf is null ? check : check with { Outcome = WhatIfOutcome.Of(input, whatIf, runner, check.Title) })];
         checks = Array.ConvertAll(checks, check =>
-            check.Result is Check.Failed ? check with { Outcome = check.Outcome!.WithAdvice(subject, runs) } : check);
-        RunbookWait[] waits = cluster.Arguments.Has(WhatIfOptions.NoAdvice) ? [] : new Runbook(cluster, tolerance, runs).Search();
-        return new(cluster, tolerance, checks, runs.IsInterrupted)
+            check.Result is Check.Failed ? check with { Outcome = check.Outcome!.WithAdvice(input, runner) } : check);
+        RunbookWait[] waits =
+            cluster.Arguments.Has(WhatIfOptions.NoAdvice) ? [] : new Runbook(cluster, tolerance, runner).Search();
+        return new(cluster, tolerance, checks, runner.IsInterrupted)
         {
             Waits = waits,
             Warnings = [.. SettingWarnings.Of(cluster, idle.Voters.Count)],

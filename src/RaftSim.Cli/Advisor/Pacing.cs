@@ -7,22 +7,23 @@ namespace RaftSim.Cli.Advisor;
 /// <summary><c>--spacing</c>, <c>--one-at-a-time</c> and <c>--remove-dead</c>: make a scenario's steps more cautious.</summary>
 internal static class Pacing
 {
-    private static readonly Duration _removalLead = Duration.Seconds(2);
+    private static readonly Duration _removalLeadTime = Duration.Seconds(2);
 
     /// <summary>
     /// Postpones each outage until the given spacing after the previous action. All later lines and the end move with it, so no
     /// outage gets shorter and no expectation gets more time.
     /// </summary>
-    public static WhatIfScenario Space(WhatIfScenario whatIf, Duration spacing, bool isSplit)
+    public static WhatIfScenario ApplySpacing(WhatIfScenario whatIf, Duration spacing, bool isOneAtATime)
     {
         StepGroup[] stepGroups = GroupsOf(whatIf);
         List<TimedLine> lines = [];
         Duration now = Duration.Zero;
 
         // A server that is down or is still a non-voter is the result of a previous action.
-        bool isUnstable = whatIf.Scenario.Cluster.Servers.Any(static server => server.IsDead || server.Waiting is not null);
-        Duration? previous = isUnstable ? WhatIfSubject.Start : null;
-        foreach (StepGroup group in isSplit ? Split(whatIf, stepGroups) : stepGroups)
+        bool isUnstable =
+            whatIf.Scenario.Cluster.Servers.Any(static server => server.IsDead || server.NonVoterHealthyFor is not null);
+        Duration? previous = isUnstable ? WhatIfInput.FirstEventTime : null;
+        foreach (StepGroup group in isOneAtATime ? Split(whatIf, stepGroups) : stepGroups)
         {
             now += group.Gap;
             now = TimedLine.Clamp(group.HasOutage && previous is { } last && last + spacing > now ? last + spacing : now);
@@ -31,7 +32,7 @@ internal static class Pacing
         }
 
         Duration rest = whatIf.Scenario.Duration - (stepGroups.Length == 0 ? Duration.Zero : stepGroups[^1].Lines[0].At);
-        string change = isSplit ? $"one server at a time, {spacing} apart" : $"at least {spacing} before each outage";
+        string change = isOneAtATime ? $"one server at a time, {spacing} apart" : $"at least {spacing} before each outage";
         return whatIf.Modify(WhatIfOptions.Spacing, change, whatIf.Scenario with { Duration = now + rest }, lines);
     }
 
@@ -44,8 +45,8 @@ internal static class Pacing
         {
             if (group.HasOutage && mayBeDown)
             {
-                Duration lead = group.Gap / 2 < _removalLead ? group.Gap / 2 : _removalLead;
-                lines.Add(new(group.Lines[0].At - lead, "remove-dead"));
+                Duration leadTime = group.Gap / 2 < _removalLeadTime ? group.Gap / 2 : _removalLeadTime;
+                lines.Add(new(group.Lines[0].At - leadTime, "remove-dead"));
             }
 
             mayBeDown |= Array.Exists(group.Lines, static line => line.Verb is "stop" or "kill" or "crash");
@@ -78,7 +79,7 @@ internal static class Pacing
             foreach (TimedLine outage in outages[..^1])
             {
                 yield return new(Duration.Zero, [outage]);
-                string selector = IsServer(whatIf, outage.Words[1]) ? outage.Words[1] : "all";
+                string selector = IsServer(whatIf, outage.Tokens[1]) ? outage.Tokens[1] : "all";
                 if (Array.Find(next, line => Restarts(line, selector)) is { } restart)
                 {
                     yield return new(restart.At - outage.At, [restart with { Text = $"restart {selector}" }]);
@@ -91,7 +92,7 @@ internal static class Pacing
 
     private static IEnumerable<TimedLine> Split(WhatIfScenario whatIf, TimedLine line)
     {
-        IEnumerable<string>? servers = line.Words switch
+        IEnumerable<string>? servers = line.Tokens switch
         {
             ["stop", "all"] when whatIf.Scenario.Cluster.Added == 0 =>
                 Enumerable.Range(0, whatIf.InitialSize).Select(whatIf.Scenario.Cluster.NameOf),
@@ -104,7 +105,7 @@ internal static class Pacing
     }
 
     // An operator decides when a server stops or a named one is killed, but not when a crash or the loss of a zone happens.
-    private static bool IsPlanned(WhatIfScenario whatIf, TimedLine line) => line.Words switch
+    private static bool IsPlanned(WhatIfScenario whatIf, TimedLine line) => line.Tokens switch
     {
         ["stop", "any", "1", ..] or ["stop", ServerResolver.Leader or "follower"] => true,
         ["stop" or "kill", string selector] => IsServer(whatIf, selector),
@@ -112,7 +113,7 @@ internal static class Pacing
     };
 
     private static bool Restarts(TimedLine line, string selector) => line.Verb is "restart"
-        && line.Words.Skip(1).Any(word => word is "all" || string.Equals(word, selector, StringComparison.OrdinalIgnoreCase));
+        && line.Tokens.Skip(1).Any(word => word is "all" || string.Equals(word, selector, StringComparison.OrdinalIgnoreCase));
 
     private static bool IsServer(WhatIfScenario whatIf, string word) => Enumerable.Range(0, whatIf.Scenario.ServerCount)
         .Select(whatIf.Scenario.Cluster.NameOf).Contains(word, StringComparer.OrdinalIgnoreCase);

@@ -31,9 +31,9 @@ internal sealed class Remedies(WhatIfScenario whatIf)
     private int EligibleVoters => Enumerable.Range(0, whatIf.InitialSize)
         .Count(server => whatIf.Product == Product.Nomad || !_cluster.At(server).IsReplica);
 
-    private bool HasSlowFault => Has("delay", "slow-link", "limit-link", "slow-disk", "stall-disk", "stall-bulk", "pause");
+    private bool HasSlowFault => HasAnyVerb("delay", "slow-link", "limit-link", "slow-disk", "stall-disk", "stall-bulk", "pause");
 
-    private string Condition => (new WaitConditions(_cluster), Has("add", "restart", "upgrade", "wipe")) switch
+    private string WaitCondition => (new WaitConditions(_cluster), HasAnyVerb("add", "restart", "upgrade", "wipe")) switch
     {
         (var until, true) =>
             $"{until.Started("each server that has started")}, and autopilot has removed any that are permanently down",
@@ -46,7 +46,7 @@ internal sealed class Remedies(WhatIfScenario whatIf)
         Duration needed = ((Duration[])[RollingPlan.TimeToRemove(_cluster), RollingPlan.TimeToPromote(_cluster)]).Max();
         Duration[] times = [baseWait, baseWait * 2, baseWait * 4];
         times = needed > times[^1] && needed <= _spacingMax ? [.. times, needed] : times;
-        string until = $"wait until {Condition}";
+        string until = $"wait until {WaitCondition}";
         yield return Kind("more time between the steps", times, time => new(
             $"before each step that takes servers out, {until} (estimate: {time})", TimePlaceholder,
             arguments => arguments.With(WhatIfOptions.Spacing, time.ToString())));
@@ -67,7 +67,7 @@ internal sealed class Remedies(WhatIfScenario whatIf)
     private IEnumerable<RemedyKind> ClusterKinds()
     {
         int before = int.Parse(whatIf.Arguments.ValueOf(WhatIfOptions.MoreServers) ?? "0", CultureInfo.InvariantCulture);
-        bool isDescribed =
+        bool hasClusterSource =
             whatIf.Arguments.ScenarioSource is not null || whatIf.Arguments.ValueOf(WhatIfOptions.From) is not null;
         bool addsZones = whatIf.Zones.Length is > 0 and < ScaleOut.ZonesMin;
 
@@ -77,7 +77,7 @@ internal sealed class Remedies(WhatIfScenario whatIf)
             $"run {more} more {(more == 1 ? "server" : "servers")}, {whatIf.InitialSize + more} in all"
                 + (addsZones ? $", in {Math.Min(ScaleOut.ZonesMin, whatIf.Zones.Length + more)} zones" : ""),
             $"{more} more {(more == 1 ? "machine" : "machines")}, to which every write is sent",
-            arguments => isDescribed || before > 0 || addsZones
+            arguments => hasClusterSource || before > 0 || addsZones
                 ? arguments.With(WhatIfOptions.MoreServers, $"{before + more}")
                 : arguments.With(WhatIfOptions.Servers, $"{whatIf.InitialSize + more}")));
         if (_cluster.Zones == 2)
@@ -90,8 +90,9 @@ internal sealed class Remedies(WhatIfScenario whatIf)
 
     private IEnumerable<RemedyKind> AutopilotKinds()
     {
-        Duration[] contacts = [Duration.Milliseconds(500), Duration.Seconds(1), Duration.Seconds(2), Duration.Seconds(5)];
-        Duration stable = _config.ServerStabilizationTime;
+        Duration[] contactThresholds =
+            [Duration.Milliseconds(500), Duration.Seconds(1), Duration.Seconds(2), Duration.Seconds(5)];
+        Duration stabilizationTime = _config.ServerStabilizationTime;
         Duration[] shorter = [Duration.Seconds(10), Duration.Seconds(5), Duration.Seconds(1)];
         Duration[] longer = [Duration.Seconds(10), Duration.Seconds(30)];
         yield return Setting(nameof(_config.CleanupDeadServers), [Flag(!_config.CleanupDeadServers)]);
@@ -99,11 +100,12 @@ internal sealed class Remedies(WhatIfScenario whatIf)
             nameof(_config.MinQuorum), ((ulong[])[3, (ulong)(EligibleVoters - 1 + (EligibleVoters % 2)), 0]).Distinct()
             .Where(quorum => quorum != _config.MinQuorum && quorum <= (ulong)whatIf.InitialSize));
         yield return Setting(
-            nameof(_config.LastContactThreshold), contacts.Where(time => HasSlowFault && time > _config.LastContactThreshold));
+            nameof(_config.LastContactThreshold),
+                contactThresholds.Where(time => HasSlowFault && time > _config.LastContactThreshold));
         yield return Setting(nameof(_config.MaxTrailingLogs),
             ((ulong[])[1_000, 10_000]).Where(logs => HasSlowFault && logs > _config.MaxTrailingLogs));
         yield return Setting(nameof(_config.ServerStabilizationTime),
-            [.. shorter.Where(time => time < stable), .. longer.Where(time => time > stable)]);
+            [.. shorter.Where(time => time < stabilizationTime), .. longer.Where(time => time > stabilizationTime)]);
         if (whatIf.Product == Product.Nomad)
         {
             yield break;
@@ -116,7 +118,7 @@ internal sealed class Remedies(WhatIfScenario whatIf)
 
         int versions = Enumerable.Range(0, whatIf.Scenario.ServerCount).Select(_cluster.At)
             .DistinctBy(static server => (server.Version, server.UpgradeVersion)).Count();
-        if (versions > 1 || Has("upgrade"))
+        if (versions > 1 || HasAnyVerb("upgrade"))
         {
             yield return Setting(nameof(_config.DisableUpgradeMigration), [Flag(!_config.DisableUpgradeMigration)]);
         }
@@ -137,7 +139,7 @@ internal sealed class Remedies(WhatIfScenario whatIf)
         int multiplier = timing.RaftMultiplier ?? 1;
         yield return Timing(
             "raft_multiplier", ((int[])[1, 2, 5]).Where(factor => factor < multiplier || (HasSlowFault && factor > multiplier)));
-        if (Has("stop", "upgrade"))
+        if (HasAnyVerb("stop", "upgrade"))
         {
             yield return Timing("leave_on_terminate", [Flag(timing.LeaveOnTerminate != true)]);
         }
@@ -149,10 +151,10 @@ internal sealed class Remedies(WhatIfScenario whatIf)
         IEnumerable<IEnumerable<TimedLine>> outages = whatIf.Lines.Where(static line => line.IsOutage)
             .GroupBy(line => _cluster.Added > 0 ? Duration.Zero : line.At);
         return whatIf.InitialSize > 1 && outages.Any(lines => !Enumerable.Range(0, whatIf.InitialSize).Select(_cluster.NameOf)
-            .Except(lines.SelectMany(static line => line.Words), StringComparer.OrdinalIgnoreCase).Any());
+            .Except(lines.SelectMany(static line => line.Tokens), StringComparer.OrdinalIgnoreCase).Any());
     }
 
-    private bool Has(params string[] verbs) => whatIf.Lines.Any(line => verbs.Contains(line.Verb, StringComparer.Ordinal));
+    private bool HasAnyVerb(params string[] verbs) => whatIf.Lines.Any(line => verbs.Contains(line.Verb, StringComparer.Ordinal));
 
     private static string Flag(bool value) => value ? "true" : "false";
 

@@ -6,5 +6,5 @@ namespace RaftSim.Cli.Advisor;
 internal sealed record RemedyKind(string Name, Remedy[] Variants)
 {
     /// <summary>The middle variant, which is tried together with remedies of other kinds.</summary>
-    public Remedy Typical => Variants[(Variants.Length - 1) / 2];
+    public Remedy MedianVariant => Variants[(Variants.Length - 1) / 2];
 }

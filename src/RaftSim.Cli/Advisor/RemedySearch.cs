@@ -9,7 +9,7 @@ namespace RaftSim.Cli.Advisor;
 /// seed of the scenario, and in 100 more runs with timing jitter (<see cref="TimingJitter"/>). The seeds that have failed run
 /// first, so a useless remedy usually costs one run.
 /// </summary>
-internal sealed class RemedySearch(WhatIfSubject subject, WhatIfOutcome failed, WhatIfRunner runs)
+internal sealed class RemedySearch(WhatIfInput input, WhatIfOutcome failed, WhatIfRunner runner)
 {
     private const int PairsMax = 3;
 
@@ -34,23 +34,23 @@ internal sealed class RemedySearch(WhatIfSubject subject, WhatIfOutcome failed, 
         if (_working.Count == 0)
         {
             // A kind that changes nothing alone, such as the removal of dead servers, can matter after another.
-            Remedy[] typical = [.. new Remedies(failed.WhatIf).Kinds.Select(static kind => kind.Typical)];
-            _ = typical.SelectMany((one, index) => typical.Skip(index + 1).Select(one.And)).Where(Works).Take(PairsMax).Count();
+            Remedy[] medians = [.. new Remedies(failed.WhatIf).Kinds.Select(static kind => kind.MedianVariant)];
+            _ = medians.SelectMany((one, index) => medians.Skip(index + 1).Select(one.And)).Where(Works).Take(PairsMax).Count();
         }
 
-        return new(_working, [.. tried.Select(static kind => kind.Name)], Advice.LastResortFor(failed), runs.IsInterrupted);
+        return new(_working, [.. tried.Select(static kind => kind.Name)], Advice.LastResortFor(failed), runner.IsInterrupted);
     }
 
     private bool Works(Remedy remedy)
     {
-        if (runs.IsInterrupted || TryBuild(remedy) is not { } whatIf || IsRedundant(whatIf)
+        if (runner.IsInterrupted || TryBuild(remedy) is not { } whatIf || IsRedundant(whatIf)
             || !_attempted.Add(whatIf.Scenario.ToString()))
         {
             return false;
         }
 
         string label = $"trying: {remedy.Text.Split(", wait until ")[0]}";
-        RunStory[] reports = runs.Run(_ => whatIf.Scenario, _seeds, label, failFast: true);
+        RunStory[] reports = runner.Run(_ => whatIf.Scenario, _seeds, label, failFast: true);
         if (Array.Find(reports, WhatIfOutcome.Fails) is { } failure)
         {
             _seeds.Remove(failure.Seed);
@@ -59,13 +59,14 @@ internal sealed class RemedySearch(WhatIfSubject subject, WhatIfOutcome failed, 
         }
 
         if (reports.Length < _seeds.Count
-            || !runs.Passes(seed => TimingJitter.Vary(whatIf.Scenario, seed), SeedList.Auxiliary(), label))
+            || !runner.Passes(seed => TimingJitter.Vary(whatIf.Scenario, seed), SeedList.Auxiliary(), label))
         {
             return false;
         }
 
-        Duration longer = whatIf.Scenario.Duration - failed.WhatIf.Scenario.Duration;
-        string cost = remedy.Cost.Replace(Remedies.TimePlaceholder, $"the work takes {longer} longer", StringComparison.Ordinal);
+        Duration extraTime = whatIf.Scenario.Duration - failed.WhatIf.Scenario.Duration;
+        string cost =
+            remedy.Cost.Replace(Remedies.TimePlaceholder, $"the work takes {extraTime} longer", StringComparison.Ordinal);
         string text = $"{char.ToUpperInvariant(remedy.Text[0])}{remedy.Text[1..]}.";
         _working.Add((text, cost, new(whatIf, new(reports), _seeds.Count)));
         return true;
@@ -84,7 +85,7 @@ internal sealed class RemedySearch(WhatIfSubject subject, WhatIfOutcome failed, 
     {
         try
         {
-            return subject.BuildScenario(remedy.Apply(failed.WhatIf.Arguments));
+            return input.BuildScenario(remedy.Apply(failed.WhatIf.Arguments));
         }
         catch (UsageException)
         {

@@ -31,7 +31,7 @@ internal static class RollingPlan
         (Duration removal, Duration promotion) = (TimeToRemove(cluster), TimeToPromote(cluster));
         string version = whatIf.Arguments.ValueOf(WhatIfOptions.NewVersion) is { } value ? $" version {value}" : "";
         List<TimedLine> lines = [.. whatIf.Lines];
-        Duration now = WhatIfSubject.Start;
+        Duration now = WhatIfInput.FirstEventTime;
         foreach (int server in Enumerable.Range(0, whatIf.InitialSize).Where(server => !cluster.At(server).IsDead))
         {
             if (plan is Reboot)
@@ -71,16 +71,16 @@ internal static class RollingPlan
     /// </summary>
     public static Duration TimeToRemove(ScenarioCluster cluster) => cluster.Product == Product.RaftSim
         ? (cluster.Timing.FailureTimeout ?? Duration.Seconds(5)) + ((cluster.Timing.ElectionTimeout ?? Duration.Seconds(1)) * 5)
-            + TwoRounds(cluster)
+            + TwoAutopilotRounds(cluster)
         : Duration.Seconds(90);
 
     /// <summary>
     /// An upper bound on the time that autopilot needs to promote a new server, if allowed: 30s for RaftSim's defaults.
     /// </summary>
     public static Duration TimeToPromote(ScenarioCluster cluster) => TimedLine.Clamp(cluster.Config.ServerStabilizationTime)
-        + (cluster.Product == Product.RaftSim ? TwoRounds(cluster) : Duration.Seconds(50));
+        + (cluster.Product == Product.RaftSim ? TwoAutopilotRounds(cluster) : Duration.Seconds(50));
 
-    private static Duration TwoRounds(ScenarioCluster cluster)
+    private static Duration TwoAutopilotRounds(ScenarioCluster cluster)
     {
         Duration[] times = [Duration.Seconds(10), cluster.Timing.AutopilotReconcileInterval ?? default,
             (cluster.Timing.AutopilotStateInterval ?? default) * 2];

@@ -10,20 +10,20 @@ namespace RaftSim.Cli.Advisor;
 /// <param name="Name">The machine-readable name.</param>
 /// <param name="Title">Between which steps to wait.</param>
 /// <param name="Condition">What ends the wait.</param>
-/// <param name="Needed">The shortest wait that was enough in all runs; null if none was.</param>
+/// <param name="MinimumWait">The shortest wait that was enough in all runs; null if none was.</param>
 /// <param name="Fallback">What to do if no wait is enough.</param>
-internal sealed record RunbookWait(string Name, string Title, string Condition, Duration? Needed, string Fallback)
+internal sealed record RunbookWait(string Name, string Title, string Condition, Duration? MinimumWait, string Fallback)
 {
     /// <summary>The minimum wait plus a safety margin.</summary>
-    public Duration? Advised => Needed is { } needed ? WithMargin(needed) : null;
+    public Duration? RecommendedWait => MinimumWait is { } needed ? WithMargin(needed) : null;
 
     /// <summary>The runbook entry as a sentence.</summary>
-    public string Text => Needed is null
+    public string Text => MinimumWait is null
         ? $"{Title}: no wait is enough. {Fallback}"
-        : $"{Title}: wait until {Condition}. Estimate: {Advised}{Basis}.";
+        : $"{Title}: wait until {Condition}. Estimate: {RecommendedWait}{AssumptionNote}.";
 
     /// <summary>What the estimate assumes, to follow it in the sentence.</summary>
-    public string Basis { get; init; } = "";
+    public string AssumptionNote { get; init; } = "";
 
     /// <summary>Adds a safety margin of 25 % plus 10 s.</summary>
     public static Duration WithMargin(Duration needed) => RoundUp(needed + (needed / 4) + Duration.Seconds(10), 5);
@@ -36,72 +36,74 @@ internal sealed record RunbookWait(string Name, string Title, string Condition, 
 /// <summary>Searches for the times that an operator must leave between two steps, whichever servers they concern.</summary>
 /// <param name="cluster">The base scenario, without any steps.</param>
 /// <param name="tolerance">The cluster's failure tolerance.</param>
-/// <param name="runs">The scenario runner.</param>
-internal sealed class Runbook(WhatIfScenario cluster, int tolerance, WhatIfRunner runs)
+/// <param name="runner">The scenario runner.</param>
+internal sealed class Runbook(WhatIfScenario cluster, int tolerance, WhatIfRunner runner)
 {
     private const string Label = "runbook";
     private const string NoTolerance = "First give the cluster a failure tolerance.";
     private const int RebootLengths = 17;
 
     private readonly ScenarioCluster _servers = cluster.Scenario.Cluster;
-    private readonly WaitConditions _until = new(cluster.Scenario.Cluster);
+    private readonly WaitConditions _conditions = new(cluster.Scenario.Cluster);
     private readonly int[] _liveVoters = cluster.LiveVoters;
-    private readonly Duration _removal = RollingPlan.TimeToRemove(cluster.Scenario.Cluster);
-    private readonly Duration _promotion = RollingPlan.TimeToPromote(cluster.Scenario.Cluster) + TimingJitter.StartDelayMax;
+    private readonly Duration _timeToRemove = RollingPlan.TimeToRemove(cluster.Scenario.Cluster);
+    private readonly Duration _timeToPromote = RollingPlan.TimeToPromote(cluster.Scenario.Cluster) + TimingJitter.StartDelayMax;
 
-    private static Duration Start => WhatIfSubject.Start;
+    private static Duration Start => WhatIfInput.FirstEventTime;
 
     // Settings of many minutes make runs long, but no more varied.
-    private ulong[] Seeds => _removal + _promotion > Duration.Seconds(600) ? SeedList.Auxiliary(10) : SeedList.Auxiliary();
+    private ulong[] Seeds =>
+        _timeToRemove + _timeToPromote > Duration.Seconds(600) ? SeedList.Auxiliary(10) : SeedList.Auxiliary();
 
     /// <summary>Returns the waiting times; none if the search was interrupted, or no voter is up.</summary>
     public RunbookWait[] Search()
     {
         RunbookWait[] waits = _liveVoters.Length == 0 ? [] : [Reboot(), .. Replacement(), NextFailure()];
-        return runs.IsInterrupted ? [] : waits;
+        return runner.IsInterrupted ? [] : waits;
     }
 
     // Reboots of all lengths, up to one during which autopilot removes the server.
     private RunbookWait Reboot()
     {
-        RunStory[] reports = tolerance == 0 ? [] : runs.Run(
+        RunStory[] reports = tolerance == 0 ? [] : runner.Run(
             seed => Build(
-                RestartAt(seed) + (_promotion * 2), new(Start, $"stop {Name(seed)}"),
+                RestartAt(seed) + (_timeToPromote * 2), new(Start, $"stop {Name(seed)}"),
                     new(RestartAt(seed), $"restart {Name(seed)}")),
             Seeds, Label);
         Duration? needed = Longest(reports, report => IsRemoved(report) ? null : SettlingTime(report, RestartAt(report.Seed)));
         string fallback = tolerance == 0 ? NoTolerance : "Check that each server votes again.";
         const string Title = "From starting a rebooted server to stopping the next";
-        return new("reboot", Title, _until.Started("that server"), needed, fallback);
+        return new("reboot", Title, _conditions.Started("that server"), needed, fallback);
 
-        Duration RestartAt(ulong seed) => Start + Duration.Seconds(5) + (_removal * (long)(seed % RebootLengths) / RebootLengths);
+        Duration RestartAt(ulong seed) =>
+            Start + Duration.Seconds(5) + (_timeToRemove * (long)(seed % RebootLengths) / RebootLengths);
     }
 
     private RunbookWait[] Replacement()
     {
         // Replaced machines are switched off, and a later server of Nomad waits for each of them in retry_join.
         JoinList? list = _servers.Product == Product.RaftSim ? null : new(_servers, cluster.InitialSize);
-        int unreachable = (list?.ReplaceableCount + list?.SilentCount) ?? 0;
-        Duration joining = TimingJitter.StartDelayMax + (NomadNetwork.DialTimeout * unreachable);
-        Duration stop = Start + _promotion + joining - TimingJitter.StartDelayMax;
-        RunStory[] reports = runs.Run(
-            seed => Build(stop + (_removal * 3), new(Start, $"add 1{Zone(seed)}"), new(stop, $"stop {Name(seed)}"))
+        int unreachable = (list?.ReplaceableCount + list?.UnresponsiveCount) ?? 0;
+        Duration joinDuration = TimingJitter.StartDelayMax + (NomadNetwork.DialTimeout * unreachable);
+        Duration stop = Start + _timeToPromote + joinDuration - TimingJitter.StartDelayMax;
+        RunStory[] reports = runner.Run(
+            seed => Build(stop + (_timeToRemove * 3), new(Start, $"add 1{Zone(seed)}"), new(stop, $"stop {Name(seed)}"))
                 with { StartDelay = TimingJitter.StartDelayMax + (NomadNetwork.DialTimeout * (list?.ReplaceableCount ?? 0)) },
             Seeds, Label);
 
         // A zone standby stays a non-voter, but must be stable before it can be promoted.
-        Duration stable = joining + _servers.Config.ServerStabilizationTime;
+        Duration stable = joinDuration + _servers.Config.ServerStabilizationTime;
         Duration? joined = Longest(reports, report => new[] { stable, SettlingTime(report, Start, stop) }.Max());
         Duration? removed = Longest(reports, report => IsRemoved(report) ? SettlingTime(report, stop) : null);
         return
         [
             new("replace-join", "From starting a new server to stopping the one that it replaces",
-                _until.Started("the new server"), joined, NoTolerance)
+                _conditions.Started("the new server"), joined, NoTolerance)
             {
-                Basis = unreachable == 0 ? ""
+                AssumptionNote = unreachable == 0 ? ""
                     : $", of which {NomadNetwork.DialTimeout * unreachable} are for switched-off machines in retry_join",
             },
-            new("replace-remove", "From stopping that server to the next replacement", _until.Removed("it"), removed,
+            new("replace-remove", "From stopping that server to the next replacement", _conditions.Removed("it"), removed,
                 joined is null ? NoTolerance : "Remove it yourself, because autopilot keeps it."),
         ];
 
@@ -111,20 +113,20 @@ internal sealed class Runbook(WhatIfScenario cluster, int tolerance, WhatIfRunne
 
     private RunbookWait NextFailure()
     {
-        Duration step = RunbookWait.RoundUp(_removal / 18, 1);
+        Duration step = RunbookWait.RoundUp(_timeToRemove / 18, 1);
         Duration? needed = Enumerable.Range(1, tolerance > 0 && IsSurvived(step * 54) ? 54 : 0).Select(steps => step * steps)
             .Where(gap => IsSurvived(gap) && IsSurvived(RunbookWait.WithMargin(gap))).Cast<Duration?>().FirstOrDefault();
         string title = tolerance > 1
             ? $"A second failure is survived immediately. From {tolerance} failures until one more is survived"
             : "From one failure until a second is survived";
         string fallback = tolerance == 0 ? NoTolerance : "Replace a dead server immediately.";
-        return new("next-failure", title, _until.Removed("the dead servers"), needed, fallback);
+        return new("next-failure", title, _conditions.Removed("the dead servers"), needed, fallback);
 
         bool IsSurvived(Duration gap)
         {
             SimScenario scenario =
                 Build(Start + gap + step, new(Start, $"crash any {tolerance} voters"), new(Start + gap, "crash any 1 voters"));
-            return runs.Passes(_ => scenario, Seeds, Label);
+            return runner.Passes(_ => scenario, Seeds, Label);
         }
     }
 
@@ -135,9 +137,9 @@ internal sealed class Runbook(WhatIfScenario cluster, int tolerance, WhatIfRunne
 
     // How long after a step the servers' roles and fault states keep changing. Until then, a next step would hit a degraded
     // cluster.
-    private static Duration SettlingTime(RunStory report, Duration from, Duration? until = null) => report.Lanes
+    private static Duration SettlingTime(RunStory report, Duration from, Duration? until = null) => report.StateChanges
         .GroupBy(static change => change.Server)
-        .SelectMany(static lane => lane.Prepend(default).Zip(lane))
+        .SelectMany(static serverChanges => serverChanges.Prepend(default).Zip(serverChanges))
         .Where(static pair => pair.First.State with { IsUnhealthy = false } != pair.Second.State with { IsUnhealthy = false })
         .Select(static pair => pair.Second.At).Where(at => !(at >= until)).Append(from).Max() - from;
 

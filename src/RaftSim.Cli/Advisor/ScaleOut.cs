@@ -46,7 +46,7 @@ internal static class ScaleOut
         {
             Servers = initialSize + more,
             Cluster = cluster,
-            Forbidden = [.. scenario.Forbidden.Select(never => never with { Text = Adapt(never.Text) })],
+            Forbidden = [.. scenario.Forbidden.Select(never => never with { Line = Adapt(never.Line) })],
         };
         return whatIf.Modify(
             WhatIfOptions.MoreServers, $"with {more} more {(more == 1 ? "server" : "servers")}", template,
@@ -55,7 +55,7 @@ internal static class ScaleOut
         // Exact voter or server counts in expectations grow with the cluster.
         string Adapt(string text)
         {
-            string[] words = [.. TimedLine.WordsOf(text).Select(word => renamed.GetValueOrDefault(word, word))];
+            string[] words = [.. TimedLine.Tokenize(text).Select(word => renamed.GetValueOrDefault(word, word))];
             if (words is ["expect" or "never", "voters" or "servers", string size, ..]
                 && int.TryParse(size, NumberStyles.None, CultureInfo.InvariantCulture, out int count))
             {

@@ -85,10 +85,10 @@ internal sealed class ScenarioSource
     }
 
     /// <summary>Formats a parse error: the position and the violated rule, or a suggestion for a mistyped word.</summary>
-    public static string Describe(ScenarioMistake error) => ParseErrors.Nearest(error.Word, error.Choices) is { } suggestion
+    public static string Describe(ScenarioMistake error) => ParseErrors.Suggest(error.Word, error.Choices) is { } suggestion
         ? $"{error.Place}: \"{error.Word}\": did you mean \"{suggestion}\"?"
         : error.ToString();
 
     private static string Explain(ScenarioMistake error) =>
-        ParseErrors.Nearest(error.Word, error.Choices) is { } suggestion ? $"did you mean \"{suggestion}\"?" : error.Rule;
+        ParseErrors.Suggest(error.Word, error.Choices) is { } suggestion ? $"did you mean \"{suggestion}\"?" : error.Rule;
 }

@@ -9,10 +9,10 @@ namespace RaftSim.Cli.Advisor;
 internal sealed record TimedLine(Duration At, string Text)
 {
     /// <summary>The tokens of the line, with keywords in lower case.</summary>
-    public string[] Words => WordsOf(Text);
+    public string[] Tokens => Tokenize(Text);
 
     /// <summary>The first token.</summary>
-    public string Verb => Words[0];
+    public string Verb => Tokens[0];
 
     /// <summary>Whether it is an action rather than an expectation.</summary>
     public bool IsAction => Verb is not "expect";
@@ -25,7 +25,7 @@ internal sealed record TimedLine(Duration At, string Text)
     public static Duration Clamp(Duration time) => new(Math.Clamp(time.Nanos, 0, SimWorld.DurationMax.Nanos * 2));
 
     /// <summary>Tokenizes any line of the scenario language.</summary>
-    public static string[] WordsOf(string text) => ScenarioLine.ReadAll(text).Single().Words;
+    public static string[] Tokenize(string text) => ScenarioLine.ReadAll(text).Single().Words;
 
     /// <summary>Returns the line as the parser accepts it.</summary>
     public override string ToString() => $"at {At} {Text}";

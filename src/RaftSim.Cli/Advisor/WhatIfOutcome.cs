@@ -7,8 +7,8 @@ namespace RaftSim.Cli.Advisor;
 /// <summary>A what-if scenario with its result.</summary>
 /// <param name="WhatIf">The scenario.</param>
 /// <param name="Result">The runs that were completed.</param>
-/// <param name="Planned">The number of runs that were requested.</param>
-internal sealed record WhatIfOutcome(WhatIfScenario WhatIf, WhatIfAnswer Result, int Planned)
+/// <param name="PlannedRuns">The number of runs that were requested.</param>
+internal sealed record WhatIfOutcome(WhatIfScenario WhatIf, WhatIfAnswer Result, int PlannedRuns)
 {
     /// <summary>The remedies; null if none were tried.</summary>
     public Advice? Advice { get; init; }
@@ -30,7 +30,7 @@ internal sealed record WhatIfOutcome(WhatIfScenario WhatIf, WhatIfAnswer Result,
         : Result.Grade.Headline;
 
     /// <summary>Whether some runs are missing because of an interruption.</summary>
-    public bool IsPartial => Result.Count < Planned;
+    public bool IsPartial => Result.Count < PlannedRuns;
 
     /// <summary>Whether the cluster survives in every run.</summary>
     public bool Survives => Result.SurvivorCount == Result.Count;
@@ -39,10 +39,11 @@ internal sealed record WhatIfOutcome(WhatIfScenario WhatIf, WhatIfAnswer Result,
     public bool Passes => !Result.FromBest.Any(Fails);
 
     /// <summary>The notice for a partial result; null for a complete one.</summary>
-    public string? Interruption => IsPartial ? $"Partial result: interrupted after {Result.Count} of {Planned} runs." : null;
+    public string? InterruptionNotice =>
+        IsPartial ? $"Partial result: interrupted after {Result.Count} of {PlannedRuns} runs." : null;
 
     /// <summary>The sentence about failed expectations; null if there are none.</summary>
-    public string? Unexpected => Result.FromBest.LastOrDefault(static report => report.Broken.Count > 0) is { } worst
+    public string? ExpectationFailure => Result.FromBest.LastOrDefault(static report => report.Broken.Count > 0) is { } worst
         ? $"Not as expected in {Result.UnmetExpectationCount} of {Result.Count} runs: {worst.Broken[0]}."
         : null;
 
@@ -71,35 +72,35 @@ internal sealed record WhatIfOutcome(WhatIfScenario WhatIf, WhatIfAnswer Result,
     public static bool Fails(RunStory report) => !report.Survives || report.Broken.Count > 0;
 
     /// <summary>Runs a scenario; returns null if it is interrupted before any run is complete.</summary>
-    public static WhatIfOutcome? Of(WhatIfSubject subject, WhatIfScenario whatIf, WhatIfRunner runs, string label)
+    public static WhatIfOutcome? Of(WhatIfInput input, WhatIfScenario whatIf, WhatIfRunner runner, string label)
     {
         ulong[] seeds = SeedList.Of(whatIf.Arguments);
-        if (runs.Run(_ => whatIf.Scenario, seeds, label) is not [_, ..] reports)
+        if (runner.Run(_ => whatIf.Scenario, seeds, label) is not [_, ..] reports)
         {
             return null;
         }
 
         WhatIfOutcome outcome = new(whatIf, new(reports), seeds.Length);
-        bool isUnsure = subject.MayMissRecentFailure && outcome.Result.Grade.Level != GradeLevel.Lost;
-        return isUnsure ? outcome.TryHiddenFailures(runs) : outcome;
+        bool mayHideFailure = input.MayMissRecentFailure && outcome.Result.Grade.Level != GradeLevel.Lost;
+        return mayHideFailure ? outcome.CheckUndetectedFailures(runner) : outcome;
     }
 
     /// <summary>Returns the outcome with advice, if it needs any. A loss that the scenario expects needs none.</summary>
-    public WhatIfOutcome WithAdvice(WhatIfSubject subject, WhatIfRunner runs)
+    public WhatIfOutcome WithAdvice(WhatIfInput input, WhatIfRunner runner)
     {
         bool isAsExpected = Result.UnmetExpectationCount == 0 && WhatIf.Lines.Any(line => line.At == WhatIf.Scenario.Duration
-            && line.Words is ["expect", "no-leader", ..] or ["expect", "no", "leader", ..]);
+            && line.Tokens is ["expect", "no-leader", ..] or ["expect", "no", "leader", ..]);
         return Passes || isAsExpected || IsPartial || WhatIf.Arguments.Has(WhatIfOptions.NoAdvice)
             ? this
-            : this with { Advice = new RemedySearch(subject, this, runs).Run() };
+            : this with { Advice = new RemedySearch(input, this, runner).Run() };
     }
 
     // Reruns the scenario once per follower, assuming that this follower has just failed.
-    private WhatIfOutcome TryHiddenFailures(WhatIfRunner runs)
+    private WhatIfOutcome CheckUndetectedFailures(WhatIfRunner runner)
     {
         ScenarioCluster cluster = WhatIf.Scenario.Cluster;
         (string? name, Grade? worst) = WhatIf.LiveVoters.Where(server => server != cluster.Leader)
-            .Select(server => (Name: cluster.NameOf(server), Reports: runs.Run(
+            .Select(server => (Name: cluster.NameOf(server), Reports: runner.Run(
                 _ => WhatIf.Scenario with { Cluster = cluster.With(server, static one => one with { HasJustFailed = true }) },
                 SeedList.Auxiliary(20), $"without {cluster.NameOf(server)}")))
             .Where(static one => one.Reports.Length > 0).Select(static one => (one.Name, Grade: new Grade(one.Reports)))
@@ -107,7 +108,7 @@ internal sealed record WhatIfOutcome(WhatIfScenario WhatIf, WhatIfAnswer Result,
         string change = worst?.Level > Result.Grade.Level
             ? $"If {name} were already dead, the verdict would change: {worst.Headline}"
             : "If one were already dead, the verdict would not change.";
-        return worst is null || runs.IsInterrupted ? this : this with
+        return worst is null || runner.IsInterrupted ? this : this with
         {
             Caveat = $"The cluster does not show whether all its servers are up. {change}",
             IsUncertain = Survives && worst.Level >= GradeLevel.MayBeLost,

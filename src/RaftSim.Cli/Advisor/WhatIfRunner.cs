@@ -24,7 +24,7 @@ internal sealed class WhatIfRunner(Terminal terminal)
     public RunStory[] Run(
         Func<ulong, SimScenario> scenarioOf, IReadOnlyList<ulong> seeds, string label, bool failFast = false)
     {
-        using CancellationTokenSource end = CancellationTokenSource.CreateLinkedTokenSource(_interruption);
+        using CancellationTokenSource cancellation = CancellationTokenSource.CreateLinkedTokenSource(_interruption);
         RunStory?[] reports = new RunStory?[seeds.Count];
         int started = 0;
         int done = 0;
@@ -40,19 +40,20 @@ internal sealed class WhatIfRunner(Terminal terminal)
         {
             try
             {
-                while (!end.IsCancellationRequested && Interlocked.Increment(ref started) - 1 is int run && run < seeds.Count)
+                while (!cancellation.IsCancellationRequested && Interlocked.Increment(ref started) - 1 is int run
+                    && run < seeds.Count)
                 {
                     RunStory report = scenarioOf(seeds[run]).RunReport(
-                        () => end.IsCancellationRequested, seeds[run], isChecked: seeds.Count == 1);
+                        () => cancellation.IsCancellationRequested, seeds[run], isChecked: seeds.Count == 1);
                     reports[run] = report;
                     Interlocked.Increment(ref done);
                     if (failFast && WhatIfOutcome.Fails(report))
                     {
-                        end.Cancel();
+                        cancellation.Cancel();
                     }
                 }
             }
-            catch (OperationCanceledException) when (end.IsCancellationRequested)
+            catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
             {
                 // A cancelled run has no report.
             }

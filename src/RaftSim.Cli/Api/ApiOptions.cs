@@ -53,7 +53,7 @@ internal static class ApiOptions
     private static readonly EnvOption _forceColor = new(
         "--force-color", "NOMAD_CLI_FORCE_COLOR", null, "Uses colours even in a file or a pipe.");
 
-    private static readonly EnvOption[] _access =
+    private static readonly EnvOption[] _connectionOptions =
         [_region, _namespace, _token, _caCert, _caPath, _clientCert, _clientKey, _serverName, _skipVerify, _noColor, _forceColor];
 
     /// <summary>Adds the options to a command, and returns the command.</summary>
@@ -64,15 +64,15 @@ internal static class ApiOptions
     public static Command AddTo(Command command)
     {
         command.Add(_address.Create());
-        return AddAccessTo(command);
+        return AddWithoutAddressTo(command);
     }
 
     /// <summary>
     /// Adds all options except the address, for a command that gets the address in another way. Returns the command.
     /// </summary>
-    public static Command AddAccessTo(Command command)
+    public static Command AddWithoutAddressTo(Command command)
     {
-        Array.ForEach(_access, entry => command.Add(entry.Create()));
+        Array.ForEach(_connectionOptions, entry => command.Add(entry.Create()));
         command.Options.Single(static option => option.Name is "--tls-skip-verify").Aliases.Add("--insecure");
         return command;
     }
@@ -97,11 +97,11 @@ internal static class ApiOptions
     {
         return new()
         {
-            Defaults = variable => Find(variable) switch
+            LookupEnv = variable => Find(variable) switch
             {
                 { } option => option.Read(parsed, terminal),
                 _ when variable is NomadEnvironment.Address => address ?? _address.Read(parsed, terminal),
-                _ => terminal.Variable(variable) is { } value ? new(variable, value) : null,
+                _ => terminal.EnvVar(variable) is { } value ? new(variable, value) : null,
             },
             NameOf = variable => Find(variable)?.Option[1..] ?? address?.Source ?? "-address",
             PathOf = file => OptionFile.PathOf(file, terminal.CurrentDirectory),
@@ -111,17 +111,17 @@ internal static class ApiOptions
         };
 
         static EnvOption? Find(string variable) =>
-            Array.Find(_access, one => one.Variable.Equals(variable, StringComparison.Ordinal));
+            Array.Find(_connectionOptions, one => one.Variable.Equals(variable, StringComparison.Ordinal));
     }
 
     /// <summary>Whether an option or a variable about TLS is set.</summary>
     public static bool HasTlsSettings(ParseResult parsed, Terminal terminal) =>
         new[] { _caCert, _caPath, _clientCert, _serverName }.Any(entry => entry.Read(parsed, terminal) is not null)
-        || _skipVerify.Read(parsed, terminal)?.ToFlag() == true;
+        || _skipVerify.Read(parsed, terminal)?.ToBool() == true;
 
     /// <summary>Reads a boolean environment variable in Go's syntax. Returns false if it is not set.</summary>
     public static bool ReadBoolVariable(Terminal terminal, string variable) =>
-        terminal.Variable(variable) is { } value && new SourcedValue(variable, value).ToFlag();
+        terminal.EnvVar(variable) is { } value && new SourcedValue(variable, value).ToBool();
 
     /// <summary>Returns the terminal for the command's output, with plain text if the user wants no colour.</summary>
     public static Terminal Output(ParseResult parsed, Terminal terminal) =>
@@ -131,7 +131,7 @@ internal static class ApiOptions
     public static Terminal ColourOutput(ParseResult parsed, Terminal terminal) => Output(
         parsed,
         terminal.Display is null && IsOn(_forceColor, parsed, terminal)
-            ? terminal with { Display = PlainText.Colour(terminal.Out) }
+            ? terminal with { Display = PlainText.ColourConsole(terminal.Out) }
             : terminal);
 
     /// <summary>Creates a flag.</summary>
@@ -149,7 +149,7 @@ internal static class ApiOptions
 
     // As in Nomad, any value of a colour variable enables it.
     private static bool IsOn(EnvOption colour, ParseResult parsed, Terminal terminal) =>
-        colour.Flag(parsed) ?? (terminal.Variable(colour.Variable) is not null);
+        colour.Flag(parsed) ?? (terminal.EnvVar(colour.Variable) is not null);
 
     // An option with its environment variable. Without a value name, it is a flag.
     private sealed record EnvOption(string Option, string Variable, string? ValueName, string Description)
@@ -168,7 +168,7 @@ internal static class ApiOptions
                 return new(Option, value);
             }
 
-            return terminal.Variable(Variable) is { } variable ? new(Variable, variable) : null;
+            return terminal.EnvVar(Variable) is { } variable ? new(Variable, variable) : null;
         }
 
         public bool? Flag(ParseResult parsed) =>

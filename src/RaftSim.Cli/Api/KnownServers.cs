@@ -34,5 +34,5 @@ internal static class KnownServers
 
     /// <summary>Returns the chosen server, or fails with the line that lists the servers.</summary>
     public static ServerLabel Require(this ServerSelector choice, string errorPrefix) =>
-        choice.Server ?? throw UsageException.Verbatim(errorPrefix + choice.Problem);
+        choice.Server ?? throw UsageException.Verbatim(errorPrefix + choice.Error);
 }

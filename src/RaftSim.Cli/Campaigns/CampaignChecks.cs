@@ -62,13 +62,14 @@ internal static class CampaignChecks
                 $"FAILED: states that were never reached in any of these worlds: {Join(unreached.Select(StatesReached.NameOf))}");
         }
 
-        string[] breaches = [.. request.Requirements.Select(requirement => requirement.Breach(campaign.Times)).OfType<string>()];
-        foreach (string breach in breaches)
+        string[] violations =
+            [.. request.Requirements.Select(requirement => requirement.Breach(campaign.Times)).OfType<string>()];
+        foreach (string violation in violations)
         {
-            report($"FAILED: {breach}");
+            report($"FAILED: {violation}");
         }
 
-        return neverInjected.Count == 0 && unreached.Count == 0 && breaches.Length == 0 ? 0 : 1;
+        return neverInjected.Count == 0 && unreached.Count == 0 && violations.Length == 0 ? 0 : 1;
     }
 
     /// <summary>Prints how many worlds were not required to recover; prints nothing if all were.</summary>

@@ -22,7 +22,7 @@ internal static class CampaignReport
             Faults = request.Faults,
             HasVariables = request.HasVariables,
         };
-        (ulong first, ulong last) = request.ShardOf ?? (request.First, request.Last);
+        (ulong first, ulong last) = request.FullRange ?? (request.First, request.Last);
         record.Requested.TryAdd(first, last);
         return record;
     }
@@ -45,7 +45,7 @@ internal static class CampaignReport
         PrintFailures(campaign, terminal);
 
         // Seeds, states and faults that one shard lacks may be covered by another, so only the merged report checks them.
-        int checksExitCode = request.ShardOf is null
+        int checksExitCode = request.FullRange is null
             ? Math.Max(
                 CampaignChecks.RequireSeeds(record, PrintError), CampaignChecks.CheckCoverage(request, campaign, PrintError))
             : 0;
@@ -81,7 +81,7 @@ internal static class CampaignReport
     /// <summary>Replaces the contents of the file with the record.</summary>
     public static void Save(CampaignRecord record, string file, string directory)
     {
-        OptionFile.Use("--results", file, directory, path =>
+        OptionFile.WithPath("--results", file, directory, path =>
         {
             // If the process is killed while it writes, the old file stays intact.
             string temporary = path + ".new";

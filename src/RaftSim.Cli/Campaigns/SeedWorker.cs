@@ -15,10 +15,10 @@ internal sealed class SeedWorker(TimeProvider time)
     public static readonly TimeSpan HangTimeout = TimeSpan.FromMinutes(1);
 
     private volatile SimWorld? _world;
-    private SimWorld? _seen;
-    private long _seenEvents;
-    private long _seenAt;
-    private TimeSpan _seenCpuTime;
+    private SimWorld? _lastWorld;
+    private long _lastEventCount;
+    private long _lastProgressAt;
+    private TimeSpan _cpuTimeAtProgress;
 
     /// <summary>The seed of the world in progress.</summary>
     public ulong Seed => _world?.Seed ?? 0;
@@ -52,14 +52,15 @@ internal sealed class SeedWorker(TimeProvider time)
     {
         SimWorld? world = _world;
         long events = world?.Events ?? 0;
-        if (world != _seen || events != _seenEvents || world is null)
+        if (world != _lastWorld || events != _lastEventCount || world is null)
         {
-            (_seen, _seenEvents, _seenAt) = (world, events, time.GetTimestamp());
-            _seenCpuTime = Environment.CpuUsage.TotalTime;
+            (_lastWorld, _lastEventCount, _lastProgressAt) = (world, events, time.GetTimestamp());
+            _cpuTimeAtProgress = Environment.CpuUsage.TotalTime;
             return false;
         }
 
-        return HangDetector.IsHung(HangTimeout, time.GetElapsedTime(_seenAt), Environment.CpuUsage.TotalTime - _seenCpuTime);
+        return HangDetector.IsHung(
+            HangTimeout, time.GetElapsedTime(_lastProgressAt), Environment.CpuUsage.TotalTime - _cpuTimeAtProgress);
     }
 
     /// <summary>Reports that the world in progress hangs.</summary>

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Options;
 using RaftSim.Cli.Output;
 using RaftSim.Cli.Settings;
 using RaftSim.Http;
-using RaftSim.Http.Lab;
+using RaftSim.Http.Control;
 using RaftSim.Http.Ui;
 using RaftSim.Runtime;
 using RaftSim.Variables;
@@ -35,7 +35,7 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
 
     /// <summary>Starts a web server. Throws <see cref="UsageException"/> if it cannot listen at the address.</summary>
     public async Task StartAsync(
-        IOperator server, string listen, SettingValues values, Terminal terminal, ClusterLab? lab = null)
+        IOperator server, string listen, SettingValues values, Terminal terminal, ClusterControl? control = null)
     {
         OperatorApiOptions options = ReadOptions(values);
         options.Certificates = certificates;
@@ -44,9 +44,9 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
             {
                 LineLoggerProvider.Configure(builder.Logging, LineLoggerProvider.LevelOf(values), terminal);
                 builder.Services.AddSingleton(Options.Create(options));
-                if (lab is not null)
+                if (control is not null)
                 {
-                    builder.Services.AddSingleton(lab);
+                    builder.Services.AddSingleton(control);
                 }
             });
         web.MapVariables(server);
@@ -55,9 +55,9 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
             web.MapGet("/ready", context => HandleReadinessAsync(host, context));
         }
 
-        if (lab is not null)
+        if (control is not null)
         {
-            web.MapGroup(UiVariables.LabPrefix).MapVariables(new FailoverOperator(server, lab));
+            web.MapGroup(UiVariables.ControlPrefix).MapVariables(new FailoverOperator(server, control));
         }
 
         web.Use(next => context => _ready.Task.IsCompleted ? next(context) : DeferAsync(next, context));

@@ -6,9 +6,9 @@ internal sealed record AddressRow(string Name, string Http, string Raft, string 
 /// <summary>Prints the addresses of servers.</summary>
 internal static class AddressTable
 {
-    private static readonly string[] _titles = ["Server", "HTTP", "Raft", "Data"];
+    private static readonly string[] _headers = ["Server", "HTTP", "Raft", "Data"];
 
     /// <summary>Prints a table to a terminal, or plain columns to any other output.</summary>
     public static void Print(Terminal terminal, IReadOnlyList<AddressRow> rows) =>
-        TextTable.Print(terminal, _titles, [.. rows.Select(row => new[] { row.Name, row.Http, row.Raft, row.Data })]);
+        TextTable.Print(terminal, _headers, [.. rows.Select(row => new[] { row.Name, row.Http, row.Raft, row.Data })]);
 }

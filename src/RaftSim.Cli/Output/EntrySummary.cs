@@ -48,10 +48,10 @@ internal static class EntrySummary
             SessionCommand session => Of(session.Use, Of(session, session.Payload)),
             WriteRecordsCommand write => $"writes {string.Join(", ", write.Writes.Select(static one => one.Name))}",
             RestoreCommand restore => Of(restore.Step, restore.Payload.Length),
-            InitializeAutopilotCommand initialize => $"initial autopilot settings: {Line(initialize.Config)}",
+            InitializeAutopilotCommand initialize => $"initial autopilot settings: {SettingsLine(initialize.Config)}",
             SetAutopilotCommand { Cas: { } cas } set =>
-                $"autopilot settings if ModifyIndex is {Number(cas)}: {Line(set.Config)}",
-            SetAutopilotCommand set => $"autopilot settings: {Line(set.Config)}",
+                $"autopilot settings if ModifyIndex is {Number(cas)}: {SettingsLine(set.Config)}",
+            SetAutopilotCommand set => $"autopilot settings: {SettingsLine(set.Config)}",
             _ => command.GetType().Name,
         };
         return $"{description}; by {command.Id.Origin} at {TextOf(command.Time)}";
@@ -61,8 +61,8 @@ internal static class EntrySummary
     private static string Of(ClusterCommand command, ReadOnlyMemory<byte> payload) =>
         (command.RequiredVersion > 0 ? AsVariableCommand(payload) : null) switch
         {
-            SetVariable set => $"writes variable {set.Path}{Condition(set.Cas)}",
-            DeleteVariable delete => $"deletes variable {delete.Path}{Condition(delete.Cas)}",
+            SetVariable set => $"writes variable {set.Path}{CasSuffix(set.Cas)}",
+            DeleteVariable delete => $"deletes variable {delete.Path}{CasSuffix(delete.Cas)}",
             AcquireLock acquire => $"locks variable {acquire.Path} with a TTL of {acquire.Terms.Ttl}",
             RenewLock renew => $"renews the lock of variable {renew.Path}",
             ReleaseLock release => $"releases the lock of variable {release.Path}",
@@ -82,7 +82,7 @@ internal static class EntrySummary
         }
     }
 
-    private static string Condition(ulong? cas) => cas is { } index ? $" if its ModifyIndex is {Number(index)}" : "";
+    private static string CasSuffix(ulong? cas) => cas is { } index ? $" if its ModifyIndex is {Number(index)}" : "";
 
     private static string Of(SessionUse use, string command) => use.Verb switch
     {
@@ -101,7 +101,7 @@ internal static class EntrySummary
         _ => $"aborts restore {step.Restore}",
     };
 
-    private static string Line(AutopilotConfig config) =>
+    private static string SettingsLine(AutopilotConfig config) =>
         string.Join(' ', Of(config).Select(setting => $"{setting.Name}={setting.Value}"));
 
     private static string TextOf(WallTime time) => time.IsNone

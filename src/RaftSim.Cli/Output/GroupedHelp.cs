@@ -97,7 +97,7 @@ internal sealed class GroupedHelp(Terminal terminal) : SynchronousCommandLineAct
     };
 
     private static (string, string) Row(Setting setting) => (
-        $"{setting.Option} {(setting.IsFlag ? "[true|false]" : setting.Value)}",
+        $"{setting.Option} {(setting.IsFlag ? "[true|false]" : setting.ValuePlaceholder)}",
         setting.Description + (string.IsNullOrEmpty(setting.Default) ? "" : $" [default: {setting.Default}]"));
 
     private static (string, string) Row(Option option) => (

@@ -39,7 +39,7 @@ internal sealed partial class HangUpDetector : IDisposable
     /// </summary>
     public static int CountAttachments()
     {
-        int streams = Enumerable.Range(0, 3).Sum(IsTerminal);
+        int streams = Enumerable.Range(0, 3).Sum(IsATty);
         try
         {
             File.OpenHandle("/dev/tty", share: FileShare.ReadWrite).Dispose();
@@ -52,7 +52,7 @@ internal sealed partial class HangUpDetector : IDisposable
     }
 
     /// <summary>Whether the standard input is a terminal that has not hung up.</summary>
-    public static bool IsInputTerminal() => IsTerminal(0) != 0;
+    public static bool IsInputTerminal() => IsATty(0) != 0;
 
     /// <summary>Records a SIGHUP. Returns whether it is already known to be a hang-up.</summary>
     public bool RecordSignal() => Poll(isSignalled: true);
@@ -82,5 +82,5 @@ internal sealed partial class HangUpDetector : IDisposable
 
     // Returns 0 for a terminal that has hung up, too.
     [LibraryImport("libc", EntryPoint = "isatty")]
-    private static partial int IsTerminal(int descriptor);
+    private static partial int IsATty(int descriptor);
 }

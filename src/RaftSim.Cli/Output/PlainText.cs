@@ -23,7 +23,7 @@ internal static class PlainText
     public static TextWriter Unwrap(TextWriter sanitized) => ((SanitizingWriter)sanitized).Inner;
 
     /// <summary>Returns a console that writes ANSI colours to a sanitized output, even if that is not a terminal.</summary>
-    public static IAnsiConsole Colour(TextWriter sanitized)
+    public static IAnsiConsole ColourConsole(TextWriter sanitized)
     {
         IAnsiConsole display = AnsiConsole.Create(new AnsiConsoleSettings
         {
@@ -40,7 +40,7 @@ internal static class PlainText
     }
 
     /// <summary>Escapes a string for a single line, such as a table cell. Line breaks and tabs are escaped, too.</summary>
-    public static string Cell(string text) => Escape(text, keepsLines: false);
+    public static string EscapeCell(string text) => Escape(text, keepsLines: false);
 
     private static bool NeedsEscaping(char character) =>
         char.IsControl(character) || character is (>= '\u2028' and <= '\u202e') or (>= '\u2066' and <= '\u2069');

@@ -25,7 +25,7 @@ public sealed record Terminal
         new Dictionary<string, string>(StringComparer.Ordinal);
 
     /// <summary>Returns an environment variable, or <see langword="null"/> if it is not set or empty.</summary>
-    public string? Variable(string name) =>
+    public string? EnvVar(string name) =>
         Environment.GetValueOrDefault(name) is { Length: > 0 } value ? value : null;
 
     /// <summary>The current directory; empty if it was deleted.</summary>
@@ -42,7 +42,7 @@ public sealed record Terminal
     public IAnsiConsole? ErrorDisplay { get; init; }
 
     /// <summary>Starts reading key presses; <see langword="null"/> if standard input or output is redirected.</summary>
-    public Func<ChannelReader<char>>? Keys { get; init; }
+    public Func<ChannelReader<char>>? ReadKeys { get; init; }
 
     /// <summary>The source of time.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
@@ -88,7 +88,7 @@ public sealed record Terminal
             CatchAndReload = interruption.CatchAndReload,
             OwnsProcess = true,
             Display = Console.IsOutputRedirected ? null : AnsiConsole.Console,
-            Keys = Console.IsInputRedirected || Console.IsOutputRedirected ? null : Keyboard.Read,
+            ReadKeys = Console.IsInputRedirected || Console.IsOutputRedirected ? null : Keyboard.Read,
             ErrorDisplay = Console.IsErrorRedirected
                 ? null
                 : AnsiConsole.Create(new AnsiConsoleSettings { Out = new AnsiConsoleOutput(Console.Error) }),

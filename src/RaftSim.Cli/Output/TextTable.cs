@@ -6,20 +6,20 @@ namespace RaftSim.Cli.Output;
 internal static class TextTable
 {
     /// <summary>Prints a table to a terminal, or plain columns to any other output.</summary>
-    public static void Print(Terminal terminal, string[] titles, IReadOnlyList<string[]> rows)
+    public static void Print(Terminal terminal, string[] headers, IReadOnlyList<string[]> rows)
     {
         if (terminal.Display is { } display)
         {
-            Table table = new Table().Border(TableBorder.Rounded).AddColumns(titles);
+            Table table = new Table().Border(TableBorder.Rounded).AddColumns(headers);
             foreach (string[] row in rows)
             {
-                table.AddRow([.. row.Select(PlainText.Cell).Select(Markup.Escape)]);
+                table.AddRow([.. row.Select(PlainText.EscapeCell).Select(Markup.Escape)]);
             }
 
             display.Write(table);
             return;
         }
 
-        Columns.Print(terminal.Out, "", [titles, .. rows]);
+        Columns.Print(terminal.Out, "", [headers, .. rows]);
     }
 }

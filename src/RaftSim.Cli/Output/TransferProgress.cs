@@ -17,7 +17,7 @@ internal sealed class TransferProgress(Terminal terminal) : IDisposable
 
     private readonly Lock _gate = new();
     private readonly TimeSpan _interval = TimeSpan.FromSeconds(terminal.ErrorDisplay is null ? 2 : 0.1);
-    private readonly PinnedLines? _line = terminal.ErrorDisplay is { } screen ? new(screen) : null;
+    private readonly PinnedLines? _line = terminal.ErrorDisplay is { } display ? new(display) : null;
     private (string? Name, long BegunAt, long? ShownAt) _stage;
 
     /// <summary>Reports the bytes that a stage has processed, and its total if known.</summary>

@@ -16,13 +16,13 @@ internal static class VerdictText
     /// <summary>Prints a line to standard error.</summary>
     public static void PrintError(Terminal terminal, string text) => Print(terminal.ErrorDisplay, terminal.Error, text);
 
-    private static void Print(IAnsiConsole? screen, TextWriter output, string text)
+    private static void Print(IAnsiConsole? display, TextWriter output, string text)
     {
         int end = text.IndexOfAny([' ', ':']);
-        if (screen is not null && end > 0)
+        if (display is not null && end > 0)
         {
             output.Flush();
-            screen.Write(new Text(text[..end], text.StartsWith("FAILED", StringComparison.Ordinal) ? _failed : _passed));
+            display.Write(new Text(text[..end], text.StartsWith("FAILED", StringComparison.Ordinal) ? _failed : _passed));
             text = text[end..];
         }
 

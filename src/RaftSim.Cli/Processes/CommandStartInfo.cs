@@ -39,12 +39,12 @@ internal static partial class CommandStartInfo
     private static bool IsProgram(string line, Terminal terminal) =>
         SimpleCommand.Match(line).Groups["program"] is { Success: true, Value: var name }
         && (name.Contains('/', StringComparison.Ordinal)
-            || (terminal.Variable("PATH") ?? "").Split(':').Any(directory => File.Exists(Path.Combine(directory, name))));
+            || (terminal.EnvVar("PATH") ?? "").Split(':').Any(directory => File.Exists(Path.Combine(directory, name))));
 
     // Probes $SHELL first, because service accounts have a shell that runs nothing, such as /bin/false.
     private static async Task<string> ShellAsync(Terminal terminal)
     {
-        if (terminal.Variable("SHELL") is not ({ } shell and not DefaultShell))
+        if (terminal.EnvVar("SHELL") is not ({ } shell and not DefaultShell))
         {
             return DefaultShell;
         }

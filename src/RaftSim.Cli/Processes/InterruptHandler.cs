@@ -20,17 +20,17 @@ public sealed class InterruptHandler : IDisposable
     {
         if (_registrations.Count == 0)
         {
-            _registrations.Add(PosixSignalRegistration.Create(PosixSignal.SIGINT, Interrupt));
-            _registrations.Add(PosixSignalRegistration.Create(PosixSignal.SIGTERM, Interrupt));
+            _registrations.Add(PosixSignalRegistration.Create(PosixSignal.SIGINT, OnInterrupt));
+            _registrations.Add(PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnInterrupt));
 
             // Under nohup, SIGHUP is ignored and the runtime would leave it ignored, so reset it. Hang-ups then need no
             // detection.
-            if (_reload is not null && !Signals.Reset(Signals.HangUp))
+            if (_reload is not null && !Signals.Reset(Signals.SigHup))
             {
                 _hangUpDetector = new(HangUpDetector.CountAttachments, _source.Cancel, TimeProvider.System);
             }
 
-            _registrations.Add(PosixSignalRegistration.Create(PosixSignal.SIGHUP, HangUp));
+            _registrations.Add(PosixSignalRegistration.Create(PosixSignal.SIGHUP, OnHangUp));
         }
 
         return _source.Token;
@@ -60,12 +60,12 @@ public sealed class InterruptHandler : IDisposable
     {
         if (_isCtrlC && !OperatingSystem.IsWindows())
         {
-            Signals.Reset(Signals.Interrupt);
-            Signals.Send(Environment.ProcessId, Signals.Interrupt);
+            Signals.Reset(Signals.SigInt);
+            Signals.Send(Environment.ProcessId, Signals.SigInt);
         }
     }
 
-    private void Interrupt(PosixSignalContext context)
+    private void OnInterrupt(PosixSignalContext context)
     {
         _isCtrlC |= context.Signal is PosixSignal.SIGINT;
         context.Cancel = !_source.IsCancellationRequested;
@@ -73,7 +73,7 @@ public sealed class InterruptHandler : IDisposable
     }
 
     // One hang-up often sends SIGHUP twice, so a second one does not terminate the process.
-    private void HangUp(PosixSignalContext context)
+    private void OnHangUp(PosixSignalContext context)
     {
         context.Cancel = true;
         if (_reload is null)

@@ -19,7 +19,7 @@ internal sealed class LockedProcess : IAsyncDisposable
     private readonly Terminal _terminal;
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _interrupted = new();
-    private readonly Channel<int> _caught = Channel.CreateUnbounded<int>();
+    private readonly Channel<int> _caughtSignals = Channel.CreateUnbounded<int>();
     private readonly List<IDisposable> _registrations = [];
     private GroupSignalProbe? _groupProbe;
     private Task _forwarding = Task.CompletedTask;
@@ -38,7 +38,7 @@ internal sealed class LockedProcess : IAsyncDisposable
     public CancellationToken Interrupted => _interrupted.Token;
 
     /// <summary>The exit code that a shell reports for a process terminated by that signal.</summary>
-    public int InterruptedCode => 128 + _signal;
+    public int SignalExitCode => 128 + _signal;
 
     /// <summary>
     /// Terminates this process with the signal that terminated the command, if this process received it, too. A shell aborts its
@@ -46,8 +46,8 @@ internal sealed class LockedProcess : IAsyncDisposable
     /// </summary>
     public void ReraiseSignal(int exitCode)
     {
-        if (_terminal.OwnsProcess && !OperatingSystem.IsWindows() && exitCode == InterruptedCode
-            && _signal is (Signals.Interrupt or Signals.Terminate or Signals.HangUp))
+        if (_terminal.OwnsProcess && !OperatingSystem.IsWindows() && exitCode == SignalExitCode
+            && _signal is (Signals.SigInt or Signals.SigTerm or Signals.SigHup))
         {
             Signals.Reset(_signal);
             Signals.Send(Environment.ProcessId, _signal);
@@ -58,21 +58,21 @@ internal sealed class LockedProcess : IAsyncDisposable
     public async Task CatchSignalsAsync()
     {
         // When hosted in another program, the process's signals and other children belong to the host.
-        int[] signals = _terminal.OwnsProcess ? [Signals.HangUp, Signals.Interrupt, Signals.Quit, Signals.Terminate] : [];
+        int[] signals = _terminal.OwnsProcess ? [Signals.SigHup, Signals.SigInt, Signals.SigQuit, Signals.SigTerm] : [];
         if (!_terminal.OwnsProcess)
         {
-            _registrations.Add(_terminal.CatchInterruption().Register(() => OnSignal(Signals.Terminate)));
+            _registrations.Add(_terminal.CatchInterruption().Register(() => OnSignal(Signals.SigTerm)));
         }
         else if (!OperatingSystem.IsWindows())
         {
-            Signals.LetChildrenGetBrokenPipe();
+            Signals.ResetSigPipeForChildren();
             Array.ForEach(Signals.Aborting, static signal => Signals.Reset(signal));
-            signals = [.. signals, .. Signals.Unused, .. Signals.Aborting, .. Signals.Suspending, Signals.WindowChange];
+            signals = [.. signals, .. Signals.Unused, .. Signals.Aborting, .. Signals.JobControl, Signals.SigWinch];
             _groupProbe = new(signals);
             await _groupProbe.HasReceivedAsync(0);
             _adoptsOrphans = Posix.BecomeSubreaper();
-            _registrations.Add(PosixSignalRegistration.Create((PosixSignal)Signals.Child, _ => LiveProcesses()));
-            _registrations.Add(Signals.Catch(Signals.Continue, Resume));
+            _registrations.Add(PosixSignalRegistration.Create((PosixSignal)Signals.SigChld, _ => LiveProcesses()));
+            _registrations.Add(Signals.Catch(Signals.SigCont, Resume));
         }
 
         _registrations.AddRange(signals.Select(signal => Signals.Catch(signal, () => OnSignal(signal))));
@@ -112,10 +112,10 @@ internal sealed class LockedProcess : IAsyncDisposable
             return;
         }
 
-        SendToAll(Signals.Terminate);
+        SendToAll(Signals.SigTerm);
         using CancellationTokenSource timeout = new(grace, _terminal.Time);
         await WaitForAllAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        SendToAll(Signals.Kill);
+        SendToAll(Signals.SigKill);
         await WaitForAllAsync(CancellationToken.None);
     }
 
@@ -123,7 +123,7 @@ internal sealed class LockedProcess : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _registrations.ForEach(static registration => registration.Dispose());
-        _caught.Writer.Complete();
+        _caughtSignals.Writer.Complete();
         await _forwarding;
         lock (_gate)
         {
@@ -132,7 +132,7 @@ internal sealed class LockedProcess : IAsyncDisposable
             _child = null;
 
             // A signal handler that is still in flight must not use the disposed token source.
-            _signal = Signals.Kill;
+            _signal = Signals.SigKill;
             _interrupted.Dispose();
         }
     }
@@ -145,7 +145,7 @@ internal sealed class LockedProcess : IAsyncDisposable
         // A signal to the whole group may have terminated the command before this program received it.
         if (Volatile.Read(ref _signal) != 0 || code > 128)
         {
-            SendToAll(Signals.Terminate);
+            SendToAll(Signals.SigTerm);
             await WaitForAllAsync(CancellationToken.None);
         }
 
@@ -164,23 +164,23 @@ internal sealed class LockedProcess : IAsyncDisposable
     {
         lock (_gate)
         {
-            if (Signals.Suspending.Contains(signal))
+            if (Signals.JobControl.Contains(signal))
             {
                 _suspendRequested = true;
             }
-            else if (signal != Signals.WindowChange)
+            else if (signal != Signals.SigWinch)
             {
                 _ = _child is null && _signal == 0 ? _interrupted.CancelAsync() : null;
                 _signal = signal;
             }
         }
 
-        _caught.Writer.TryWrite(signal);
+        _caughtSignals.Writer.TryWrite(signal);
     }
 
     private async Task ForwardSignalsAsync()
     {
-        await foreach (int signal in _caught.Reader.ReadAllAsync())
+        await foreach (int signal in _caughtSignals.Reader.ReadAllAsync())
         {
             bool sentToGroup = _groupProbe is not null && await _groupProbe.HasReceivedAsync(signal);
             lock (_gate)
@@ -190,7 +190,7 @@ internal sealed class LockedProcess : IAsyncDisposable
                 receivers.ForEach(id => Signals.Send(id, signal));
             }
 
-            _ = Signals.Suspending.Contains(signal) ? SuspendWithCommandAsync() : null;
+            _ = Signals.JobControl.Contains(signal) ? SuspendWithCommandAsync() : null;
         }
     }
 
@@ -205,8 +205,8 @@ internal sealed class LockedProcess : IAsyncDisposable
                 if (_suspendRequested && (_child is null || Posix.IsStopped(_child.Id)))
                 {
                     (_suspendRequested, _isSuspended) = (false, true);
-                    SendToAll(Signals.Stop);
-                    Signals.Send(Environment.ProcessId, Signals.Stop);
+                    SendToAll(Signals.SigStop);
+                    Signals.Send(Environment.ProcessId, Signals.SigStop);
                     return;
                 }
             }
@@ -222,7 +222,7 @@ internal sealed class LockedProcess : IAsyncDisposable
             List<int> stopped = LiveProcesses().FindAll(id => _isSuspended || id == _child!.Id);
             (_suspendRequested, _isSuspended) = (false, false);
             stopped.AddRange(_child is null ? [] : [_groupProbe!.Id]);
-            stopped.ForEach(static id => Signals.Send(id, Signals.Continue));
+            stopped.ForEach(static id => Signals.Send(id, Signals.SigCont));
         }
     }
 
@@ -234,7 +234,7 @@ internal sealed class LockedProcess : IAsyncDisposable
         while (LiveProcesses().FindAll(signalled.Add) is { Count: > 0 } more)
         {
             more.ForEach(id => Signals.Send(id, signal));
-            if (signal == Signals.Terminate)
+            if (signal == Signals.SigTerm)
             {
                 return;
             }

@@ -6,16 +6,16 @@ namespace RaftSim.Cli.Processes;
 /// <summary>POSIX calls that the <c>var</c> commands need and .NET lacks. No-ops on Windows.</summary>
 internal static partial class Posix
 {
-    private const int SetChildSubreaper = 36;
-    private const int NoHang = 1;
-    private const short ErrorOrHangUp = 8 | 16;
+    private const int PrSetChildSubreaper = 36;
+    private const int WNoHang = 1;
+    private const short PollErrOrHup = 8 | 16;
 
     /// <summary>Makes this process a child subreaper, which adopts orphaned descendants. Returns whether it succeeded.</summary>
     public static bool BecomeSubreaper() =>
-        OperatingSystem.IsLinux() && File.Exists("/proc/self/stat") && Prctl(SetChildSubreaper, 1, 0, 0, 0) == 0;
+        OperatingSystem.IsLinux() && File.Exists("/proc/self/stat") && Prctl(PrSetChildSubreaper, 1, 0, 0, 0) == 0;
 
     /// <summary>Whether a process is in this process group, and so receives the same signals from a terminal or shell.</summary>
-    public static bool IsInOwnGroup(int process) => GetProcessGroup(process) == GetProcessGroup(0);
+    public static bool IsInOwnGroup(int process) => GetPgid(process) == GetPgid(0);
 
     /// <summary>Whether a signal has stopped a child of this process.</summary>
     public static bool IsStopped(int child)
@@ -28,8 +28,8 @@ internal static partial class Posix
     /// <summary>Whether the standard output is a pipe without a reader. .NET drops what is written to one.</summary>
     public static bool IsOutputClosed()
     {
-        PollFd output = new() { File = 1 };
-        return !OperatingSystem.IsWindows() && Poll(ref output, 1, 0) > 0 && (output.ReturnedEvents & ErrorOrHangUp) != 0;
+        PollFd output = new() { Fd = 1 };
+        return !OperatingSystem.IsWindows() && Poll(ref output, 1, 0) > 0 && (output.ReturnedEvents & PollErrOrHup) != 0;
     }
 
     /// <summary>Returns the live descendants of this process on Linux, and reaps adopted zombies.</summary>
@@ -49,7 +49,7 @@ internal static partial class Posix
                 }
                 else if (i == 0 && !reapedByRuntime.Contains(id))
                 {
-                    _ = WaitPid(id, 0, NoHang);
+                    _ = WaitPid(id, 0, WNoHang);
                 }
             }
         }
@@ -74,10 +74,10 @@ internal static partial class Posix
     }
 
     [LibraryImport("libc", EntryPoint = "getpgid")]
-    private static partial int GetProcessGroup(int process);
+    private static partial int GetPgid(int process);
 
     [LibraryImport("libc", EntryPoint = "waitid")]
-    private static partial int WaitId(int kind, int process, [Out] int[] result, int options);
+    private static partial int WaitId(int idType, int process, [Out] int[] result, int options);
 
     [LibraryImport("libc", EntryPoint = "prctl")]
     private static partial int Prctl(int option, nuint first, nuint second, nuint third, nuint fourth);
@@ -86,12 +86,12 @@ internal static partial class Posix
     private static partial int WaitPid(int process, nint status, int options);
 
     [LibraryImport("libc", EntryPoint = "poll")]
-    private static partial int Poll(ref PollFd request, nuint count, int milliseconds);
+    private static partial int Poll(ref PollFd request, nuint count, int timeoutMs);
 
     [StructLayout(LayoutKind.Sequential)]
     private struct PollFd
     {
-        public int File;
+        public int Fd;
         public short Events;
         public short ReturnedEvents;
     }

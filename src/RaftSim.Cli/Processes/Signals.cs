@@ -6,26 +6,26 @@ namespace RaftSim.Cli.Processes;
 internal static partial class Signals
 {
     /// <summary>SIGHUP, SIGINT, SIGQUIT, SIGKILL and SIGTERM, which are the same on both.</summary>
-    public const int HangUp = 1, Interrupt = 2, Quit = 3, Kill = 9, Terminate = 15;
+    public const int SigHup = 1, SigInt = 2, SigQuit = 3, SigKill = 9, SigTerm = 15;
 
     /// <summary>SIGWINCH.</summary>
-    public const int WindowChange = 28;
+    public const int SigWinch = 28;
 
-    private const int BrokenPipe = 13;
-    private const nint DefaultHandler = 0;
-    private const nint IgnoringHandler = 1;
+    private const int SigPipe = 13;
+    private const nint SigDfl = 0;
+    private const nint SigIgn = 1;
 
     /// <summary>SIGSTOP.</summary>
-    public static int Stop => OperatingSystem.IsMacOS() ? 17 : 19;
+    public static int SigStop => OperatingSystem.IsMacOS() ? 17 : 19;
 
     /// <summary>SIGCONT.</summary>
-    public static int Continue => OperatingSystem.IsMacOS() ? 19 : 18;
+    public static int SigCont => OperatingSystem.IsMacOS() ? 19 : 18;
 
     /// <summary>SIGCHLD.</summary>
-    public static int Child => OperatingSystem.IsMacOS() ? 20 : 17;
+    public static int SigChld => OperatingSystem.IsMacOS() ? 20 : 17;
 
     /// <summary>The job-control signals SIGTSTP, SIGTTIN and SIGTTOU, which stop a process by default.</summary>
-    public static int[] Suspending => [OperatingSystem.IsMacOS() ? 18 : 20, 21, 22];
+    public static int[] JobControl => [OperatingSystem.IsMacOS() ? 18 : 20, 21, 22];
 
     /// <summary>SIGTRAP, SIGABRT and SIGSYS. .NET treats them as a crash, even if another process has sent them.</summary>
     public static int[] Aborting => [5, 6, OperatingSystem.IsMacOS() ? 12 : 31];
@@ -36,7 +36,7 @@ internal static partial class Signals
     /// </summary>
     public static int[] Unused => (OperatingSystem.IsLinux(), OperatingSystem.IsMacOS()) switch
     {
-        (true, _) => [10, 12, 14, 16, 24, 25, 26, 27, 29, 30, .. Enumerable.Range(1, 64).Skip(FirstRealTime())],
+        (true, _) => [10, 12, 14, 16, 24, 25, 26, 27, 29, 30, .. Enumerable.Range(1, 64).Skip(SigRtMin())],
         (_, true) => [14, 24, 25, 26, 27, 31],
         _ => [],
     };
@@ -47,10 +47,10 @@ internal static partial class Signals
     public static PosixSignalRegistration Catch(int signal, Action handler) => PosixSignalRegistration.Create(
         signal switch
         {
-            HangUp => PosixSignal.SIGHUP,
-            Interrupt => PosixSignal.SIGINT,
-            Quit => PosixSignal.SIGQUIT,
-            Terminate => PosixSignal.SIGTERM,
+            SigHup => PosixSignal.SIGHUP,
+            SigInt => PosixSignal.SIGINT,
+            SigQuit => PosixSignal.SIGQUIT,
+            SigTerm => PosixSignal.SIGTERM,
             _ => (PosixSignal)signal,
         },
         context =>
@@ -60,10 +60,10 @@ internal static partial class Signals
         });
 
     /// <summary>Sends a signal with kill(2), ignoring errors. No-op on Windows.</summary>
-    public static void Send(int process, int signal) => _ = OperatingSystem.IsWindows() ? 0 : SendSignal(process, signal);
+    public static void Send(int pid, int signal) => _ = OperatingSystem.IsWindows() ? 0 : LibcKill(pid, signal);
 
     /// <summary>Restores a signal's default action. Returns whether it was ignored.</summary>
-    public static bool Reset(int signal) => SetHandler(signal, DefaultHandler) == IgnoringHandler;
+    public static bool Reset(int signal) => LibcSignal(signal, SigDfl) == SigIgn;
 
     /// <summary>
     /// Resets the inherited signal mask and SIGCHLD disposition: blocked signals are never delivered, and .NET never sees a child
@@ -73,8 +73,8 @@ internal static partial class Signals
     {
         if (!OperatingSystem.IsWindows())
         {
-            Reset(Child);
-            _ = SetMask(OperatingSystem.IsMacOS() ? 3 : 2, new byte[128], 0);
+            Reset(SigChld);
+            _ = SigProcMask(OperatingSystem.IsMacOS() ? 3 : 2, new byte[128], 0);
         }
     }
 
@@ -82,23 +82,23 @@ internal static partial class Signals
     /// .NET ignores SIGPIPE, and children would inherit that, which breaks <c>yes | head</c>. Handlers are not inherited, so this
     /// installs a no-op handler.
     /// </summary>
-    public static void LetChildrenGetBrokenPipe()
+    public static void ResetSigPipeForChildren()
     {
         if (NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "getpid", out nint noOp))
         {
-            _ = SetHandler(BrokenPipe, noOp);
+            _ = LibcSignal(SigPipe, noOp);
         }
     }
 
     [LibraryImport("libc", EntryPoint = "kill")]
-    private static partial int SendSignal(int process, int signal);
+    private static partial int LibcKill(int pid, int signal);
 
     [LibraryImport("libc", EntryPoint = "signal")]
-    private static partial nint SetHandler(int signal, nint handler);
+    private static partial nint LibcSignal(int signal, nint handler);
 
     [LibraryImport("libc", EntryPoint = "sigprocmask")]
-    private static partial int SetMask(int how, byte[] mask, nint previous);
+    private static partial int SigProcMask(int how, byte[] mask, nint previous);
 
     [LibraryImport("libc", EntryPoint = "__libc_current_sigrtmin")]
-    private static partial int FirstRealTime();
+    private static partial int SigRtMin();
 }

@@ -10,5 +10,5 @@ internal static class WindowsShell
     /// escaping. With /s, cmd strips only the outer quotes.
     /// </summary>
     public static ProcessStartInfo StartInfoOf(string line, Terminal terminal) =>
-        new(terminal.Variable("ComSpec") ?? "cmd.exe", $"/s /c \"{line}\"");
+        new(terminal.EnvVar("ComSpec") ?? "cmd.exe", $"/s /c \"{line}\"");
 }

@@ -19,7 +19,7 @@ internal static class OptionFile
     /// cause.
     /// </summary>
     /// <typeparam name="T">The function's result type.</typeparam>
-    public static T Use<T>(string option, string file, string directory, Func<string, T> use)
+    public static T WithPath<T>(string option, string file, string directory, Func<string, T> use)
     {
         try
         {

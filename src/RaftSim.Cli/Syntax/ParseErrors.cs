@@ -10,7 +10,7 @@ namespace RaftSim.Cli.Syntax;
 internal static class ParseErrors
 {
     /// <summary>Whether a command line has errors. Missing arguments are not errors when help is requested.</summary>
-    public static bool HasErrors(ParseResult parsed) => UnknownIn(parsed) is not null || parsed.Errors.Any(error =>
+    public static bool HasErrors(ParseResult parsed) => UnknownToken(parsed) is not null || parsed.Errors.Any(error =>
         parsed.Action is not GroupedHelp || error.SymbolResult is not ArgumentResult { Tokens.Count: 0, Parent: CommandResult });
 
     /// <summary>Returns the explanation, without a full stop.</summary>
@@ -18,7 +18,7 @@ internal static class ParseErrors
     {
         Command command = parsed.CommandResult.Command;
         string help = $"{PathOf(command)} --help shows the usage";
-        if (UnknownIn(parsed) is not { } unknown)
+        if (UnknownToken(parsed) is not { } unknown)
         {
             return parsed.Errors[0].SymbolResult is OptionResult { Tokens.Count: 0 } option
                 ? $"{option.Option.Name}: needs a value; {help}"
@@ -30,11 +30,11 @@ internal static class ParseErrors
             return $"\"{unknown}\": templates are not supported; --json prints all the data";
         }
 
-        string? suggestion = Nearest(unknown, command);
+        string? suggestion = Suggest(unknown, command);
         string name = unknown.Split('=')[0];
-        bool hasToken = name.Length < unknown.Length && Nearest(name, [ApiOptions.TokenOption]) is not null;
-        string shown = hasToken ? $"{name}={Secrets.Mask}" : unknown;
-        return $"\"{shown}\": no such command or option; " + (suggestion is null ? help : $"did you mean \"{suggestion}\"?");
+        bool hasToken = name.Length < unknown.Length && Suggest(name, [ApiOptions.TokenOption]) is not null;
+        string redacted = hasToken ? $"{name}={Secrets.Mask}" : unknown;
+        return $"\"{redacted}\": no such command or option; " + (suggestion is null ? help : $"did you mean \"{suggestion}\"?");
     }
 
     /// <summary>Returns a command as users type it.</summary>
@@ -45,7 +45,7 @@ internal static class ParseErrors
     /// <summary>
     /// Finds the name that is most similar to a misspelt one; returns <see langword="null"/> if none is similar.
     /// </summary>
-    public static string? Nearest(string typed, IEnumerable<string> names)
+    public static string? Suggest(string typed, IEnumerable<string> names)
     {
         string word = typed.TrimStart('-');
         return names.Select(name => (Name: name, Distance: Distance(word, name.TrimStart('-'))))
@@ -56,12 +56,12 @@ internal static class ParseErrors
     }
 
     /// <summary>Finds a similar subcommand, or else a command of this name that belongs to another one.</summary>
-    public static string? NearestCommand(string typed, Command command) => Nearest(typed, command.Subcommands.Select(NameOf))
+    public static string? SuggestCommand(string typed, Command command) => Suggest(typed, command.Subcommands.Select(NameOf))
         ?? Descendants(RootOf(command)).Where(other => string.Equals(other.Name, typed, StringComparison.Ordinal))
             .Select(PathOf).FirstOrDefault();
 
     // The parser accepts an unknown option as a positional argument if the command takes any. After -- it really is one.
-    private static string? UnknownIn(ParseResult parsed)
+    private static string? UnknownToken(ParseResult parsed)
     {
         IEnumerable<Token> arguments =
             parsed.CommandResult.Children.OfType<ArgumentResult>().SelectMany(static one => one.Tokens);
@@ -70,17 +70,17 @@ internal static class ParseErrors
             ?? (parsed.Errors.Count > 0 && parsed.UnmatchedTokens is [string first, ..] ? first : null);
     }
 
-    private static string? Nearest(string typed, Command command)
+    private static string? Suggest(string typed, Command command)
     {
         IEnumerable<string> options = command.Options.Where(static option => !option.Hidden).Select(NameOf).Append("--help");
         if (typed.StartsWith('-'))
         {
-            return Nearest(typed.Split('=')[0], options);
+            return Suggest(typed.Split('=')[0], options);
         }
 
         // The user may have typed an option without its dashes.
         return options.FirstOrDefault(name => string.Equals(name, "--" + typed, StringComparison.Ordinal))
-            ?? NearestCommand(typed, command);
+            ?? SuggestCommand(typed, command);
     }
 
     // A prefix of the name, or one of its hyphen-separated words, is a closer match than a misspelling.
@@ -90,9 +90,9 @@ internal static class ParseErrors
             && (name.StartsWith(typed, StringComparison.Ordinal) || name.Split('-').Contains(typed, StringComparer.Ordinal));
 
         // A transposition counts as one edit, not two.
-        bool isSwapped = typed.Length == name.Length && typed.Length > 3 && typed.Order().SequenceEqual(name.Order());
+        bool isTransposed = typed.Length == name.Length && typed.Length > 3 && typed.Order().SequenceEqual(name.Order());
         int distance = Levenshtein.Distance(typed, name);
-        return isPart || (isSwapped && distance == 2) ? 1 : distance;
+        return isPart || (isTransposed && distance == 2) ? 1 : distance;
     }
 
     private static string NameOf(Symbol symbol) => symbol.Name;

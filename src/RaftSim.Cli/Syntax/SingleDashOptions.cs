@@ -14,7 +14,7 @@ internal sealed class SingleDashOptions
     /// <summary>Returns the arguments with two dashes before each option. Arguments after <c>--</c> stay as they are.</summary>
     public IReadOnlyList<string> Normalize(IReadOnlyList<string> args)
     {
-        args = VarArguments.Arrange(_root, args);
+        args = VarArguments.Reorder(_root, args);
         string[] options = [.. args.TakeWhile(static arg => arg is not "--")];
         return [.. options.Select(Normalize).SelectMany(WithEmptyValue), .. args.Skip(options.Length)];
     }

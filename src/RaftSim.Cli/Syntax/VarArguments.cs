@@ -10,7 +10,7 @@ namespace RaftSim.Cli.Syntax;
 internal static class VarArguments
 {
     /// <summary>Returns the options, one token each, then <c>--</c> and the arguments. Other commands are unchanged.</summary>
-    public static IReadOnlyList<string> Arrange(Command root, IReadOnlyList<string> args)
+    public static IReadOnlyList<string> Reorder(Command root, IReadOnlyList<string> args)
     {
         if (args is not [VarCommand.Name, string name, ..]
             || Subcommand(Subcommand(root, VarCommand.Name), name) is not { } command)

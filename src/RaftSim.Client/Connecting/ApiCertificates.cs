@@ -86,7 +86,7 @@ internal sealed class ApiCertificates
 
     private TlsTrust LoadCaDirectory(SourcedValue directory)
     {
-        string[] files = Use(directory, static path => Directory.GetFiles(path, "*", SearchOption.AllDirectories));
+        string[] files = WithPath(directory, static path => Directory.GetFiles(path, "*", SearchOption.AllDirectories));
         return files.Length == 0
             ? throw new SettingException($"{directory.Source} {directory.Value}: must contain a file with a certificate")
             : new([.. files.SelectMany(file => CertificatesIn(directory with { Value = file }))], directory.Value);
@@ -96,13 +96,13 @@ internal sealed class ApiCertificates
     {
         X509Certificate2Collection all = CertificatesIn(file);
         return SslStreamCertificateContext.Create(
-            Use(key, path => new TlsPemFile(path).KeyFor(all, file.Value)), [.. all.Skip(1)], offline: true);
+            WithPath(key, path => new TlsPemFile(path).KeyFor(all, file.Value)), [.. all.Skip(1)], offline: true);
     }
 
     private X509Certificate2Collection CertificatesIn(SourcedValue file) =>
-        Use(file, static path => new TlsPemFile(path).Certificates());
+        WithPath(file, static path => new TlsPemFile(path).Certificates());
 
-    private T Use<T>(SourcedValue file, Func<string, T> use)
+    private T WithPath<T>(SourcedValue file, Func<string, T> use)
     {
         try
         {

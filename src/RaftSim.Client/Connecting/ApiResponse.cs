@@ -42,10 +42,11 @@ internal sealed record ApiResponse(int Status, string ErrorMessage, string Body 
         "connection reset", "broken pipe", "timeout", "timed out"));
 
     /// <summary>The index of a read.</summary>
-    public ulong Index => Number("X-Nomad-Index");
+    public ulong Index => NumberHeader("X-Nomad-Index");
 
     /// <summary>Returns a header that is a number, or 0.</summary>
-    public ulong Number(string name) => ulong.TryParse(Header(name), CultureInfo.InvariantCulture, out ulong number) ? number : 0;
+    public ulong NumberHeader(string name) =>
+        ulong.TryParse(Header(name), CultureInfo.InvariantCulture, out ulong number) ? number : 0;
 
     /// <summary>Returns a header, or an empty string.</summary>
     public string Header(string name) =>

@@ -14,7 +14,7 @@ internal static class Dialer
     /// <summary>Returns a connection to the first address of a host that accepts one.</summary>
     public static Task<Socket> ConnectAsync(DnsEndPoint host, CancellationToken cancellation) =>
         IPAddress.TryParse(host.Host, out IPAddress? address)
-            ? OpenAsync(new IPEndPoint(Reachable(address), host.Port), cancellation)
+            ? OpenAsync(new IPEndPoint(NormalizeTarget(address), host.Port), cancellation)
             : ResolveAsync(host, cancellation);
 
     /// <summary>Races connection attempts to the endpoints, starting them in order with a short delay.</summary>
@@ -62,7 +62,7 @@ internal static class Dialer
     }
 
     // Maps wildcard addresses to loopback, because users copy a server's bind address.
-    private static IPAddress Reachable(IPAddress address) => address switch
+    private static IPAddress NormalizeTarget(IPAddress address) => address switch
     {
         _ when address.Equals(IPAddress.Any) => IPAddress.Loopback,
         _ when address.Equals(IPAddress.IPv6Any) => IPAddress.IPv6Loopback,

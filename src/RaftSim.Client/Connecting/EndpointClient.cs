@@ -18,16 +18,16 @@ internal sealed class EndpointClient : IDisposable
 
     // Concurrency limits, indexed by RequestClass.
     private readonly SemaphoreSlim[] _slots = [new(32), new(16), new(BlockingQueries.ConcurrencyMax)];
-    private readonly string _root;
+    private readonly string _baseUrl;
     private readonly string _parameters;
     private readonly List<string> _secrets = [];
 
     public EndpointClient(ApiAddress address, ClusterClientOptions options, ApiCertificates certificates)
     {
         (Address, _options, _certificates) = (address, options, certificates);
-        _root = address.SocketFile is null ? address.Url : "http://localhost";
+        _baseUrl = address.SocketFile is null ? address.Url : "http://localhost";
         _parameters = Parameter("region", options.Region) + Parameter("namespace", options.Namespace);
-        Uri? proxy = new ProxyRules(options.Defaults).ProxyFor(new(_root));
+        Uri? proxy = new ProxyRules(options.LookupEnv).ProxyFor(new(_baseUrl));
         _handler = new(options.Handler ?? (() => CreateHandler(proxy)));
         _http = new(_handler) { Timeout = Timeout.InfiniteTimeSpan };
         SetCredentials(options.Resolve(NomadEnvironment.Token), address.Credentials ?? options.HttpAuth);
@@ -50,7 +50,7 @@ internal sealed class EndpointClient : IDisposable
     public HttpRequestMessage RequestFor(HttpMethod method, string path)
     {
         bool needsQuery = _parameters.Length > 0 && !path.Contains('?', StringComparison.Ordinal);
-        return new(method, _root + path + (needsQuery ? "?" + _parameters[1..] : _parameters));
+        return new(method, _baseUrl + path + (needsQuery ? "?" + _parameters[1..] : _parameters));
     }
 
     /// <summary>Returns a response as soon as its headers have arrived.</summary>
@@ -106,9 +106,9 @@ internal sealed class EndpointClient : IDisposable
         // These responses come from a proxy or a stopped server of `raftsim cluster`, and only mean that the server is
         // unavailable.
         bool isUnavailable = status is >= 502 and <= 504 || body.EndsWith(" is not running", StringComparison.Ordinal);
-        string problem =
+        string error =
             status is 200 ? "" : $"Unexpected response code: {status} ({Redact(body)}){(isUnavailable ? AddressHint : "")}";
-        return new(status, problem, body, response.Headers) { Address = Address.Url };
+        return new(status, error, body, response.Headers) { Address = Address.Url };
     }
 
     /// <summary>Converts a transport failure.</summary>
@@ -195,7 +195,7 @@ internal sealed class EndpointClient : IDisposable
     {
         string[] credentials = Array.ConvertAll(proxy.UserInfo.Split(':', 2), Uri.UnescapeDataString);
         handler.UseProxy = true;
-        handler.SslOptions = _certificates.OptionsFor(new Uri(_root).IdnHost);
+        handler.SslOptions = _certificates.OptionsFor(new Uri(_baseUrl).IdnHost);
         handler.Proxy = new WebProxy($"{proxy.Scheme}://{proxy.Host}:{(proxy.Port < 0 ? 1080 : proxy.Port)}")
         {
             Credentials = credentials is [""] ? null : new NetworkCredential(credentials[0], credentials.ElementAtOrDefault(1)),

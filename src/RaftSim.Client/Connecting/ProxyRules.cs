@@ -6,8 +6,8 @@ namespace RaftSim.Client;
 /// Selects a proxy from the environment, as Go and curl do; where they disagree, connects directly. .NET does not support
 /// <c>*</c>, ports or CIDR ranges in <c>NO_PROXY</c>, and would send the token through a proxy that the user has excluded.
 /// </summary>
-/// <param name="variable">Returns an environment variable.</param>
-internal sealed class ProxyRules(Func<string, SourcedValue?> variable)
+/// <param name="getEnv">Returns an environment variable.</param>
+internal sealed class ProxyRules(Func<string, SourcedValue?> getEnv)
 {
     /// <summary>Returns the proxy for a server; <see langword="null"/> to connect directly.</summary>
     public Uri? ProxyFor(Uri server)
@@ -41,8 +41,8 @@ internal sealed class ProxyRules(Func<string, SourcedValue?> variable)
             : IPAddress.TryParse(entry.Trim('[', ']'), out IPAddress? one) && one.Equals(address);
     }
 
-    private bool IsExcluded(Uri server) => $"localhost,0.0.0.0,::,{variable("NO_PROXY")?.Value},{variable("no_proxy")?.Value}"
+    private bool IsExcluded(Uri server) => $"localhost,0.0.0.0,::,{getEnv("NO_PROXY")?.Value},{getEnv("no_proxy")?.Value}"
         .Split([',', ' ', '\t'], StringSplitOptions.RemoveEmptyEntries).Any(entry => entry is "*" || Matches(entry, server));
 
-    private SourcedValue? Find(string name) => variable(name) ?? variable(name.ToUpperInvariant());
+    private SourcedValue? Find(string name) => getEnv(name) ?? getEnv(name.ToUpperInvariant());
 }

@@ -13,7 +13,7 @@ internal sealed record RetryPolicy(TimeSpan AttemptTimeout, TimeSpan TotalTimeou
     public static TimeSpan GraceMin => TimeSpan.FromSeconds(1);
 
     /// <summary>A hard limit: nothing is sent or awaited after this time.</summary>
-    public TimeSpan Cutoff { get; init; } = TimeSpan.MaxValue;
+    public TimeSpan HardLimit { get; init; } = TimeSpan.MaxValue;
 
     /// <summary>The connection quota that the request uses.</summary>
     public RequestClass Class { get; init; }
@@ -30,7 +30,7 @@ internal sealed record RetryPolicy(TimeSpan AttemptTimeout, TimeSpan TotalTimeou
     /// </summary>
     public TimeSpan Deadline =>
         TotalTimeout > TimeSpan.Zero
-            && TotalTimeout < TimeSpan.MaxValue / 2 ? Min(TotalTimeout + GraceAfter(TotalTimeout), Cutoff) : Cutoff;
+            && TotalTimeout < TimeSpan.MaxValue / 2 ? Min(TotalTimeout + GraceAfter(TotalTimeout), HardLimit) : HardLimit;
 
     /// <summary>Tries each address at most once, and never retries a write that may have been applied.</summary>
     public static RetryPolicy Once(TimeSpan attemptTimeout) =>

@@ -132,7 +132,7 @@ internal sealed class ServerPool : IDisposable
         RecordResponse(response);
         (string Name, string State, int Port)[] servers =
         [
-            .. (response.TryRead(static lab => lab["Servers"].Items) ?? [])
+            .. (response.TryRead(static json => json["Servers"].Items) ?? [])
                 .Select(static one => (one["Name"].Text, one["State"].Text, Port: PortOf("http://" + one["Http"].Text)))
                 .Where(static one => one.Port > 0),
         ];

@@ -6,7 +6,7 @@ namespace RaftSim.Client;
 internal sealed record SourcedValue(string Source, string Value)
 {
     /// <summary>Parses the value as a boolean, accepting Go's spellings.</summary>
-    public bool ToFlag() => Value switch
+    public bool ToBool() => Value switch
     {
         "1" or "t" or "T" or "true" or "True" or "TRUE" => true,
         "0" or "f" or "F" or "false" or "False" or "FALSE" => false,

@@ -68,16 +68,16 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
 
             // Only a management token sees that a variable is locked.
             LockClaim claim = new(client, path, options);
-            ApiResponse? reply = stored?.Lock is null
+            ApiResponse? response = stored?.Lock is null
                 ? await claim.AcquireAsync(stored, RetriesFor(timeout), cancellation).ConfigureAwait(false)
                 : null;
-            if (reply?.Status is 200 && claim.IsLive)
+            if (response?.Status is 200 && claim.IsValid)
             {
                 WarnIfUnreadable(lastRead);
                 return claim;
             }
 
-            if (reply is null || LockClaim.IsLockLost(reply))
+            if (response is null || LockClaim.IsLockLost(response))
             {
                 reportContended();
                 Interlocked.Exchange(ref _onContended, null)?.Invoke();
@@ -88,7 +88,7 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
             }
             else
             {
-                lastRead = MayRetry(reply, timeout) ? null : throw VarClient.FailureOf(reply);
+                lastRead = MayRetry(response, timeout) ? null : throw VarClient.FailureOf(response);
                 await client.Servers.BackoffAsync(cancellation).ConfigureAwait(false);
             }
         }
@@ -102,8 +102,8 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
     };
 
     // A claim is valid for one TTL. After a longer outage, or a response that came too late to use, retry with a new claim.
-    private bool MayRetry(ApiResponse reply, TimeSpan timeout) => reply.Status is 200
-        || (reply.IsTransient && options.RetriesMax is int.MaxValue
+    private bool MayRetry(ApiResponse response, TimeSpan timeout) => response.Status is 200
+        || (response.IsTransient && options.RetriesMax is int.MaxValue
             && Elapsed < (timeout > TimeSpan.Zero ? timeout : client.Servers.DefaultPolicy.TotalTimeout));
 
     private void WarnIfUnreadable(ApiResponse read)

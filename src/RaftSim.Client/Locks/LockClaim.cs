@@ -36,22 +36,22 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
     public ulong Index { get; private set; }
 
     /// <summary>Whether the lease is still valid, so that the holder may act.</summary>
-    public bool IsLive => Remaining(StopFraction) > TimeSpan.Zero;
+    public bool IsValid => Remaining(StopFraction) > TimeSpan.Zero;
 
     // Short enough to reach a working server in time, even if a minority of the servers hangs.
     private TimeSpan RenewalTimeout =>
         RetryPolicy.Min(options.Ttl / Math.Max(4, client.Servers.Count + 1), _retries.AttemptTimeout);
 
     /// <summary>Whether a response indicates that this ID does not hold the lock.</summary>
-    public static bool IsLockLost(ApiResponse reply) =>
-        reply.Status is not 200 && (reply.Status is VarClient.Conflict || reply.BodyContains("variable doesn't "));
+    public static bool IsLockLost(ApiResponse response) =>
+        response.Status is not 200 && (response.Status is VarClient.Conflict || response.BodyContains("variable doesn't "));
 
     /// <summary>Returns the time until the given fraction of the TTL has elapsed.</summary>
     public TimeSpan Remaining(double fraction) =>
         RetryPolicy.Max(TimeSpan.Zero, (options.Ttl * fraction) - _time.GetElapsedTime(Volatile.Read(ref _renewedAt)));
 
     /// <summary>
-    /// Tries to acquire the lock. The caller holds the lock if the status is 200 and the claim <see cref="IsLive"/>. Otherwise,
+    /// Tries to acquire the lock. The caller holds the lock if the status is 200 and the claim <see cref="IsValid"/>. Otherwise,
     /// whatever may have been acquired is released.
     /// </summary>
     /// <param name="stored">The variable as it was just read.</param>
@@ -62,15 +62,15 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
         bool isHeld = false;
         try
         {
-            ApiResponse reply = options.Items is { } items
+            ApiResponse response = options.Items is { } items
                 ? await PutLockAsync(items, keepsItems: false, retries, cancellation).ConfigureAwait(false)
                 : await AcquireKeepingItemsAsync(stored, retries, cancellation).ConfigureAwait(false);
 
             // The timer may have started with an earlier attempt, so only a renewal shows how long the lock lasts.
-            reply = reply.Status is 200 ? await RenewAsync(retries, cancellation).ConfigureAwait(false) : reply;
-            Index = reply.Status is 200 ? reply.Read(VarData.Read).ModifyIndex : 0;
-            isHeld = reply.Status is 200 && IsLive;
-            return reply;
+            response = response.Status is 200 ? await RenewAsync(retries, cancellation).ConfigureAwait(false) : response;
+            Index = response.Status is 200 ? response.Read(VarData.Read).ModifyIndex : 0;
+            isHeld = response.Status is 200 && IsValid;
+            return response;
         }
         finally
         {
@@ -82,13 +82,13 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
     public async Task<VarData> WriteAsync(IReadOnlyDictionary<string, string> items, CancellationToken cancellation)
     {
         // lock-acquire would also acquire a lock that was lost and is free again.
-        ApiResponse reply = await RenewAsync(_retries, cancellation).ConfigureAwait(false) with { IsOutcomeUnknown = false };
-        reply =
-            reply.Status is 200 ? await PutLockAsync(items, keepsItems: false, _retries, cancellation)
-                .ConfigureAwait(false) : reply;
-        return IsLockLost(reply) && !reply.IsOutcomeUnknown
-            ? throw new ClusterException(ClusterErrorKind.Conflict, $"the lock of \"{path}\" is lost: {reply.ErrorMessage}")
-            : reply.Read(VarData.Read);
+        ApiResponse response = await RenewAsync(_retries, cancellation).ConfigureAwait(false) with { IsOutcomeUnknown = false };
+        response =
+            response.Status is 200 ? await PutLockAsync(items, keepsItems: false, _retries, cancellation)
+                .ConfigureAwait(false) : response;
+        return IsLockLost(response) && !response.IsOutcomeUnknown
+            ? throw new ClusterException(ClusterErrorKind.Conflict, $"the lock of \"{path}\" is lost: {response.ErrorMessage}")
+            : response.Read(VarData.Read);
     }
 
     /// <summary>Renews the lock periodically until renewal fails, and returns the reason.</summary>
@@ -99,8 +99,8 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
         RetryPolicy retries = _retries with
         {
             TotalTimeout = TimeSpan.MaxValue,
-            ShouldRetry = static reply => reply.Status is not 200 && !IsLockLost(reply),
-            OnBackoff = reply => cause = ": " + reply.ErrorMessage,
+            ShouldRetry = static response => response.Status is not 200 && !IsLockLost(response),
+            OnBackoff = response => cause = ": " + response.ErrorMessage,
         };
         while (true)
         {
@@ -110,10 +110,10 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
             cause = "";
             try
             {
-                if (await RenewAsync(retries, linked.Token).ConfigureAwait(false) is { Status: not 200 } refusal)
+                if (await RenewAsync(retries, linked.Token).ConfigureAwait(false) is { Status: not 200 } rejection)
                 {
-                    _mayHold = !IsLockLost(refusal);
-                    return $"the lock of \"{path}\" {(_mayHold ? "cannot be renewed" : "is lost")}: {refusal.ErrorMessage}";
+                    _mayHold = !IsLockLost(rejection);
+                    return $"the lock of \"{path}\" {(_mayHold ? "cannot be renewed" : "is lost")}: {rejection.ErrorMessage}";
                 }
             }
             catch (OperationCanceledException) when (!released.IsCancellationRequested)
@@ -124,30 +124,30 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
     }
 
     /// <summary>Releases the lock if this claim may hold it. A failure is only logged, because the lock then expires.</summary>
-    public Task ReleaseAsync() => ReleaseAsync(IsLive ? _retries.TotalTimeout : RetryPolicy.GraceMin);
+    public Task ReleaseAsync() => ReleaseAsync(IsValid ? _retries.TotalTimeout : RetryPolicy.GraceMin);
 
     private async Task ReleaseAsync(TimeSpan retryTime)
     {
-        bool isLive = IsLive;
+        bool isValid = IsValid;
         RetryPolicy retries =
             _retries with { AttemptTimeout = RenewalTimeout, TotalTimeout = retryTime, Class = RequestClass.Renewal };
-        ApiResponse? reply;
+        ApiResponse? response;
         try
         {
-            reply = _mayHold
+            response = _mayHold
                 ? await PutWithinTtlAsync("?lock-release", _idBody, retries, CancellationToken.None).ConfigureAwait(false)
                 : null;
         }
         catch (ObjectDisposedException)
         {
-            reply = new(ApiResponse.NotSent, "its client was disposed");
+            response = new(ApiResponse.NotSent, "its client was disposed");
         }
 
         // A retried release is refused if its first attempt was applied.
-        if (isLive && reply is { Status: not 200 } and ({ IsTransient: true } or { IsOutcomeUnknown: false })
-            && !IsLockLost(reply))
+        if (isValid && response is { Status: not 200 } and ({ IsTransient: true } or { IsOutcomeUnknown: false })
+            && !IsLockLost(response))
         {
-            client.Servers.Options.Log?.Invoke($"The lock was not released, and will expire: {reply.ErrorMessage}");
+            client.Servers.Options.Log?.Invoke($"The lock was not released, and will expire: {response.ErrorMessage}");
         }
     }
 
@@ -158,23 +158,23 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
         long start = _time.GetTimestamp();
         for (long attempts = 1; ; attempts++)
         {
-            ApiResponse reply =
+            ApiResponse response =
                 await PutLockAsync(stored?.Items, keepsItems: true, retries with { RetriesMax = 0 }, cancellation)
                     .ConfigureAwait(false);
             TimeSpan left = retries.TotalTimeout - _time.GetElapsedTime(start);
-            if (!reply.IsTransient || attempts > retries.RetriesMax || RetryPolicy.Min(left, Remaining(1)) <= TimeSpan.Zero)
+            if (!response.IsTransient || attempts > retries.RetriesMax || RetryPolicy.Min(left, Remaining(1)) <= TimeSpan.Zero)
             {
-                return reply;
+                return response;
             }
 
             await client.Servers.BackoffAsync(cancellation).ConfigureAwait(false);
             ApiResponse read = await client
                 .SendAsync(
-                    HttpMethod.Get, path, "", null, retries with { TotalTimeout = left, Cutoff = Remaining(1) }, cancellation)
+                    HttpMethod.Get, path, "", null, retries with { TotalTimeout = left, HardLimit = Remaining(1) }, cancellation)
                 .ConfigureAwait(false);
             if (read.Status is not (200 or 403 or 404))
             {
-                return reply;
+                return response;
             }
 
             stored = read.Status is 403 ? null : VarClient.ParseVariable(read);
@@ -194,27 +194,27 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
         using CancellationTokenSource timeout = new(Timeout.InfiniteTimeSpan, _time);
         await using var grace = cancellation.Register(() => timeout.CancelAfter(RetryPolicy.GraceMin)).ConfigureAwait(false);
         string query = keepsItems ? "?lock-acquire&keep-items" : "?lock-acquire";
-        ApiResponse reply = await PutWithinTtlAsync(query, body, retries, timeout.Token).ConfigureAwait(false);
-        _mayHold = mayHaveHeld || reply is { Status: 200 } or { IsOutcomeUnknown: true };
-        return reply;
+        ApiResponse response = await PutWithinTtlAsync(query, body, retries, timeout.Token).ConfigureAwait(false);
+        _mayHold = mayHaveHeld || response is { Status: 200 } or { IsOutcomeUnknown: true };
+        return response;
     }
 
     private async Task<ApiResponse> RenewAsync(RetryPolicy retries, CancellationToken cancellation)
     {
         retries = retries with { AttemptTimeout = RenewalTimeout, Class = RequestClass.Renewal };
-        ApiResponse reply = await client.SendAsync(HttpMethod.Put, path, "?lock-renew", _idBody, retries, cancellation)
+        ApiResponse response = await client.SendAsync(HttpMethod.Put, path, "?lock-renew", _idBody, retries, cancellation)
             .ConfigureAwait(false);
-        if (reply.Status is 200 && reply.SentAt > Volatile.Read(ref _renewedAt))
+        if (response.Status is 200 && response.SentAt > Volatile.Read(ref _renewedAt))
         {
-            Volatile.Write(ref _renewedAt, reply.SentAt);
+            Volatile.Write(ref _renewedAt, response.SentAt);
         }
 
-        return reply;
+        return response;
     }
 
     private Task<ApiResponse> PutWithinTtlAsync(
         string query, VarData body, RetryPolicy retries, CancellationToken cancellation) =>
         Remaining(1) is { Ticks: > 0 } left
-            ? client.SendAsync(HttpMethod.Put, path, query, body, retries with { Cutoff = left }, cancellation)
+            ? client.SendAsync(HttpMethod.Put, path, query, body, retries with { HardLimit = left }, cancellation)
             : Task.FromResult(new ApiResponse(ApiResponse.NotSent, $"the TTL of the lock of \"{path}\" has passed"));
 }

@@ -43,7 +43,7 @@ public sealed class VariableLock : IDistributedSynchronizationHandle
     /// <summary>
     /// Whether the holder may act now. It reads the clock, so it is accurate even immediately after a process pause.
     /// </summary>
-    public bool IsHeld => !_released.IsCancellationRequested && !Lost.IsCancellationRequested && Claim.IsLive;
+    public bool IsHeld => !_released.IsCancellationRequested && !Lost.IsCancellationRequested && Claim.IsValid;
 
     CancellationToken IDistributedSynchronizationHandle.HandleLostToken =>
         _release.IsValueCreated ? throw new ObjectDisposedException(nameof(VariableLock)) : Lost;

@@ -16,7 +16,7 @@ public sealed class VariableLockProvider(ClusterClient client, LockOptions? opti
     public IDistributedLock CreateLock(string name)
     {
         ArgumentNullException.ThrowIfNull(name);
-        bool isPath = VarData.IsPath(name) && name.Split('/') is not ["nomad", ..] and var parts && !parts.Contains("");
+        bool isPath = VarData.IsValidPath(name) && name.Split('/') is not ["nomad", ..] and var parts && !parts.Contains("");
         string path = isPath ? name : "locks/" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)));
         return new NamedLock(client, path, options);
     }

@@ -39,14 +39,14 @@ public sealed record AutopilotConfiguration
 
     internal static AutopilotConfiguration Read(JsonFields json) => new()
     {
-        CleanupDeadServers = json[nameof(CleanupDeadServers)].Flag,
-        LastContactThreshold = json[nameof(LastContactThreshold)].Span ?? throw new FormatException("it has no settings"),
+        CleanupDeadServers = json[nameof(CleanupDeadServers)].Bool,
+        LastContactThreshold = json[nameof(LastContactThreshold)].Duration ?? throw new FormatException("it has no settings"),
         MaxTrailingLogs = json[nameof(MaxTrailingLogs)].Number,
         MinQuorum = json[nameof(MinQuorum)].Number,
-        ServerStabilizationTime = json[nameof(ServerStabilizationTime)].Span ?? default,
-        EnableRedundancyZones = json[nameof(EnableRedundancyZones)].Flag,
-        DisableUpgradeMigration = json[nameof(DisableUpgradeMigration)].Flag,
-        EnableCustomUpgrades = json[nameof(EnableCustomUpgrades)].Flag,
+        ServerStabilizationTime = json[nameof(ServerStabilizationTime)].Duration ?? default,
+        EnableRedundancyZones = json[nameof(EnableRedundancyZones)].Bool,
+        DisableUpgradeMigration = json[nameof(DisableUpgradeMigration)].Bool,
+        EnableCustomUpgrades = json[nameof(EnableCustomUpgrades)].Bool,
         CreateIndex = json[nameof(CreateIndex)].Number,
         ModifyIndex = json[nameof(ModifyIndex)].Number,
     };

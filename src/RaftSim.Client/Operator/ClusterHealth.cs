@@ -12,7 +12,7 @@ public sealed record ClusterHealth(bool IsHealthy, int FailureTolerance, IReadOn
     internal JsonFields Json { get; init; } = JsonFields.None;
 
     internal static ClusterHealth Read(JsonFields json) => new(
-        json["Healthy"].Flag, int.CreateSaturating(json[nameof(FailureTolerance)].Number),
+        json["Healthy"].Bool, int.CreateSaturating(json[nameof(FailureTolerance)].Number),
         json[nameof(Servers)].List(nameof(Servers), PeerHealth.Read)) { Json = json };
 
     internal PeerHealth? Of(string id) => Servers.FirstOrDefault(server => server.Peer.Id.Equals(id, StringComparison.Ordinal));
@@ -45,10 +45,10 @@ public sealed record PeerHealth(RaftPeer Peer)
 
     internal static PeerHealth Read(JsonFields json) => new(RaftPeer.Read(json))
     {
-        IsHealthy = json["Healthy"].Flag,
+        IsHealthy = json["Healthy"].Bool,
         Status = json["SerfStatus"].Text,
         Version = json[nameof(Version)].Text,
-        LastContact = json[nameof(LastContact)].Span is { Ticks: >= 0 } contact ? contact : null,
+        LastContact = json[nameof(LastContact)].Duration is { Ticks: >= 0 } contact ? contact : null,
         LastTerm = json[nameof(LastTerm)].Number,
         LastIndex = json[nameof(LastIndex)].Number,
         StableSince = json[nameof(StableSince)].Time,

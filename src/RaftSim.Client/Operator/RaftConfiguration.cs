@@ -27,6 +27,6 @@ public sealed record RaftPeer(string Id, string Name, string Address, bool IsLea
 {
     // The name is in the JSON field Node in the Raft configuration, and in Name in the health report.
     internal static RaftPeer Read(JsonFields json) => new(
-        json["ID"].Text, json["Node"].Text + json[nameof(Name)].Text, json[nameof(Address)].Text, json["Leader"].Flag,
-        json["Voter"].Flag);
+        json["ID"].Text, json["Node"].Text + json[nameof(Name)].Text, json[nameof(Address)].Text, json["Leader"].Bool,
+        json["Voter"].Bool);
 }

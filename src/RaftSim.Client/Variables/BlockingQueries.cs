@@ -22,7 +22,7 @@ internal sealed class BlockingQueries(ServerPool servers)
     public async Task<ApiResponse?> WaitAsync(string path, ulong index, TimeSpan wait, CancellationToken cancellation)
     {
         bool hasSlot = Interlocked.Increment(ref _running) <= ConcurrencyMax;
-        ApiResponse? reply = null;
+        ApiResponse? response = null;
         try
         {
             if (hasSlot && wait > TimeSpan.Zero)
@@ -30,7 +30,7 @@ internal sealed class BlockingQueries(ServerPool servers)
                 RetryPolicy once =
                     new(wait + RetryPolicy.GraceAfter(wait), TimeSpan.Zero, 0) { Class = RequestClass.BlockingQuery };
                 string query = $"/v1/var/{path}?index={index}&wait={GoDuration.Format(wait)}";
-                reply = await servers.SendAsync(HttpMethod.Get, query, null, once, cancellation).ConfigureAwait(false);
+                response = await servers.SendAsync(HttpMethod.Get, query, null, once, cancellation).ConfigureAwait(false);
             }
         }
         finally
@@ -39,17 +39,17 @@ internal sealed class BlockingQueries(ServerPool servers)
         }
 
         // A server or a proxy that ignores the wait parameter must not cause a busy loop.
-        bool hasFailed = reply is null or { IsTransient: true } or { Status: >= 500 };
-        if (reply is null)
+        bool hasFailed = response is null or { IsTransient: true } or { Status: >= 500 };
+        if (response is null)
         {
             await Task.Delay(RetryPolicy.Min(wait, _pollInterval), servers.Options.Time, cancellation).ConfigureAwait(false);
         }
-        else if ((hasFailed || reply.Index == index) && servers.Options.Time.GetElapsedTime(reply.SentAt) < wait)
+        else if ((hasFailed || response.Index == index) && servers.Options.Time.GetElapsedTime(response.SentAt) < wait)
         {
             await servers.BackoffAsync(cancellation).ConfigureAwait(false);
         }
 
-        return hasFailed ? null : reply;
+        return hasFailed ? null : response;
     }
 
     /// <summary>
@@ -60,7 +60,7 @@ internal sealed class BlockingQueries(ServerPool servers)
         SharedQuery? query;
         lock (_gate)
         {
-            if (!_shared.TryGetValue((path, index), out query) || query.Reply.IsCompleted)
+            if (!_shared.TryGetValue((path, index), out query) || query.Response.IsCompleted)
             {
                 CancellationTokenSource abandoned = new();
                 _shared[(path, index)] = query = new(WaitAsync(path, index, VarClient.WaitTime, abandoned.Token), abandoned);
@@ -71,7 +71,7 @@ internal sealed class BlockingQueries(ServerPool servers)
 
         try
         {
-            return await query.Reply.WaitAsync(cancellation).ConfigureAwait(false);
+            return await query.Response.WaitAsync(cancellation).ConfigureAwait(false);
         }
         finally
         {
@@ -86,9 +86,9 @@ internal sealed class BlockingQueries(ServerPool servers)
         }
     }
 
-    private sealed class SharedQuery(Task<ApiResponse?> reply, CancellationTokenSource abandoned)
+    private sealed class SharedQuery(Task<ApiResponse?> response, CancellationTokenSource abandoned)
     {
-        public Task<ApiResponse?> Reply => reply;
+        public Task<ApiResponse?> Response => response;
 
         public CancellationTokenSource Abandoned => abandoned;
 

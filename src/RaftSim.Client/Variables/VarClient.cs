@@ -17,11 +17,11 @@ internal sealed class VarClient(ServerPool servers)
     public BlockingQueries BlockingQueries { get; } = new(servers);
 
     /// <summary>Returns the error for a response that the caller did not expect.</summary>
-    public static ClusterException FailureOf(ApiResponse reply) => WithHint(reply).ToException();
+    public static ClusterException FailureOf(ApiResponse response) => WithHint(response).ToException();
 
     /// <summary>Returns the variable in the response to a read, or <see langword="null"/> if there is no such variable.</summary>
-    public static VarData? ParseVariable(ApiResponse reply) =>
-        reply.Status is 404 && reply.BodyContains("variable not found") ? null : WithHint(reply).Read(VarData.Read);
+    public static VarData? ParseVariable(ApiResponse response) =>
+        response.Status is 404 && response.BodyContains("variable not found") ? null : WithHint(response).Read(VarData.Read);
 
     /// <summary>Returns the variable that a write conflicted with. Its index is 0 if it is locked or missing.</summary>
     public static VarData ParseConflict(ApiResponse conflict) => (conflict with { Status = 200 }).Read(VarData.Read);
@@ -33,7 +33,7 @@ internal sealed class VarClient(ServerPool servers)
     /// <summary>Sends a request about a variable.</summary>
     public Task<ApiResponse> SendAsync(
         HttpMethod method, string path, string query, VarData? body, RetryPolicy retries, CancellationToken cancellation) =>
-        servers.SendAsync(method, "/v1/var/" + VarData.CleanPath(path) + query, body?.ToJson(), retries, cancellation);
+        servers.SendAsync(method, "/v1/var/" + VarData.NormalizePath(path) + query, body?.ToJson(), retries, cancellation);
 
     public async Task<VarData?> GetAsync(string path, CancellationToken cancellation) =>
         ParseVariable(await SendAsync(HttpMethod.Get, path, "", null, servers.DefaultPolicy, cancellation).ConfigureAwait(false));
@@ -46,26 +46,26 @@ internal sealed class VarClient(ServerPool servers)
 
     public async Task<VarData> PutAsync(VarData variable, ulong? index, CancellationToken cancellation)
     {
-        ApiResponse reply =
+        ApiResponse response =
             await SendAsync(HttpMethod.Put, variable.Path!, Cas(index), variable, servers.DefaultPolicy, cancellation)
             .ConfigureAwait(false);
-        return reply.Status is Conflict ? throw ConflictError(reply, index) : WithHint(reply).Read(VarData.Read);
+        return response.Status is Conflict ? throw ConflictError(response, index) : WithHint(response).Read(VarData.Read);
     }
 
     public async Task DeleteAsync(string path, ulong? index, CancellationToken cancellation)
     {
-        ApiResponse reply = await SendAsync(HttpMethod.Delete, path, Cas(index), null, servers.DefaultPolicy, cancellation)
+        ApiResponse response = await SendAsync(HttpMethod.Delete, path, Cas(index), null, servers.DefaultPolicy, cancellation)
             .ConfigureAwait(false);
-        if (reply.Status is not (200 or 204 or Conflict))
+        if (response.Status is not (200 or 204 or Conflict))
         {
-            throw FailureOf(reply);
+            throw FailureOf(response);
         }
 
         // A retried delete conflicts with its own first attempt, if that was applied.
-        if (reply.Status is Conflict
-            && !(reply.IsOutcomeUnknown && await IsMissingAsync(path, cancellation).ConfigureAwait(false)))
+        if (response.Status is Conflict
+            && !(response.IsOutcomeUnknown && await IsMissingAsync(path, cancellation).ConfigureAwait(false)))
         {
-            throw ConflictError(reply, index);
+            throw ConflictError(response, index);
         }
     }
 
@@ -78,14 +78,15 @@ internal sealed class VarClient(ServerPool servers)
     public async IAsyncEnumerable<VarData?> WatchAsync(string path, [EnumeratorCancellation] CancellationToken cancellation)
     {
         RetryPolicy retries = servers.DefaultPolicy with { TotalTimeout = TimeSpan.MaxValue };
-        path = VarData.CleanPath(path);
-        for (ApiResponse? reply = null; ;)
+        path = VarData.NormalizePath(path);
+        for (ApiResponse? response = null; ;)
         {
-            Task<ApiResponse?> change = reply is null
+            Task<ApiResponse?> change = response is null
                 ? Task.FromResult<ApiResponse?>(null)
-                : BlockingQueries.WaitSharedAsync(path, reply.Index, cancellation);
-            reply = await ReadAfterAsync(path, change, reply is not null, () => retries, cancellation).ConfigureAwait(false);
-            yield return ParseVariable(reply);
+                : BlockingQueries.WaitSharedAsync(path, response.Index, cancellation);
+            response =
+                await ReadAfterAsync(path, change, response is not null, () => retries, cancellation).ConfigureAwait(false);
+            yield return ParseVariable(response);
         }
     }
 
@@ -108,8 +109,8 @@ internal sealed class VarClient(ServerPool servers)
 
         RetryPolicy logged = retries() with
         {
-            ShouldRetry = hasSucceeded ? static reply => reply.IsTransient || reply.Status >= 500 : null,
-            OnBackoff = reply => Report(outage: true, $"Waiting for the cluster: {reply.ErrorMessage}"),
+            ShouldRetry = hasSucceeded ? static response => response.IsTransient || response.Status >= 500 : null,
+            OnBackoff = response => Report(outage: true, $"Waiting for the cluster: {response.ErrorMessage}"),
         };
         ApiResponse next = await SendAsync(HttpMethod.Get, path, "", null, logged, cancellation).ConfigureAwait(false);
         Report(outage: inOutage && next.IsTransient, "Watching again");
@@ -127,23 +128,23 @@ internal sealed class VarClient(ServerPool servers)
 
     private static string Cas(ulong? index) => index is null ? "" : $"?cas={index}";
 
-    private static ApiResponse WithHint(ApiResponse reply) => reply is { Status: 404, Body: "" }
-        ? reply with { ErrorMessage = $"the server at {reply.Address} has no variables: upgrade it" }
-        : reply;
+    private static ApiResponse WithHint(ApiResponse response) => response is { Status: 404, Body: "" }
+        ? response with { ErrorMessage = $"the server at {response.Address} has no variables: upgrade it" }
+        : response;
 
-    private static ClusterException ConflictError(ApiResponse reply, ulong? index)
+    private static ClusterException ConflictError(ApiResponse response, ulong? index)
     {
-        VarData current = ParseConflict(reply);
+        VarData current = ParseConflict(response);
         string conflict = $"Check-and-Set conflict: variable \"{current.Path}\"";
         string message = (index, current.ModifyIndex) switch
         {
-            _ when reply.IsOutcomeUnknown => "outcome unknown: an attempt got no response, and the retry hit a conflict",
+            _ when response.IsOutcomeUnknown => "outcome unknown: an attempt got no response, and the retry hit a conflict",
             (null, _) => $"variable \"{current.Path}\" is locked",
             (_, 0) => $"{conflict} does not exist or is locked, so it does not match the index {index}",
             (0, _) => $"{conflict} exists with the index {current.ModifyIndex}",
             _ => $"{conflict} has the index {current.ModifyIndex}, not {index}",
         };
-        return new(reply.IsOutcomeUnknown ? ClusterErrorKind.OutcomeUnknown : ClusterErrorKind.Conflict,
+        return new(response.IsOutcomeUnknown ? ClusterErrorKind.OutcomeUnknown : ClusterErrorKind.Conflict,
             message) { Conflicting = current };
     }
 }

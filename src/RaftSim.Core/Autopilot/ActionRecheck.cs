@@ -32,7 +32,7 @@ internal static class ActionRecheck
         DecisionReason reason = action.Kind switch
         {
             AutopilotActionKind.Promote => CheckPromotion(view, server),
-            AutopilotActionKind.Demote => CheckDemotion(server, VoteCount.Of(view, state)),
+            AutopilotActionKind.Demote => CheckDemotion(server, VoterCounts.Of(view, state)),
             _ => CheckTransfer(view, server),
         };
         if (!reason.IsNone)
@@ -76,11 +76,11 @@ internal static class ActionRecheck
     }
 
     /// <summary>Returns why a server must not be demoted, regardless of the policy; none if it may be.</summary>
-    public static DecisionReason CheckDemotion(AutopilotServerState server, VoteCount votes) => server.State switch
+    public static DecisionReason CheckDemotion(AutopilotServerState server, VoterCounts counts) => server.State switch
     {
         RaftState.NonVoter => new(ReasonCode.HasNoVote, "it is no longer a voter"),
         RaftState.Leader => new(ReasonCode.IsLeader, "it is the leader, and leadership must be transferred first"),
-        _ => server.HasVotingRights ? votes.CheckDemotion(server.Health.Healthy) : DecisionReason.None,
+        _ => server.HasVotingRights ? counts.CheckDemotion(server.Health.Healthy) : DecisionReason.None,
     };
 
     /// <summary>
@@ -112,7 +112,7 @@ internal static class ActionRecheck
             return new(ReasonCode.SwitchedOff, "dead server cleanup is off");
         }
 
-        var raft = new ById<RaftServer>(view.RaftServers, static server => server.Id);
+        var raft = new IdLookup<RaftServer>(view.RaftServers, static server => server.Id);
         if (!raft.TryFind(id, out RaftServer configured))
         {
             return new(ReasonCode.NotInConfiguration, "it is no longer in the Raft configuration");
@@ -123,7 +123,7 @@ internal static class ActionRecheck
             return new(ReasonCode.IsLeader, "it is the leader");
         }
 
-        var known = new ById<AutopilotServer>(view.KnownServers, static server => server.Id);
+        var known = new IdLookup<AutopilotServer>(view.KnownServers, static server => server.Id);
         bool isKnown = known.TryFind(id, out AutopilotServer? member);
         if (member is { NodeStatus: NodeStatus.Alive })
         {
@@ -142,11 +142,11 @@ internal static class ActionRecheck
         if (!allowed.StaleNonVoters.Contains(id) && !allowed.StaleVoters.Contains(id)
             && !allowed.FailedNonVoters.Contains(id) && !allowed.FailedVoters.Contains(id))
         {
-            return allowed.SparedReason(id);
+            return allowed.ExemptionReason(id);
         }
 
         return configured.Suffrage == RaftSuffrage.Voter
-            ? VoteCount.Of(view, state).CheckRemoval(view.Config.MinQuorum)
+            ? VoterCounts.Of(view, state).CheckRemoval(view.Config.MinQuorum)
             : DecisionReason.None;
     }
 }

@@ -10,7 +10,7 @@ public sealed partial class AutopilotDriver
     private readonly SortedSet<ServerId> _removed = [];
 
     // The refusals already reported by the current kind of round.
-    private ReportedRefusals _reported;
+    private ReportedRefusals _roundRefusals;
     private MonoTime _nextReconcile = MonoTime.Never;
     private bool _reconcileDue;
     private bool _pruneDue;
@@ -37,7 +37,7 @@ public sealed partial class AutopilotDriver
         }
 
         _inFlight = null;
-        _wake = now;
+        _wakeAt = now;
         RaiseCompleted(action, succeeded, detail);
         if (succeeded && action.Kind is AutopilotActionKind.RemoveStale or AutopilotActionKind.RemoveFailed)
         {
@@ -103,7 +103,7 @@ public sealed partial class AutopilotDriver
     private void Plan(ReconcilePlan plan, ReportedRefusals reported)
     {
         _removed.Clear();
-        _reported = reported;
+        _roundRefusals = reported;
         reported.BeginRound();
         foreach (AutopilotAction action in plan.Actions)
         {

@@ -79,7 +79,7 @@ public sealed partial class AutopilotDriver
 
     private void RaiseRefusal(AutopilotRefusal refusal)
     {
-        if (_reported.IsNew(refusal.Reason))
+        if (_roundRefusals.IsNew(refusal.Reason))
         {
             _events.Add(new(AutopilotEventKind.Refusal, refusal.Server, refusal.Reason) { Code = refusal.Code });
         }

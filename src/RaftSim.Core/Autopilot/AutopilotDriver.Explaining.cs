@@ -136,8 +136,8 @@ public sealed partial class AutopilotDriver
         // A plan may list a server twice, and the in-flight action is explained already.
         SortedSet<ServerId> seen = _inFlight is null ? [] : [_inFlight.Server];
         SortedDictionary<ServerId, RaftSuffrage?> changes = [];
-        var servers = new ById<AutopilotServerState>(state?.Servers ?? [], static server => server.Server.Id);
-        VoteCount votes = VoteCount.Of(inputs, state);
+        var servers = new IdLookup<AutopilotServerState>(state?.Servers ?? [], static server => server.Server.Id);
+        VoterCounts counts = VoterCounts.Of(inputs, state);
         foreach (AutopilotAction action in plan.Actions)
         {
             if (!seen.Add(action.Server) || !servers.TryFind(action.Server, out AutopilotServerState? server))
@@ -145,7 +145,7 @@ public sealed partial class AutopilotDriver
                 continue;
             }
 
-            DecisionReason reason = CheckPlanned(action, server, inputs, votes);
+            DecisionReason reason = CheckPlanned(action, server, inputs, counts);
             string toDo = $"{VerbForms(action.Kind).Do} {NameOf(action)}";
             if (!reason.IsNone)
             {
@@ -163,8 +163,8 @@ public sealed partial class AutopilotDriver
                     _ => null,
                 };
                 changes[action.Server] = suffrage;
-                int vote = (suffrage == RaftSuffrage.Voter ? 1 : 0) - (server.HasVotingRights ? 1 : 0);
-                votes = votes.With(vote, server.Server.NodeStatus == NodeStatus.Alive, server.Health.Healthy);
+                int delta = (suffrage == RaftSuffrage.Voter ? 1 : 0) - (server.HasVotingRights ? 1 : 0);
+                counts = counts.With(delta, server.Server.NodeStatus == NodeStatus.Alive, server.Health.Healthy);
             }
         }
 
@@ -172,13 +172,13 @@ public sealed partial class AutopilotDriver
     }
 
     private static DecisionReason CheckPlanned(
-        AutopilotAction action, AutopilotServerState server, AutopilotInputs inputs, VoteCount votes) => action.Kind switch
+        AutopilotAction action, AutopilotServerState server, AutopilotInputs inputs, VoterCounts counts) => action.Kind switch
         {
             AutopilotActionKind.Promote => DecisionReason.None,
-            AutopilotActionKind.Demote => ActionRecheck.CheckDemotion(server, votes),
+            AutopilotActionKind.Demote => ActionRecheck.CheckDemotion(server, counts),
             AutopilotActionKind.TransferLeadership => ActionRecheck.CheckTransfer(inputs, server),
             _ when server.State == RaftState.Leader => new(ReasonCode.IsLeader, "it is the leader"),
-            _ => server.HasVotingRights ? votes.CheckRemoval(inputs.Config!.MinQuorum) : DecisionReason.None,
+            _ => server.HasVotingRights ? counts.CheckRemoval(inputs.Config!.MinQuorum) : DecisionReason.None,
         };
 
     // Applies changes of suffrage; a server without any suffrage is removed.

@@ -5,7 +5,7 @@ public sealed partial class AutopilotDriver
 {
     // The latest outstanding request to each server.
     private readonly SortedDictionary<ServerId, StatsRequest> _outstanding = [];
-    private readonly SortedDictionary<ServerId, ServerStats> _fetched = [];
+    private readonly SortedDictionary<ServerId, ServerStats> _fetchedStats = [];
 
     private readonly SortedSet<ServerId> _departed = [];
     private readonly StallDetector _stalls;
@@ -49,11 +49,11 @@ public sealed partial class AutopilotDriver
         _outstanding.Remove(server);
         if (_roundOpen && round == _round)
         {
-            _fetched[server] = stats;
+            _fetchedStats[server] = stats;
             _pendingReplies--;
             if (_pendingReplies == 0)
             {
-                _wake = now;
+                _wakeAt = now;
             }
         }
     }
@@ -84,15 +84,15 @@ public sealed partial class AutopilotDriver
         _roundLogEnd = new(view.LastTerm, view.LastIndex);
         _roundCommit = view.Commit;
         _retryAt = now + RetryInterval;
-        _fetched.Clear();
+        _fetchedStats.Clear();
         _toQuery = [];
         ServerId local = view.IsLeader ? view.Leader : default;
         if (!local.IsNone)
         {
-            _fetched[local] = new(Duration.Zero, view.LastTerm, view.LastIndex) { Divergence = view.Divergence };
+            _fetchedStats[local] = new(Duration.Zero, view.LastTerm, view.LastIndex) { Divergence = view.Divergence };
         }
 
-        ById<RaftServer> configured = new(view.RaftServers, static server => server.Id);
+        IdLookup<RaftServer> configured = new(view.RaftServers, static server => server.Id);
         foreach (AutopilotServer server in view.KnownServers)
         {
             bool isMember = server.Id != local && configured.TryFind(server.Id, out _);
@@ -123,18 +123,18 @@ public sealed partial class AutopilotDriver
 
         ServerId[] behind =
         [
-            .. _fetched.Where(one => one.Value.LastTerm < _roundLogEnd.Term || one.Value.LastContact < Duration.Zero)
+            .. _fetchedStats.Where(one => one.Value.LastTerm < _roundLogEnd.Term || one.Value.LastContact < Duration.Zero)
                 .Select(static one => one.Key),
         ];
         if (behind.Length > 0 && now < _retryAt)
         {
-            _wake = _retryAt;
+            _wakeAt = _retryAt;
         }
         else
         {
             foreach (ServerId server in behind)
             {
-                _fetched.Remove(server);
+                _fetchedStats.Remove(server);
                 _outstanding[server] = new(_round, _roundStart);
                 _toQuery.Add(server);
             }
@@ -174,8 +174,8 @@ public sealed partial class AutopilotDriver
     private List<KeyValuePair<ServerId, ServerStats>> WithStalls(Duration timeout, MonoTime now)
     {
         StallDetector.Round round = new(_roundStart, now, _roundCommit);
-        List<KeyValuePair<ServerId, ServerStats>> reports = new(_fetched.Count);
-        foreach ((ServerId server, ServerStats stats) in _fetched)
+        List<KeyValuePair<ServerId, ServerStats>> reports = new(_fetchedStats.Count);
+        foreach ((ServerId server, ServerStats stats) in _fetchedStats)
         {
             reports.Add(new(server, stats with { StalledFor = _stalls.Observe(server, stats.LastIndex, round, timeout) }));
         }
@@ -193,7 +193,7 @@ public sealed partial class AutopilotDriver
         {
             _stalls.Remove(server);
             _departed.Add(server);
-            _fetched.Remove(server);
+            _fetchedStats.Remove(server);
         }
     }
 
@@ -216,7 +216,7 @@ public sealed partial class AutopilotDriver
     private void ResetStats()
     {
         _outstanding.Clear();
-        _fetched.Clear();
+        _fetchedStats.Clear();
         _departed.Clear();
         _stalls.Clear();
         _toQuery = [];

@@ -13,7 +13,7 @@ public sealed partial class AutopilotDriver
     private readonly IPromoter _promoter;
 
     // Set when there is immediate work: a round is complete, an action has completed, or a prune was requested.
-    private MonoTime _wake = MonoTime.Never;
+    private MonoTime _wakeAt = MonoTime.Never;
 
     /// <summary>Creates a stopped driver.</summary>
     /// <param name="stateInterval">Time between states; at least 2 ns. Nomad's value: 2 s.</param>
@@ -34,7 +34,7 @@ public sealed partial class AutopilotDriver
         _stalls = new(stateInterval);
         _promoter = promoter;
         _round = roundsBefore;
-        _reported = _reconcileRefusals;
+        _roundRefusals = _reconcileRefusals;
     }
 
     /// <summary>Whether the driver is running.</summary>
@@ -45,7 +45,7 @@ public sealed partial class AutopilotDriver
 
     /// <summary>The latest time for the next call of <see cref="Tick"/>; never while stopped.</summary>
     public MonoTime NextDeadline => IsRunning
-        ? MonoTime.Min(_wake, MonoTime.Min(_nextReconcile, _roundOpen ? _roundDeadline : _nextRound))
+        ? MonoTime.Min(_wakeAt, MonoTime.Min(_nextReconcile, _roundOpen ? _roundDeadline : _nextRound))
         : MonoTime.Never;
 
     /// <summary>
@@ -69,7 +69,7 @@ public sealed partial class AutopilotDriver
     {
         IsRunning = false;
         State = null;
-        _wake = MonoTime.Never;
+        _wakeAt = MonoTime.Never;
         ResetStats();
         ResetActions();
         ResetEvents();
@@ -101,7 +101,7 @@ public sealed partial class AutopilotDriver
         if (IsRunning)
         {
             _pruneDue = true;
-            _wake = now;
+            _wakeAt = now;
         }
     }
 
@@ -119,7 +119,7 @@ public sealed partial class AutopilotDriver
             return;
         }
 
-        _wake = MonoTime.Never;
+        _wakeAt = MonoTime.Never;
         if (_roundOpen && (_pendingReplies == 0 || now >= _roundDeadline) && !RetryLagging(now))
         {
             EndRound(view, now);
@@ -147,7 +147,7 @@ public sealed partial class AutopilotDriver
         // Called after every step of a leader, so it allocates nothing when there is no work.
         if (_toQuery.Count == 0 && _toIssue is null && _events.Count == 0 && !_stateUpdated)
         {
-            ready = AutopilotReady.Nothing;
+            ready = AutopilotReady.Empty;
             return false;
         }
 

@@ -43,11 +43,12 @@ public static partial class AutopilotEngine
         }
 
         // Pruning counts the voters as they are, so it waits for a round without promotions, demotions or transfers.
-        ReconcilePlan votes = Reconcile(inputs, state, promoter);
-        ReconcilePlan pruning = votes.Actions.Count > 0 ? ReconcilePlan.Empty : PruneDeadServers(inputs, state, promoter);
+        ReconcilePlan reconcile = Reconcile(inputs, state, promoter);
+        ReconcilePlan pruning = reconcile.Actions.Count > 0 ? ReconcilePlan.Empty : PruneDeadServers(inputs, state, promoter);
         return new(
-            state, unhealthy, [.. votes.Actions.Concat(pruning.Actions).DistinctBy(static action => (action.Kind, action.Name))],
-            [.. votes.Refusals.Concat(pruning.Refusals).Select(static refusal => refusal.Reason)]);
+            state, unhealthy,
+                [.. reconcile.Actions.Concat(pruning.Actions).DistinctBy(static action => (action.Kind, action.Name))],
+            [.. reconcile.Refusals.Concat(pruning.Refusals).Select(static refusal => refusal.Reason)]);
     }
 
     private static string? Validate(IReadOnlyList<ObservedServer> servers)

@@ -15,21 +15,21 @@ public static partial class AutopilotEngine
     {
         ArgumentNullException.ThrowIfNull(raftServers);
         ArgumentNullException.ThrowIfNull(knownServers);
-        var known = new ById<AutopilotServer>(knownServers, static server => server.Id);
+        var known = new IdLookup<AutopilotServer>(knownServers, static server => server.Id);
         var staleNonVoters = new List<ServerId>();
         var staleVoters = new List<ServerId>();
         var failedNonVoters = new List<ServerId>();
         var failedVoters = new List<ServerId>();
-        foreach (RaftServer raft in ById<RaftServer>.Order(raftServers, static server => server.Id))
+        foreach (RaftServer raft in IdLookup<RaftServer>.Sorted(raftServers, static server => server.Id))
         {
-            bool votes = raft.Suffrage == RaftSuffrage.Voter;
+            bool isVoter = raft.Suffrage == RaftSuffrage.Voter;
             if (!known.TryFind(raft.Id, out AutopilotServer? server))
             {
-                (votes ? staleVoters : staleNonVoters).Add(raft.Id);
+                (isVoter ? staleVoters : staleNonVoters).Add(raft.Id);
             }
             else if (server.NodeStatus != NodeStatus.Alive)
             {
-                (votes ? failedVoters : failedNonVoters).Add(raft.Id);
+                (isVoter ? failedVoters : failedNonVoters).Add(raft.Id);
             }
         }
 
@@ -55,12 +55,12 @@ public static partial class AutopilotEngine
 
         DeadServers dead = ClassifyDead(inputs.RaftServers, inputs.KnownServers);
         DeadServers allowed = promoter.FilterRemovals(inputs, state, dead);
-        var known = new ById<AutopilotServer>(inputs.KnownServers, static server => server.Id);
+        var known = new IdLookup<AutopilotServer>(inputs.KnownServers, static server => server.Id);
         var actions = new List<AutopilotAction>();
         var refusals = new List<AutopilotRefusal>();
-        foreach (AutopilotReason spared in allowed.Spared)
+        foreach (AutopilotReason exempt in allowed.Spared)
         {
-            refusals.Add(RefuseRemoval(spared.Server, known, new(spared.Code, spared.Text)));
+            refusals.Add(RefuseRemoval(exempt.Server, known, new(exempt.Code, exempt.Text)));
         }
 
         foreach (ServerId id in allowed.FailedNonVoters)
@@ -118,14 +118,14 @@ public static partial class AutopilotEngine
             : DecisionReason.None;
     }
 
-    private static AutopilotRefusal RefuseRemoval(ServerId id, ById<AutopilotServer> known, DecisionReason reason)
+    private static AutopilotRefusal RefuseRemoval(ServerId id, IdLookup<AutopilotServer> known, DecisionReason reason)
     {
         bool isKnown = known.TryFind(id, out AutopilotServer? server);
         EventAction action = isKnown ? EventAction.RemoveFailed : EventAction.RemoveStale;
         return new(id, action, reason.Code, $"kept {(isKnown ? NameOf(server!) : id.ToString())}: {reason.Text}");
     }
 
-    private static AutopilotAction Removal(ServerId id, ById<AutopilotServer> known)
+    private static AutopilotAction Removal(ServerId id, IdLookup<AutopilotServer> known)
     {
         if (!known.TryFind(id, out AutopilotServer? server))
         {

@@ -130,11 +130,11 @@ public static partial class AutopilotEngine
     // The changes that the policy wants, and the plan made of them.
     private sealed class Round(AutopilotState state, PromoterChanges changes)
     {
-        private readonly ById<AutopilotReason> _reasons = new(changes.Reasons, static reason => reason.Server);
+        private readonly IdLookup<AutopilotReason> _reasons = new(changes.Reasons, static reason => reason.Server);
 
         public PromoterChanges Changes { get; } = changes;
 
-        public ById<AutopilotServerState> Servers { get; } = new(state.Servers, static server => server.Server.Id);
+        public IdLookup<AutopilotServerState> Servers { get; } = new(state.Servers, static server => server.Server.Id);
 
         public List<AutopilotAction> Actions { get; } = [];
 

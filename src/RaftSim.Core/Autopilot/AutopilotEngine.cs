@@ -129,10 +129,10 @@ public static partial class AutopilotEngine
     private static AutopilotServerState[] BuildServers(
         AutopilotInputs inputs, AutopilotConfig config, AutopilotState? previous, IPromoter promoter)
     {
-        var known = new ById<AutopilotServer>(inputs.KnownServers, static server => server.Id);
-        var before = new ById<AutopilotServerState>(previous?.Servers ?? [], static server => server.Server.Id);
-        var fetched = new ById<KeyValuePair<ServerId, ServerStats>>(inputs.FetchedStats, static pair => pair.Key);
-        IReadOnlyList<RaftServer> configured = ById<RaftServer>.Order(inputs.RaftServers, static server => server.Id);
+        var known = new IdLookup<AutopilotServer>(inputs.KnownServers, static server => server.Id);
+        var before = new IdLookup<AutopilotServerState>(previous?.Servers ?? [], static server => server.Server.Id);
+        var fetched = new IdLookup<KeyValuePair<ServerId, ServerStats>>(inputs.FetchedStats, static pair => pair.Key);
+        IReadOnlyList<RaftServer> configured = IdLookup<RaftServer>.Sorted(inputs.RaftServers, static server => server.Id);
         (Term term, LogIndex index) = LeaderLogEnd(inputs);
 
         var servers = new AutopilotServerState[configured.Count];

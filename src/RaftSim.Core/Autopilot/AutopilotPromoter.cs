@@ -31,7 +31,7 @@ public sealed class AutopilotPromoter : IPromoter
         var reasons = new List<AutopilotReason>();
         List<PolicyServer> demotions = Demotions(view, upgrade, reasons, refusals);
         ServerId leader = Successor(view, upgrade, demotions, reasons);
-        foreach (SuffrageChange change in upgrade.Goal.Promote)
+        foreach (SuffrageChange change in upgrade.Plan.Promotions)
         {
             if (!change.Reason.IsNone)
             {
@@ -40,7 +40,7 @@ public sealed class AutopilotPromoter : IPromoter
         }
 
         return new(
-            [.. upgrade.Goal.Promote.Select(static change => change.Server.Id)],
+            [.. upgrade.Plan.Promotions.Select(static change => change.Server.Id)],
             demotions.ConvertAll(static server => server.Id),
             leader)
         {
@@ -76,7 +76,7 @@ public sealed class AutopilotPromoter : IPromoter
             ReadReplicas = [.. view.Servers.Where(static server => server.IsReplica).Select(static server => server.Id)],
             RedundancyZones = zones,
             Upgrade = upgrade.Info,
-            Servers = inputs.Config.EnableRedundancyZones ? WithZoneTypes(state, view, upgrade.Goal) : state.Servers,
+            Servers = inputs.Config.EnableRedundancyZones ? WithZoneTypes(state, view, upgrade.Plan) : state.Servers,
         };
     }
 
@@ -99,35 +99,35 @@ public sealed class AutopilotPromoter : IPromoter
             [.. dead.StaleNonVoters, .. dead.StaleVoters, .. dead.FailedNonVoters, .. dead.FailedVoters]);
 
         // The best server of each zone in which all servers are dead; null for the other zones.
-        var last = new SortedDictionary<string, AutopilotServerState?>(StringComparer.Ordinal);
+        var lastOfZone = new SortedDictionary<string, AutopilotServerState?>(StringComparer.Ordinal);
         foreach (AutopilotServerState server in state.Servers)
         {
             string zone = ServerTraits.ZoneOf(server.Server, config);
             if (zone.Length > 0 && !ServerTraits.IsReadReplica(server.Server))
             {
-                AutopilotServerState? best = last.GetValueOrDefault(zone, server);
+                AutopilotServerState? best = lastOfZone.GetValueOrDefault(zone, server);
                 best = best is not null && AutopilotEngine.CompareVoters(server, best) < 0 ? server : best;
-                last[zone] = deadIds.Contains(server.Server.Id) ? best : null;
+                lastOfZone[zone] = deadIds.Contains(server.Server.Id) ? best : null;
             }
         }
 
-        AutopilotReason[] spared =
+        AutopilotReason[] exempt =
         [
-            .. last.Where(static zone => zone.Value is not null).Select(static zone => new AutopilotReason(
+            .. lastOfZone.Where(static zone => zone.Value is not null).Select(static zone => new AutopilotReason(
                 zone.Value!.Server.Id, $"it is the last server of zone {zone.Key}, and removing it would drop the zone")
                 {
                     Code = ReasonCode.LastOfZone,
                 }),
         ];
-        deadIds.ExceptWith(spared.Select(static reason => reason.Server));
+        deadIds.ExceptWith(exempt.Select(static reason => reason.Server));
         return new(Removable(dead.StaleNonVoters), Removable(dead.StaleVoters), Removable(dead.FailedNonVoters),
             Removable(dead.FailedVoters))
         {
-            Spared = spared,
+            Spared = exempt,
         };
 
         IReadOnlyList<ServerId> Removable(IReadOnlyList<ServerId> servers) =>
-            spared.Length == 0 ? servers : [.. servers.Where(deadIds.Contains)];
+            exempt.Length == 0 ? servers : [.. servers.Where(deadIds.Contains)];
     }
 
     // Demotes unhealthy servers first. No step then leaves less failure tolerance than there was before it or will be after all
@@ -136,22 +136,22 @@ public sealed class AutopilotPromoter : IPromoter
         PolicyView view, UpgradePlan upgrade, List<AutopilotReason> reasons, List<AutopilotRefusal> refusals)
     {
         IEnumerable<SuffrageChange> candidates = view.Servers
-            .Where(static server => server.IsReplica && server.Votes)
+            .Where(static server => server.IsReplica && server.IsVoter)
             .Select(static server => new SuffrageChange(server, new(ReasonCode.ReadReplica, "it is a read replica")))
-            .Concat(upgrade.Goal.Demote)
+            .Concat(upgrade.Plan.Demotions)
             .Concat(upgrade.Demotions)
             .Where(static change => !change.Server.IsLeader)
             .OrderBy(static change => change.Server.IsHealthy);
-        int promotions = upgrade.Goal.Promote.Count;
-        int voters = promotions + view.Servers.Count(static server => server.Votes);
-        int healthy = promotions + view.Servers.Count(static server => server is { Votes: true, IsHealthy: true });
+        int promotions = upgrade.Plan.Promotions.Count;
+        int voters = promotions + view.Servers.Count(static server => server.IsVoter);
+        int healthy = promotions + view.Servers.Count(static server => server is { IsVoter: true, IsHealthy: true });
         var demotions = new List<PolicyServer>();
         foreach (SuffrageChange change in candidates)
         {
             PolicyServer server = change.Server;
             int toleranceAfter = AutopilotEngine.FailureTolerance(voters - 1, healthy - 1);
-            if (server.IsHealthy && upgrade.Goal.NextCandidate is { } next
-                && toleranceAfter < Math.Min(AutopilotEngine.FailureTolerance(voters, healthy), upgrade.Goal.Tolerance))
+            if (server.IsHealthy && upgrade.Plan.NextCandidate is { } next
+                && toleranceAfter < Math.Min(AutopilotEngine.FailureTolerance(voters, healthy), upgrade.Plan.Tolerance))
             {
                 refusals.Add(new(server.Id, EventAction.Demote, ReasonCode.AnotherFirst,
                     $"did not demote {server.Name}: {next.Name} must become stable and be promoted first"));
@@ -204,8 +204,8 @@ public sealed class AutopilotPromoter : IPromoter
 
         foreach (PolicyServer server in view.Eligible)
         {
-            bool isEligible = server is { IsLeader: false, Votes: true, IsHealthy: true }
-                && (!isUpgrade || server is { IsTarget: true, IsKnown: true });
+            bool isEligible = server is { IsLeader: false, IsVoter: true, IsHealthy: true }
+                && (!isUpgrade || server is { IsNewest: true, HasMetadata: true });
             if (isEligible && !demotions.Exists(other => other.Id == server.Id))
             {
                 string reason = leader.IsReplica
@@ -227,21 +227,21 @@ public sealed class AutopilotPromoter : IPromoter
         .. PolicyView.ByZone(view.Eligible).Select(static zone => new RedundancyZone(
                 zone.Key,
                 [.. zone.Select(static server => server.Id)],
-                [.. zone.Where(static server => server.Votes).Select(static server => server.Id)],
+                [.. zone.Where(static server => server.IsVoter).Select(static server => server.Id)],
                 Math.Max(0, zone.Count(static server => server.IsHealthy) - 1))),
     ];
 
     // While a zone has no voter, each of its servers is a candidate, and is classified as its voter.
-    private static AutopilotServerState[] WithZoneTypes(AutopilotState state, PolicyView view, VoterGoal goal)
+    private static AutopilotServerState[] WithZoneTypes(AutopilotState state, PolicyView view, VoterPlan plan)
     {
         AutopilotServerState[] servers = [.. state.Servers];
         foreach (IGrouping<string, PolicyServer> zone in PolicyView.ByZone(view.Eligible))
         {
-            bool hasVoter = zone.Any(static server => server.Votes);
+            bool hasVoter = zone.Any(static server => server.IsVoter);
             foreach (PolicyServer server in zone)
             {
-                NodeType zoneRole = !hasVoter || server.Votes ? NodeType.ZoneVoter : NodeType.ZoneStandby;
-                NodeType type = server.Votes && goal.IsExtra(server.Id) ? NodeType.ZoneExtraVoter : zoneRole;
+                NodeType zoneRole = !hasVoter || server.IsVoter ? NodeType.ZoneVoter : NodeType.ZoneStandby;
+                NodeType type = server.IsVoter && plan.IsExtra(server.Id) ? NodeType.ZoneExtraVoter : zoneRole;
                 servers[server.Position] = AutopilotEngine.WithType(server.State, type);
             }
         }

@@ -4,7 +4,7 @@ namespace RaftSim.Autopilot;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AutopilotReady
 {
-    internal static AutopilotReady Nothing { get; } = new();
+    internal static AutopilotReady Empty { get; } = new();
 
     /// <summary>The round for which to request stats; 0 for no request.</summary>
     public ulong StatsRound { get; init; }

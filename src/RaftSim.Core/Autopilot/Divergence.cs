@@ -5,21 +5,21 @@ namespace RaftSim.Autopilot;
 /// <summary>
 /// A detected divergence: a server's state differs from that of a majority of the voters. The default means none.
 /// </summary>
-/// <param name="At">The latest index at which the divergence was detected.</param>
+/// <param name="Index">The latest index at which the divergence was detected.</param>
 /// <param name="IsTie">Whether no majority is known for any other state either, so that this server may be correct.</param>
-internal readonly record struct Divergence(LogIndex At, bool IsTie)
+internal readonly record struct Divergence(LogIndex Index, bool IsTie)
 {
     /// <summary>Whether a divergence was detected.</summary>
-    public bool IsDetected => At > LogIndex.Zero;
+    public bool IsDetected => Index > LogIndex.Zero;
 
     /// <summary>This server's <c>CodeVersion</c>, if only servers with a different one disagree with it.</summary>
-    public int OwnVersion { get; init; }
+    public int LocalVersion { get; init; }
 
     /// <summary>The version of those servers.</summary>
     public int OtherVersion { get; init; }
 
     /// <summary>Whether version skew can explain the divergence.</summary>
-    public bool IsVersionSkew => OwnVersion != OtherVersion;
+    public bool IsVersionSkew => LocalVersion != OtherVersion;
 
     /// <summary>Whether a majority is known to have another state.</summary>
     public bool IsInMinority => IsDetected && !IsTie;
@@ -29,9 +29,9 @@ internal readonly record struct Divergence(LogIndex At, bool IsTie)
     {
         { IsVersionSkew: true } => string.Create(
             CultureInfo.InvariantCulture,
-            $"its CodeVersion {OwnVersion} returns different results than CodeVersion {OtherVersion} at index {At}"),
-        { IsTie: true } => $"its state differs from that of other voters at index {At}, and no state has a majority",
-        _ => $"its state differs from that of the majority at index {At}",
+            $"its CodeVersion {LocalVersion} returns different results than CodeVersion {OtherVersion} at index {Index}"),
+        { IsTie: true } => $"its state differs from that of other voters at index {Index}, and no state has a majority",
+        _ => $"its state differs from that of the majority at index {Index}",
     };
 
     /// <summary>Describes the divergence of the named server, with the remedy.</summary>

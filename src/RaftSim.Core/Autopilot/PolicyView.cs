@@ -11,13 +11,13 @@ internal sealed record PolicyServer(
     int Position, AutopilotServerState State, string Zone, UpgradeVersion Version, bool IsReplica, bool IsStable)
 {
     /// <summary>Whether it runs the newest version of the cluster, as far as is known.</summary>
-    public bool IsTarget { get; set; }
+    public bool IsNewest { get; set; }
 
     public ServerId Id => State.Server.Id;
 
     public string Name => AutopilotEngine.NameOf(State.Server);
 
-    public bool Votes => State.HasVotingRights;
+    public bool IsVoter => State.HasVotingRights;
 
     public bool IsHealthy => State.Health.Healthy;
 
@@ -29,10 +29,10 @@ internal sealed record PolicyServer(
     /// Whether the server's version and tags are known. A new leader learns those of the other servers only after a while. Until
     /// then it must not base any decision on their absence.
     /// </summary>
-    public bool IsKnown => State.Server.Version.Length > 0;
+    public bool HasMetadata => State.Server.Version.Length > 0;
 
     /// <summary>Whether it can be promoted now.</summary>
-    public bool IsCandidate => State.State == RaftState.NonVoter && IsStable && IsKnown;
+    public bool IsPromotable => State.State == RaftState.NonVoter && IsStable && HasMetadata;
 }
 
 /// <summary>
@@ -102,7 +102,7 @@ internal sealed class PolicyView
 
         for (int i = 0; i < servers.Length; i++)
         {
-            servers[i].IsTarget = !servers[i].IsKnown || UpgradeVersion.Compare(servers[i].Version, target!) == 0;
+            servers[i].IsNewest = !servers[i].HasMetadata || UpgradeVersion.Compare(servers[i].Version, target!) == 0;
         }
 
         Array.Sort(servers, static (left, right) => AutopilotEngine.CompareVoters(left.State, right.State));

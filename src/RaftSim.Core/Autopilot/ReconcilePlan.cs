@@ -54,8 +54,8 @@ public sealed record DeadServers(
     /// <summary>Why a policy exempts other servers from removal. It may explain some or all of them. Default: empty.</summary>
     public IReadOnlyList<AutopilotReason> Spared { get; init; } = [];
 
-    internal DecisionReason SparedReason(ServerId server) =>
-        Spared.FirstOrDefault(reason => reason.Server == server) is { } spared
-        ? new(spared.Code, spared.Text)
+    internal DecisionReason ExemptionReason(ServerId server) =>
+        Spared.FirstOrDefault(reason => reason.Server == server) is { } exempt
+        ? new(exempt.Code, exempt.Text)
         : new(ReasonCode.Policy, "the policy does not allow its removal");
 }

@@ -9,33 +9,33 @@ namespace RaftSim.Autopilot;
 internal sealed class UpgradePlan
 {
     private readonly PolicyView _view;
-    private readonly PolicyServer[] _targets;
-    private readonly PolicyServer[] _others;
+    private readonly PolicyServer[] _newer;
+    private readonly PolicyServer[] _older;
     private readonly string _blockedReason = "";
     private readonly bool _hasShortfall;
 
     public UpgradePlan(PolicyView view)
     {
         _view = view;
-        _targets = [.. view.Eligible.Where(static server => server.IsTarget)];
-        _others = [.. view.Eligible.Where(static server => !server.IsTarget)];
-        bool isIdle = view.Servers.All(static server => server.IsTarget);
+        _newer = [.. view.Eligible.Where(static server => server.IsNewest)];
+        _older = [.. view.Eligible.Where(static server => !server.IsNewest)];
+        bool isIdle = view.Servers.All(static server => server.IsNewest);
         if (view.Config.DisableUpgradeMigration || isIdle)
         {
-            Goal = VoterGoal.Of(view.Eligible, view.Config);
+            Plan = VoterPlan.Of(view.Eligible, view.Config);
             Status = view.Config.DisableUpgradeMigration ? UpgradeStatus.Disabled : UpgradeStatus.Idle;
             return;
         }
 
         _blockedReason = FindBlockedReason();
-        _hasShortfall = UpgradeVoters.HasShortfall(view, _targets.Count(IsReady), couldTakeOver: _blockedReason.Length == 0);
+        _hasShortfall = UpgradeVoters.HasShortfall(view, _newer.Count(IsReady), couldTakeOver: _blockedReason.Length == 0);
         _blockedReason = _hasShortfall ? "" : _blockedReason;
         IEnumerable<PolicyServer> eligible = _hasShortfall ? view.Eligible : NewSide();
         PolicyServer[] pool = [.. _blockedReason.Length > 0 ? OldSide() : eligible];
-        Goal = VoterGoal.Of(pool, view.Config);
-        for (int i = 0; i < Goal.Promote.Count; i++)
+        Plan = VoterPlan.Of(pool, view.Config);
+        for (int i = 0; i < Plan.Promotions.Count; i++)
         {
-            Goal.Promote[i] = WithVersionInReason(Goal.Promote[i]);
+            Plan.Promotions[i] = WithVersionInReason(Plan.Promotions[i]);
         }
 
         Status = StatusOf();
@@ -44,10 +44,10 @@ internal sealed class UpgradePlan
     public UpgradeStatus Status { get; }
 
     /// <summary>The desired voter set, chosen from the servers that are eligible in this phase.</summary>
-    public VoterGoal Goal { get; }
+    public VoterPlan Plan { get; }
 
     /// <summary>The older servers to demote now. Empty while the newer servers still need them.</summary>
-    public IEnumerable<SuffrageChange> Demotions => Status is UpgradeStatus.Demoting && HasMajorityOfTargets
+    public IEnumerable<SuffrageChange> Demotions => Status is UpgradeStatus.Demoting && NewerHaveQuorum
         ? OldVoters.Select(server => new SuffrageChange(server, new(
             ReasonCode.Upgrade, $"it runs {server.Version}, and the cluster is upgrading to {_view.Target}")))
         : [];
@@ -58,13 +58,13 @@ internal sealed class UpgradePlan
         UpgradeStatus.AwaitNewVoters when _hasShortfall => OldVoters.Select(server => new AutopilotRefusal(
             server.Id, EventAction.Demote, ReasonCode.UpgradeWaits, string.Create(
                 CultureInfo.InvariantCulture,
-                $"did not demote {server.Name}: servers that run {_view.Target} have replaced {_targets.Count(IsReady)} of "
+                $"did not demote {server.Name}: servers that run {_view.Target} have replaced {_newer.Count(IsReady)} of "
                     + $"{UpgradeVoters.NeededToDemote(_view)} voters"))),
-        UpgradeStatus.AwaitNewVoters => _targets
-            .Where(server => server.IsCandidate && !Goal.Promote.Exists(change => change.Server.Id == server.Id))
+        UpgradeStatus.AwaitNewVoters => _newer
+            .Where(server => server.IsPromotable && !Plan.Promotions.Exists(change => change.Server.Id == server.Id))
             .Select(server => new AutopilotRefusal(server.Id, EventAction.Promote, ReasonCode.UpgradeWaits,
                 $"did not promote {server.Name}: it runs {server.Version}, and {_blockedReason}")),
-        UpgradeStatus.Demoting when !HasMajorityOfTargets => OldVoters.Select(server => new AutopilotRefusal(
+        UpgradeStatus.Demoting when !NewerHaveQuorum => OldVoters.Select(server => new AutopilotRefusal(
             server.Id, EventAction.Demote, ReasonCode.NoMajority,
             $"did not demote {server.Name}: the voters that run {_view.Target} have no healthy majority")),
         _ => [],
@@ -76,50 +76,50 @@ internal sealed class UpgradePlan
         Status = Status,
         TargetVersion = _view.Target?.Text ?? "",
         Start = UpgradeVoters.InProgress(_view),
-        Target = SideOf(_view.Servers.Where(static server => server.IsTarget)),
-        Other = SideOf(_view.Servers.Where(static server => !server.IsTarget)),
+        Target = SideOf(_view.Servers.Where(static server => server.IsNewest)),
+        Other = SideOf(_view.Servers.Where(static server => !server.IsNewest)),
         Zones =
         [
             .. PolicyView.ByZone(_view.Eligible).Select(static zone => new UpgradeZone(
                 zone.Key,
-                SideOf(zone.Where(static server => server.IsTarget)),
-                SideOf(zone.Where(static server => !server.IsTarget)))),
+                SideOf(zone.Where(static server => server.IsNewest)),
+                SideOf(zone.Where(static server => !server.IsNewest)))),
         ],
     };
 
-    private IEnumerable<PolicyServer> OldVoters => _others.Where(static server => server.Votes && !server.IsLeader);
+    private IEnumerable<PolicyServer> OldVoters => _older.Where(static server => server.IsVoter && !server.IsLeader);
 
-    private bool HasMajorityOfTargets
+    private bool NewerHaveQuorum
     {
         get
         {
-            int voters = _targets.Count(static server => server.Votes);
-            return _targets.Count(static server => server.Votes && server.IsHealthy) >= AutopilotEngine.Quorum(voters);
+            int voters = _newer.Count(static server => server.IsVoter);
+            return _newer.Count(static server => server.IsVoter && server.IsHealthy) >= AutopilotEngine.Quorum(voters);
         }
     }
 
     // The voter plan covers only one side of the upgrade, but the zone may have a voter on the other side.
     private SuffrageChange WithVersionInReason(SuffrageChange change) => change.Reason.Code == ReasonCode.ZoneWithoutVoter
-        && ZonesServedBy(_view.Eligible.Where(static server => server.Votes)).Contains(change.Server.Zone)
+        && HealthyZonesOf(_view.Eligible.Where(static server => server.IsVoter)).Contains(change.Server.Zone)
             ? change with { Reason = change.Reason with { Text = $"{change.Reason.Text} that runs {change.Server.Version}" } }
             : change;
 
     // Returns why the newer servers cannot take over yet; empty if they can.
     private string FindBlockedReason()
     {
-        int ready = _targets.Count(IsReady);
-        int needed = UpgradeVoters.NeededToPromote(_others);
-        if (ready < needed && _targets.Count(static server => server.Votes) < needed)
+        int ready = _newer.Count(IsReady);
+        int needed = UpgradeVoters.NeededToPromote(_older);
+        if (ready < needed && _newer.Count(static server => server.IsVoter) < needed)
         {
             return string.Create(
                 CultureInfo.InvariantCulture,
                 $"only {ready} of the {needed} servers needed to replace the other versions are ready");
         }
 
-        var zones = new SortedSet<string>(_targets.Where(IsReady).Select(static server => server.Zone), StringComparer.Ordinal);
-        foreach (PolicyServer old in _others)
+        var zones = new SortedSet<string>(_newer.Where(IsReady).Select(static server => server.Zone), StringComparer.Ordinal);
+        foreach (PolicyServer old in _older)
         {
-            if (old.Votes && old.Zone.Length > 0 && !zones.Contains(old.Zone))
+            if (old.IsVoter && old.Zone.Length > 0 && !zones.Contains(old.Zone))
             {
                 return $"zone {old.Zone} has no server of that version to replace {old.Name}";
             }
@@ -132,25 +132,25 @@ internal sealed class UpgradePlan
     // without a healthy older server, possible substitutes for a lost zone, and those without a zone while voters are missing.
     private IEnumerable<PolicyServer> OldSide()
     {
-        SortedSet<string> served = ZonesServedBy(_others);
-        SortedSet<string> alive = ZonesServedBy(_view.Eligible);
+        SortedSet<string> healthyZones = HealthyZonesOf(_older);
+        SortedSet<string> alive = HealthyZonesOf(_view.Eligible);
         bool isZoneLost = PolicyView.ByZone(_view.Eligible).Any(zone => !alive.Contains(zone.Key));
         bool areVotersMissing = UpgradeVoters.AreMissing(_view);
-        return _view.Eligible.Where(server => !server.IsTarget || server.Votes
-            || (server.Zone.Length > 0 ? isZoneLost || !served.Contains(server.Zone) : areVotersMissing));
+        return _view.Eligible.Where(server => !server.IsNewest || server.IsVoter
+            || (server.Zone.Length > 0 ? isZoneLost || !healthyZones.Contains(server.Zone) : areVotersMissing));
     }
 
     // Includes the older servers of a zone that has no healthy newer server, so that the zone keeps a vote.
     private IEnumerable<PolicyServer> NewSide()
     {
-        SortedSet<string> served = ZonesServedBy(_targets);
-        return _view.Eligible.Where(server => server.IsTarget || (server.Zone.Length > 0 && !served.Contains(server.Zone)));
+        SortedSet<string> healthyZones = HealthyZonesOf(_newer);
+        return _view.Eligible.Where(server => server.IsNewest || (server.Zone.Length > 0 && !healthyZones.Contains(server.Zone)));
     }
 
-    private static SortedSet<string> ZonesServedBy(IEnumerable<PolicyServer> servers) =>
+    private static SortedSet<string> HealthyZonesOf(IEnumerable<PolicyServer> servers) =>
         new(servers.Where(static server => server.IsHealthy).Select(static server => server.Zone), StringComparer.Ordinal);
 
-    private static bool IsReady(PolicyServer server) => server.Votes ? server.IsHealthy : server.IsCandidate;
+    private static bool IsReady(PolicyServer server) => server.IsVoter ? server.IsHealthy : server.IsPromotable;
 
     private UpgradeStatus StatusOf()
     {
@@ -159,7 +159,7 @@ internal sealed class UpgradePlan
             return UpgradeStatus.AwaitNewVoters;
         }
 
-        if (Goal.Promote.Count > 0)
+        if (Plan.Promotions.Count > 0)
         {
             return UpgradeStatus.Promoting;
         }
@@ -170,15 +170,16 @@ internal sealed class UpgradePlan
         }
 
         // Voters that MinQuorum protects stay, whichever server leads.
-        bool isAtMinQuorum = (ulong)Math.Max(0, _view.Servers.Count(static server => server.Votes) - 1) < _view.Config.MinQuorum;
+        bool isAtMinQuorum =
+            (ulong)Math.Max(0, _view.Servers.Count(static server => server.IsVoter) - 1) < _view.Config.MinQuorum;
         bool hasZones = _view.Config.EnableRedundancyZones;
-        if (_view.Leader is { IsTarget: false, IsReplica: false }
+        if (_view.Leader is { IsNewest: false, IsReplica: false }
             && OldVoters.All(server => isAtMinQuorum && (!server.IsHealthy || !hasZones)))
         {
             return UpgradeStatus.LeaderTransfer;
         }
 
-        if (Array.Exists(_others, static server => server.Votes))
+        if (Array.Exists(_older, static server => server.IsVoter))
         {
             return UpgradeStatus.Demoting;
         }
@@ -189,16 +190,16 @@ internal sealed class UpgradePlan
     // Counts only servers that are present and ready, because a missing server cannot replace an older one.
     private bool HasFewerNewServers()
     {
-        int replicas = _view.Servers.Count(static server => server.IsReplica && server.IsTarget && server.IsHealthy);
-        int oldReplicas = _view.Servers.Count(static server => server.IsReplica && !server.IsTarget);
+        int replicas = _view.Servers.Count(static server => server.IsReplica && server.IsNewest && server.IsHealthy);
+        int oldReplicas = _view.Servers.Count(static server => server.IsReplica && !server.IsNewest);
         if (replicas < oldReplicas)
         {
             return true;
         }
 
         return !_view.Config.EnableRedundancyZones
-            ? _targets.Count(IsReady) < _others.Length
-            : _others.GroupBy(static server => server.Zone, StringComparer.Ordinal).Any(zone => zone.Count() > _targets.Count(
+            ? _newer.Count(IsReady) < _older.Length
+            : _older.GroupBy(static server => server.Zone, StringComparer.Ordinal).Any(zone => zone.Count() > _newer.Count(
                 server => IsReady(server) && string.Equals(server.Zone, zone.Key, StringComparison.Ordinal)));
     }
 
@@ -209,7 +210,7 @@ internal sealed class UpgradePlan
         var replicas = new List<ServerId>();
         foreach (PolicyServer server in servers)
         {
-            List<ServerId> eligible = server.Votes ? voters : nonVoters;
+            List<ServerId> eligible = server.IsVoter ? voters : nonVoters;
             (server.IsReplica ? replicas : eligible).Add(server.Id);
         }
 

@@ -68,22 +68,22 @@ internal sealed class UpgradeVoters(
 
         // No change has been made in this upgrade, or it would be recorded. So the voters are still those that it began
         // with, and those that an earlier upgrade has lost are still missing.
-        int replicas = servers.Count(static server => server.Votes && server.IsReplica);
-        int present = servers.Count(static server => server.Votes) - replicas;
+        int replicas = servers.Count(static server => server.IsVoter && server.IsReplica);
+        int present = servers.Count(static server => server.IsVoter) - replicas;
         return new(hasVersion ? Math.Max(read.Voters, present) : Math.Max(1, read.Voters - replicas), newest?.Text ?? "");
     }
 
     /// <summary>Returns the upgrade that a state reports for the next record; the default if all run one version.</summary>
     public static UpgradeStart InProgress(PolicyView view) =>
-        view.Servers.All(static server => server.IsTarget) ? default : view.Upgrade;
+        view.Servers.All(static server => server.IsNewest) ? default : view.Upgrade;
 
     // An upgrade is in progress while some servers are older than its target version, and others may run that version. If none
     // does, the cluster has been rolled back since. Non-voters that this leader has not heard from are ignored.
     private static bool IsInProgress(UpgradeVersion target, IReadOnlyList<PolicyServer> servers)
     {
-        return servers.Any(IsOlder) && servers.Any(server => !IsOlder(server) && (server.IsKnown || server.Votes));
+        return servers.Any(IsOlder) && servers.Any(server => !IsOlder(server) && (server.HasMetadata || server.IsVoter));
 
-        bool IsOlder(PolicyServer server) => server.IsKnown && UpgradeVersion.Compare(server.Version, target) < 0;
+        bool IsOlder(PolicyServer server) => server.HasMetadata && UpgradeVersion.Compare(server.Version, target) < 0;
     }
 
     // ---- Planning promotions and demotions
@@ -93,14 +93,14 @@ internal sealed class UpgradeVoters(
     /// of the older servers.
     /// </summary>
     public static int NeededToPromote(IReadOnlyList<PolicyServer> older) =>
-        Math.Max(older.Count(static server => server.Votes), Needed(PolicyView.ByZone(older).Count()));
+        Math.Max(older.Count(static server => server.IsVoter), Needed(PolicyView.ByZone(older).Count()));
 
     /// <summary>Returns how many newer servers must be ready before older ones are demoted.</summary>
     public static int NeededToDemote(PolicyView view) => Needed(view.Upgrade.Voters);
 
     /// <summary>Returns whether fewer voters are alive than the upgrade began with. A dead server may still be a voter.</summary>
     public static bool AreMissing(PolicyView view) =>
-        view.Eligible.Count(static server => server is { Votes: true, IsAlive: true }) < view.Upgrade.Voters;
+        view.Eligible.Count(static server => server is { IsVoter: true, IsAlive: true }) < view.Upgrade.Voters;
 
     /// <summary>
     /// Returns whether the newer servers alone are too few for the target count, for example because one was removed while it
@@ -112,7 +112,7 @@ internal sealed class UpgradeVoters(
     public static bool HasShortfall(PolicyView view, int ready, bool couldTakeOver) =>
         view.Eligible.All(static server => server.Zone.Length == 0)
         && ready < NeededToDemote(view)
-        && (AreMissing(view) || (couldTakeOver && view.Eligible.Any(static server => server.Votes && !server.IsTarget)));
+        && (AreMissing(view) || (couldTakeOver && view.Eligible.Any(static server => server.IsVoter && !server.IsNewest)));
 
     // The last one of an even number of voters does not add to the failure tolerance, so it needs no replacement.
     private static int Needed(int voters) => voters > 3 && voters % 2 == 0 ? voters - 1 : voters;

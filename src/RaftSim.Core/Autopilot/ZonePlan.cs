@@ -13,10 +13,10 @@ internal sealed class ZonePlan
     {
         _name = name;
         _servers = servers;
-        PolicyServer[] voters = [.. servers.Where(static server => server.Votes && server.IsHealthy)];
-        Standbys = new(servers.Where(static server => server.IsCandidate));
+        PolicyServer[] voters = [.. servers.Where(static server => server.IsVoter && server.IsHealthy)];
+        Standbys = new(servers.Where(static server => server.IsPromotable));
         _voter = voters.FirstOrDefault();
-        Surplus = voters.Length > 1 ? voters[1..] : [];
+        SurplusVoters = voters.Length > 1 ? voters[1..] : [];
         if (_voter is null && Standbys.TryDequeue(out PolicyServer? successor))
         {
             _successor = successor;
@@ -24,22 +24,22 @@ internal sealed class ZonePlan
     }
 
     /// <summary>Healthy voters beyond the first.</summary>
-    public IReadOnlyList<PolicyServer> Surplus { get; }
+    public IReadOnlyList<PolicyServer> SurplusVoters { get; }
 
     /// <summary>The servers that could be promoted in addition to the zone's own voter, best first.</summary>
     public Queue<PolicyServer> Standbys { get; }
 
     /// <summary>Whether the zone has no healthy voter.</summary>
-    public bool HasNoVoter => _voter is null;
+    public bool LacksHealthyVoter => _voter is null;
 
     /// <summary>
     /// Whether the zone has no healthy server, and either has a voter or cannot recover because none of its servers is alive. A
     /// zone that is only just joining is not lost.
     /// </summary>
     public bool IsLost => _servers.All(static server => !server.IsHealthy)
-        && (_servers.Any(static server => server.Votes) || _servers.All(static server => !server.IsAlive));
+        && (_servers.Any(static server => server.IsVoter) || _servers.All(static server => !server.IsAlive));
 
-    public void Promote(List<SuffrageChange> changes)
+    public void AddPromotion(List<SuffrageChange> changes)
     {
         if (_successor is not null)
         {
@@ -55,7 +55,7 @@ internal sealed class ZonePlan
     public void DemoteDead(List<SuffrageChange> changes, bool cleansUpDead)
     {
         string replacement = (_voter ?? _successor)?.Name ?? "";
-        foreach (PolicyServer server in _servers.Where(static server => server.Votes && !server.IsHealthy))
+        foreach (PolicyServer server in _servers.Where(static server => server.IsVoter && !server.IsHealthy))
         {
             if (replacement.Length > 0)
             {

@@ -70,7 +70,7 @@ public static class ConfigurationRules
     }
 
     private static ProposeResult Add(
-        Configuration configuration, in ConfigurationChange change, LogIndex at, int present, ref Configuration changed)
+        Configuration configuration, in ConfigurationChange change, LogIndex at, int existingIndex, ref Configuration changed)
     {
         if (change.Address.IsNone)
         {
@@ -79,15 +79,15 @@ public static class ConfigurationRules
 
         for (int i = 0; i < configuration.Servers.Length; i++)
         {
-            if (i != present && configuration.Servers[i].Address.IsSameAs(change.Address))
+            if (i != existingIndex && configuration.Servers[i].Address.IsSameAs(change.Address))
             {
                 return ProposeResult.AlreadyPresent;
             }
         }
 
-        if (present >= 0)
+        if (existingIndex >= 0)
         {
-            ConfiguredServer server = configuration.Servers[present];
+            ConfiguredServer server = configuration.Servers[existingIndex];
             if (server.Disk != change.Disk)
             {
                 // The server may have voted and acknowledged entries with its old disk, so it must be removed before it
@@ -100,7 +100,7 @@ public static class ConfigurationRules
                 return ProposeResult.NoChange;
             }
 
-            changed = With(configuration, present, server with { Address = change.Address }, change);
+            changed = With(configuration, existingIndex, server with { Address = change.Address }, change);
             return ProposeResult.Accepted;
         }
 
@@ -123,7 +123,7 @@ public static class ConfigurationRules
         Configuration configuration, in ConfigurationChange change, LogIndex at, ref Configuration changed)
     {
         ConfiguredServer[] servers = configuration.Servers.ToArray();
-        bool isChange = false;
+        bool hasChanged = false;
         foreach (ServerMove move in change.Moves)
         {
             int i = configuration.IndexOf(move.Server);
@@ -135,11 +135,11 @@ public static class ConfigurationRules
             if (servers[i].Address != move.Address)
             {
                 servers[i] = servers[i] with { Address = move.Address, AddedAt = at };
-                isChange = true;
+                hasChanged = true;
             }
         }
 
-        if (!isChange)
+        if (!hasChanged)
         {
             return ProposeResult.NoChange;
         }

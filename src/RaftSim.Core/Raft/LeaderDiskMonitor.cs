@@ -19,9 +19,9 @@ internal sealed class LeaderDiskMonitor(Duration electionTimeout)
     public MonoTime Deadline { get; private set; } = MonoTime.Never;
 
     /// <summary>Compares the leader's durable index with that of another voter, if one has reported it.</summary>
-    public void Compare(LogIndex durable, LogIndex written, MonoTime now)
+    public void Compare(LogIndex durable, LogIndex peerDurable, MonoTime now)
     {
-        _peerDurableMax = LogIndex.Max(_peerDurableMax, written);
+        _peerDurableMax = LogIndex.Max(_peerDurableMax, peerDurable);
         if (Deadline == MonoTime.Never || durable >= _target)
         {
             _target = _peerDurableMax;

@@ -17,23 +17,23 @@ internal sealed class Outbox
     public bool IsEmpty => _sendableCount == 0;
 
     /// <summary>
-    /// Queues a message that must not be sent before batch <paramref name="after"/> is durable. All batches up to
+    /// Queues a message that must not be sent before batch <paramref name="barrier"/> is durable. All batches up to
     /// <paramref name="durable"/> already are.
     /// </summary>
-    public void Post(in RaftMessage message, ulong after, ulong durable)
+    public void Post(in RaftMessage message, ulong barrier, ulong durable)
     {
-        if (after <= durable)
+        if (barrier <= durable)
         {
             AddSendable(message);
         }
-        else if (!TryMerge(message, after))
+        else if (!TryMerge(message, barrier))
         {
             if (_deferredCount == _deferred.Length)
             {
                 Array.Resize(ref _deferred, _deferredCount * 2);
             }
 
-            _deferred[_deferredCount++] = new DeferredMessage { Message = message, After = after };
+            _deferred[_deferredCount++] = new DeferredMessage { Message = message, Barrier = barrier };
         }
     }
 
@@ -43,7 +43,7 @@ internal sealed class Outbox
         int kept = 0;
         for (int i = 0; i < _deferredCount; i++)
         {
-            if (_deferred[i].After <= durable)
+            if (_deferred[i].Barrier <= durable)
             {
                 AddSendable(_deferred[i].Message);
             }
@@ -71,9 +71,9 @@ internal sealed class Outbox
         for (int i = 0; i < _deferredCount; i++)
         {
             ref DeferredMessage item = ref _deferred[i];
-            if (item.After == sequence && IsAppendAck(item.Message) && item.Message.Index > last)
+            if (item.Barrier == sequence && IsAppendAck(item.Message) && item.Message.Index > last)
             {
-                item.After = sequence + 1;
+                item.Barrier = sequence + 1;
             }
         }
     }
@@ -92,7 +92,7 @@ internal sealed class Outbox
 
     // Coalesces replies that wait for the same batch: the latest heartbeat reply and the highest acknowledgement subsume the
     // others. This keeps replies from piling up behind a full or slow disk.
-    private bool TryMerge(in RaftMessage message, ulong after)
+    private bool TryMerge(in RaftMessage message, ulong barrier)
     {
         if (!IsAppendAck(message) && message.Kind != RaftMessageKind.HeartbeatReply)
         {
@@ -102,7 +102,8 @@ internal sealed class Outbox
         for (int i = _deferredCount - 1; i >= 0; i--)
         {
             ref DeferredMessage item = ref _deferred[i];
-            if (item.After == after && item.Message.Kind == message.Kind && !item.Message.Reject && item.Message.To == message.To
+            if (item.Barrier == barrier && item.Message.Kind == message.Kind && !item.Message.Reject
+                && item.Message.To == message.To
                 && item.Message.Term == message.Term && item.Message.AddedAt == message.AddedAt)
             {
                 bool isLater = (message.Index, message.Round).CompareTo((item.Message.Index, item.Message.Round)) > 0;
@@ -127,6 +128,6 @@ internal sealed class Outbox
     private struct DeferredMessage
     {
         public RaftMessage Message;
-        public ulong After;
+        public ulong Barrier;
     }
 }

@@ -48,7 +48,7 @@ internal sealed class Progress(
     public ulong AckedRound { get; private set; }
 
     /// <summary>Whether the server was in the majority that confirmed the latest confirmed round.</summary>
-    public bool HasConfirmed { get; set; }
+    public bool InReadQuorum { get; set; }
 
     /// <summary>While probing: whether an Append is awaiting its reply.</summary>
     public bool IsProbeInFlight { get; private set; }

@@ -8,7 +8,7 @@ public readonly record struct Proposal(ReadOnlyMemory<byte> Payload)
     /// <summary>
     /// Whether the state machine is blocked on this command, which is therefore exempt from the limits on pending entries.
     /// </summary>
-    internal bool Unblocks { get; init; }
+    internal bool BypassesLimits { get; init; }
 }
 
 /// <summary>The result of a proposal or of a configuration change.</summary>

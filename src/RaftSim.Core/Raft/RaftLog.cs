@@ -13,7 +13,7 @@ internal sealed class RaftLog(LogBudget budget)
     private const int ChunkEntriesMax = 1024;
 
     private readonly LogPages _pages = new(budget.Window);
-    private readonly LogOutline _unloaded = new();
+    private readonly LogMetadata _unloaded = new();
     private Chunk[] _chunks = new Chunk[4];
     private int _chunkCount;
     private long _chunkBytes;
@@ -103,7 +103,7 @@ internal sealed class RaftLog(LogBudget budget)
     }
 
     /// <summary>Evicts the oldest chunks while the memory budget is exceeded, but only if their entries are durable.</summary>
-    public void Unload(LogIndex durable)
+    public void Evict(LogIndex durable)
     {
         while (_chunkBytes > budget.Tail && _chunks[0].Last <= durable)
         {

@@ -17,8 +17,8 @@ public sealed partial class RaftNode
     /// lost its vote through a change that is not known to be committed. Without the second rule, a server that alone stored its
     /// own removal could neither win an election nor let another server win (§4.2.2 and figure 4.6).
     /// </summary>
-    private bool MayCampaign => !IsDisplaced && (VotesIn(_configurations.Latest)
-        || (_configurations.LatestIndex > _commit && VotesIn(_configurations.Previous)));
+    private bool MayCampaign => !IsDisplaced && (IsVoterIn(_configurations.Latest)
+        || (_configurations.LatestIndex > _commit && IsVoterIn(_configurations.Previous)));
 
     /// <inheritdoc/>
     public bool IsDisplaced { get; set; }
@@ -26,9 +26,9 @@ public sealed partial class RaftNode
     // A wiped server that rejoins under the same ID replays old configurations while it catches up. The voter listed in those is
     // its earlier identity, which had a different data directory. If that was the only voter, this server would elect itself with
     // a fraction of the log.
-    private bool VotesIn(Configuration configuration) =>
-        configuration.TryFind(_options.Self, out ConfiguredServer own) && own.Suffrage == Suffrage.Voter
-        && (own.Disk == _options.Disk || _options.Disk.IsNone);
+    private bool IsVoterIn(Configuration configuration) =>
+        configuration.TryFind(_options.Self, out ConfiguredServer self) && self.Suffrage == Suffrage.Voter
+        && (self.Disk == _options.Disk || _options.Disk.IsNone);
 
     // §4.2.3: while a leader is alive, a request for votes comes from a server that is partitioned or was removed. Acting on it
     // would depose a working leader. A request from the leader itself means that it no longer leads.
@@ -267,7 +267,7 @@ public sealed partial class RaftNode
 
         if (wasLeader)
         {
-            _ledUntil = _now;
+            _steppedDownAt = _now;
             EndTransfer();
             DropReads();
             DropLease();
@@ -293,7 +293,7 @@ public sealed partial class RaftNode
     // Returns when a quorum was last in contact. This server counts if it is a voter.
     private MonoTime QuorumContact() => ReachedByMajority(ref _contacts, _now, static p => p.LastContact);
 
-    private void HandleWritten(LogIndex match)
+    private void HandleVoterAck(LogIndex match)
     {
         if (match > _commit)
         {

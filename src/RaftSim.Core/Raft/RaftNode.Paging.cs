@@ -12,10 +12,10 @@ namespace RaftSim.Raft;
 public sealed partial class RaftNode
 {
     /// <summary>Whether the entries that are not durable yet fit the budget, so that more commands may be proposed.</summary>
-    internal bool HasRoom => _log.BytesAfter(_durability.DurableIndex) < _options.Budget.Window;
+    internal bool HasWriteCapacity => _log.BytesAfter(_durability.DurableIndex) < _options.Budget.Window;
 
     /// <inheritdoc/>
-    bool IConsensus.HasCapacity => HasRoom;
+    bool IConsensus.HasCapacity => HasWriteCapacity;
 
     /// <summary>Whether this server is the leader and has delivered a committed entry of its term.</summary>
     internal bool HasDeliveredThisTerm => _role == RaftRole.Leader && _delivered >= _termStart;

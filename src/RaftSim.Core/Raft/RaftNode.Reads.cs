@@ -97,7 +97,7 @@ public sealed partial class RaftNode
         NextReadRound();
         foreach (Progress p in _progress)
         {
-            if (p.HasConfirmed)
+            if (p.InReadQuorum)
             {
                 SendHeartbeat(p);
             }
@@ -131,7 +131,7 @@ public sealed partial class RaftNode
             _confirmedRound = ackedRound;
             foreach (Progress p in _progress)
             {
-                p.HasConfirmed = p.IsVoter && p.AckedRound >= ackedRound;
+                p.InReadQuorum = p.IsVoter && p.AckedRound >= ackedRound;
             }
         }
 

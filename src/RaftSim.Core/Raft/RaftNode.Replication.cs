@@ -15,7 +15,7 @@ public sealed partial class RaftNode
     private void AppendToLog(in LogEntry entry)
     {
         _log.Append(entry);
-        _log.Unload(_durability.DurableIndex);
+        _log.Evict(_durability.DurableIndex);
         _changes |= RaftChanges.Appended;
         if (entry.Kind == EntryKind.Configuration)
         {
@@ -174,7 +174,7 @@ public sealed partial class RaftNode
         {
             if (p.IsVoter)
             {
-                HandleWritten(message.Index);
+                HandleVoterAck(message.Index);
             }
 
             AdvanceTransferTo(p);
@@ -250,7 +250,7 @@ public sealed partial class RaftNode
         SetRole(RaftRole.Follower);
         SetLeader(leader);
         _leaderContact = _now;
-        _ledUntil = null;
+        _steppedDownAt = null;
         _fastElectionUntil = default;
         BlockVotes();
         ResetElectionTimer();
@@ -291,9 +291,9 @@ public sealed partial class RaftNode
                 return;
             }
 
-            int known = (int)(_log.Start.Index - previous.Index);
-            previous = new LogPosition(_log.Start.Index, entries[known - 1].Term);
-            entries = entries[known..];
+            int compacted = (int)(_log.Start.Index - previous.Index);
+            previous = new LogPosition(_log.Start.Index, entries[compacted - 1].Term);
+            entries = entries[compacted..];
         }
 
         // §3.5, consistency check: logs match up to an entry that has the same index and term in both.
@@ -303,7 +303,7 @@ public sealed partial class RaftNode
             return;
         }
 
-        if (!entries.IsEmpty && _log.BytesAfter(_durability.DurableIndex) >= _options.Budget.Received)
+        if (!entries.IsEmpty && _log.BytesAfter(_durability.DurableIndex) >= _options.Budget.ReceiveWindow)
         {
             // The disk has not kept up. The leader resends the entries, as if the message had been lost.
             return;

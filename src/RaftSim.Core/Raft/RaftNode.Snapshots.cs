@@ -75,10 +75,10 @@ public sealed partial class RaftNode
         }
         else
         {
-            bool isShorter = _log.LastIndex > snapshot.Last.Index;
+            bool isTruncated = _log.LastIndex > snapshot.Last.Index;
             RestartLogAfter(snapshot);
             _commit = snapshot.Last.Index;
-            _changes |= RaftChanges.Commit | RaftChanges.Appended | (isShorter ? RaftChanges.Truncated : RaftChanges.None);
+            _changes |= RaftChanges.Commit | RaftChanges.Appended | (isTruncated ? RaftChanges.Truncated : RaftChanges.None);
             ConfigurationChanged();
         }
 
@@ -192,7 +192,7 @@ public sealed partial class RaftNode
             _log.Append(entry);
         }
 
-        foreach (LogEntry entry in recovered.Loaded)
+        foreach (LogEntry entry in recovered.LoadedEntries)
         {
             if (entry.Kind == EntryKind.Configuration && entry.Index > _configurations.LatestIndex)
             {

@@ -20,7 +20,7 @@ public sealed partial class RaftNode
         HasCommittedThisTerm = HasCommittedThisTerm,
         Configuration = _configurations.Latest,
         ConfigurationIndex = _configurations.LatestIndex,
-        LeaderContact = _role == RaftRole.Leader ? _now : _ledUntil ?? _leaderContact,
+        LeaderContact = _role == RaftRole.Leader ? _now : _steppedDownAt ?? _leaderContact,
         TransferTarget = _transferTarget,
         LogStart = _log.Start,
         Snapshot = SnapshotEnd,

@@ -29,7 +29,7 @@ public sealed partial class RaftNode : IConsensus
 
     // Set when this server stops leading, cleared when it follows another leader. Without it, the last contact with an
     // earlier leader would look like a long silence.
-    private MonoTime? _ledUntil;
+    private MonoTime? _steppedDownAt;
     private LogIndex _commit;
     private LogIndex _applied;
     private RaftChanges _changes;
@@ -240,7 +240,7 @@ public sealed partial class RaftNode : IConsensus
         LogIndex completed = LogIndex.Min(LogIndex.Min(_commit, _applied), _durability.DurableIndex);
         bool isFull = _log.LastIndex - completed + (ulong)batch.Length > (ulong)_options.UncommittedEntriesMax
             || _unappliedBytes.IsFullAfter(completed);
-        if (isFull && !batch[0].Unblocks)
+        if (isFull && !batch[0].BypassesLimits)
         {
             return Refused(ProposeResult.Busy, _options.Self);
         }
@@ -274,7 +274,7 @@ public sealed partial class RaftNode : IConsensus
             return;
         }
 
-        _log.Unload(_durability.DurableIndex);
+        _log.Evict(_durability.DurableIndex);
         _outbox.Release(sequence);
         if (_role == RaftRole.Candidate)
         {
@@ -283,7 +283,7 @@ public sealed partial class RaftNode : IConsensus
         else if (_role == RaftRole.Leader)
         {
             AdvanceCommit();
-            _diskMonitor.Compare(_durability.DurableIndex, written: default, _now);
+            _diskMonitor.Compare(_durability.DurableIndex, peerDurable: default, _now);
         }
     }
 

@@ -124,26 +124,26 @@ public sealed record RaftOptions
     /// <summary>Throws <see cref="ArgumentException"/> with the value and the rule if a setting is out of range.</summary>
     public void Validate()
     {
-        SettingProblems problems = new();
-        problems.Check(!Self.IsNone, nameof(Self), Self, "must not be empty");
-        Check(problems);
-        problems.Throw();
+        SettingErrors errors = new();
+        errors.Check(!Self.IsNone, nameof(Self), Self, "must not be empty");
+        Check(errors);
+        errors.ThrowIfAny();
     }
 
     /// <summary>Checks all settings that an operator can change.</summary>
-    internal void Check(SettingProblems problems)
+    internal void Check(SettingErrors errors)
     {
-        problems.CheckPositive(ElectionTimeout, nameof(ElectionTimeout));
-        problems.CheckPositive(HeartbeatInterval, nameof(HeartbeatInterval));
-        problems.Check(HeartbeatInterval <= ElectionTimeout / 2, nameof(HeartbeatInterval), HeartbeatInterval,
+        errors.CheckPositive(ElectionTimeout, nameof(ElectionTimeout));
+        errors.CheckPositive(HeartbeatInterval, nameof(HeartbeatInterval));
+        errors.Check(HeartbeatInterval <= ElectionTimeout / 2, nameof(HeartbeatInterval), HeartbeatInterval,
             $"must be at most half of the election timeout, {ElectionTimeout}");
-        problems.Check(ClockDriftPpmMax is >= 0 and <= ClockDriftPpmLimit, nameof(ClockDriftPpmMax), ClockDriftPpmMax,
+        errors.Check(ClockDriftPpmMax is >= 0 and <= ClockDriftPpmLimit, nameof(ClockDriftPpmMax), ClockDriftPpmMax,
             $"must be 0 to {ClockDriftPpmLimit}");
-        problems.Check(AppendEntriesMax is >= 1 and <= AppendEntriesLimit, nameof(AppendEntriesMax), AppendEntriesMax,
+        errors.Check(AppendEntriesMax is >= 1 and <= AppendEntriesLimit, nameof(AppendEntriesMax), AppendEntriesMax,
             $"must be 1 to {AppendEntriesLimit}");
-        problems.Check(AppendBytesMax >= 1, nameof(AppendBytesMax), AppendBytesMax, "must be at least 1");
-        problems.Check(InflightAppendsMax >= 1, nameof(InflightAppendsMax), InflightAppendsMax, "must be at least 1");
-        problems.Check(UncommittedEntriesMax >= 1, nameof(UncommittedEntriesMax), UncommittedEntriesMax, "must be at least 1");
-        problems.Check(TrailingBytes >= 0, nameof(TrailingBytes), TrailingBytes, "must not be negative");
+        errors.Check(AppendBytesMax >= 1, nameof(AppendBytesMax), AppendBytesMax, "must be at least 1");
+        errors.Check(InflightAppendsMax >= 1, nameof(InflightAppendsMax), InflightAppendsMax, "must be at least 1");
+        errors.Check(UncommittedEntriesMax >= 1, nameof(UncommittedEntriesMax), UncommittedEntriesMax, "must be at least 1");
+        errors.Check(TrailingBytes >= 0, nameof(TrailingBytes), TrailingBytes, "must not be negative");
     }
 }

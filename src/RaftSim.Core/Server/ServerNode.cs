@@ -35,14 +35,14 @@ public sealed class ServerNode
     private readonly Discovery _discovery;
     private readonly MessageGate _gate;
     private readonly Leadership _leadership;
-    private readonly LeadershipSessions _tenures;
+    private readonly LeadershipSessions _leaderSessions;
     private readonly SkipAgreement _skips;
     private readonly StatusChanges _changes;
     private readonly Reads _reads;
     private readonly Queries _queries;
     private readonly FollowerReads _followerReads;
     private readonly RequestRouter _requests;
-    private readonly WaiterRegistry _waits;
+    private readonly WaiterRegistry _waiters;
 
     /// <summary>
     /// Starts to read the data directory. If an option is out of range, it throws an <see cref="ArgumentException"/> that names
@@ -93,39 +93,39 @@ public sealed class ServerNode
             Machine = apply.Machine, FreeBytes = () => disk.FreeBytes, DiskStallAt = _disk.StallAt,
         };
         _events = new Reporter(_self, events);
-        IdGenerator identities = new(prng.Derive(IdentityStream));
-        _members = new MemberDirectory(_self, _events, identities.FirstRound);
+        IdGenerator ids = new(prng.Derive(IdentityStream));
+        _members = new MemberDirectory(_self, _events, ids.CounterSeed);
         _outbox = new ServerOutbox(_self, _members, transport);
-        GracefulLeave departure = new(_self, _events);
-        ClientRequests callers = new(_events, _outbox, departure);
-        _shutdown = new Shutdown(_self, _events, callers, departure);
-        _log = new DurableLog(_self, _events, _shutdown, identities, disk);
+        GracefulLeave leave = new(_self, _events);
+        ClientRequests clients = new(_events, _outbox, leave);
+        _shutdown = new Shutdown(_self, _events, clients, leave);
+        _log = new DurableLog(_self, _events, _shutdown, ids, disk);
         _reports = new StatusReports(_self, _members, _outbox, _log, new LocalChecksums(_self, _events, apply));
-        Compatibility compatibility = new(_self, _members, callers);
+        Compatibility compatibility = new(_self, _members, clients);
 
-        InDoubtWrites lostWrites = new(_self, callers.Pending);
-        _applier = new Applier(_self, _events, callers, lostWrites, apply);
-        _snapshots = new Snapshots(_self, _events, identities, _outbox, callers, _shutdown, _log, _applier, _applier.Gate, disk);
+        InDoubtWrites inDoubt = new(_self, clients.Pending);
+        _applier = new Applier(_self, _events, clients, inDoubt, apply);
+        _snapshots = new Snapshots(_self, _events, ids, _outbox, clients, _shutdown, _log, _applier, _applier.Gate, disk);
 
-        _discovery = new Discovery(_self, _events, identities, _members, _outbox, _log, departure, compatibility);
+        _discovery = new Discovery(_self, _events, ids, _members, _outbox, _log, leave, compatibility);
         _gate = new MessageGate(_self, _events, _members, _outbox, _discovery.Misrouted, _discovery.Duplicates);
         _leadership = new Leadership(
-            _self, _events, identities, _members, _outbox, callers, _reports, _applier, compatibility, _discovery);
+            _self, _events, ids, _members, _outbox, clients, _reports, _applier, compatibility, _discovery);
         _changes = new StatusChanges(_self, _events, _members, _leadership.Autopilot);
-        _tenures = new LeadershipSessions(_self, identities, _applier, _leadership.Proposer);
+        _leaderSessions = new LeadershipSessions(_self, ids, _applier, _leadership.Proposer);
         _skips = new SkipAgreement(
-            _self, _events, identities, _members, _shutdown, _applier.Gate, _discovery.Announcer, _leadership.Proposer,
+            _self, _events, ids, _members, _shutdown, _applier.Gate, _discovery.Announcer, _leadership.Proposer,
             _snapshots.Sender.IsWaitingBefore);
 
-        _reads = new Reads(_self, identities, _members, callers.Pending);
-        _queries = new Queries(identities, callers, _applier);
-        _followerReads = new FollowerReads(_self, identities, _members, _outbox, callers.Pending, _applier, _queries);
+        _reads = new Reads(_self, ids, _members, clients.Pending);
+        _queries = new Queries(ids, clients, _applier);
+        _followerReads = new FollowerReads(_self, ids, _members, _outbox, clients.Pending, _applier, _queries);
         RequestTable table = new(
-            _self, callers, _reports, _applier, _snapshots.Copies, compatibility, _discovery, _leadership, _reads, _queries);
+            _self, clients, _reports, _applier, _snapshots.Exports, compatibility, _discovery, _leadership, _reads, _queries);
         _requests = new RequestRouter(
-            _self, _events, identities, _outbox, callers, departure, _log, _applier, lostWrites, compatibility, _reads, table,
+            _self, _events, ids, _outbox, clients, leave, _log, _applier, inDoubt, compatibility, _reads, table,
             _followerReads);
-        _waits = new WaiterRegistry(_self, _events, _applier);
+        _waiters = new WaiterRegistry(_self, _events, _applier);
         _log.Open();
     }
 
@@ -157,7 +157,7 @@ public sealed class ServerNode
     /// After <see cref="ServerInput.StopRequested"/>: whether the server can be stopped now. It can if it no longer leads and its
     /// requests have completed, if waiting for that is pointless, or after one election timeout.
     /// </summary>
-    public bool IsReadyToStop => _shutdown.IsReady;
+    public bool IsReadyToStop => _shutdown.CanStop;
 
     /// <summary>The latest time for the next call of <see cref="Handle"/>, even without inputs.</summary>
     public MonoTime NextDeadline
@@ -166,15 +166,15 @@ public sealed class ServerNode
         {
             if (!_self.IsStarted)
             {
-                return _self.IsFailed ? MonoTime.Never : MonoTime.Min(_requests.NextDeadline, _waits.NextDeadline);
+                return _self.IsFailed ? MonoTime.Never : MonoTime.Min(_requests.NextDeadline, _waiters.NextDeadline);
             }
 
             MonoTime next = MonoTime.Min(_self.Raft.NextDeadline, _requests.NextDeadline);
             next = MonoTime.Min(next, _followerReads.NextDeadline);
             next = MonoTime.Min(next, MonoTime.Min(_discovery.NextDeadline, _leadership.NextDeadline));
             next = MonoTime.Min(next, MonoTime.Min(_log.NextDeadline, _snapshots.NextDeadline));
-            next = MonoTime.Min(next, MonoTime.Min(_tenures.NextDeadline, _skips.NextDeadline));
-            return MonoTime.Min(next, MonoTime.Min(_waits.NextDeadline, _shutdown.NextDeadline));
+            next = MonoTime.Min(next, MonoTime.Min(_leaderSessions.NextDeadline, _skips.NextDeadline));
+            return MonoTime.Min(next, MonoTime.Min(_waiters.NextDeadline, _shutdown.NextDeadline));
         }
     }
 
@@ -212,7 +212,7 @@ public sealed class ServerNode
             ExecuteEffects(now);
         }
 
-        _waits.CompleteReady(now);
+        _waiters.CompleteReady(now);
         if (_shutdown.Advance(now))
         {
             _log.MarkIfIdle();
@@ -266,7 +266,7 @@ public sealed class ServerNode
                 _applier.HandleApplied(new LogIndex(input.Id), (IReadOnlyList<ApplyResult>)input.Body!, now);
                 break;
             case ServerInputKind.Requested when input.Body is WaitRequest wait:
-                _waits.Accept(input.Id, wait, now);
+                _waiters.Accept(input.Id, wait, now);
                 break;
             case ServerInputKind.Requested:
                 _requests.Accept(input.Id, (ServerRequest)input.Body!, now);
@@ -280,10 +280,10 @@ public sealed class ServerNode
                 break;
             case ServerInputKind.StopRequested:
                 _shutdown.Begin(now);
-                _tenures.Stop();
+                _leaderSessions.Stop();
                 break;
             case ServerInputKind.TenureWanted:
-                _tenures.Add((ILeadershipSessionHolder)input.Body!);
+                _leaderSessions.Add((ILeadershipSessionHolder)input.Body!);
                 break;
             case ServerInputKind.Refused:
                 _members.RecordRefusedConnection(new ServerAddress((string)input.Body!), now);
@@ -365,7 +365,7 @@ public sealed class ServerNode
             case AnnouncementOutcome.FromNonMember:
                 _leadership.HandleNonMember(envelope, announcement, now);
                 break;
-            case AnnouncementOutcome.FormsCluster:
+            case AnnouncementOutcome.BootstrapStarted:
                 HandleLogEvents(now);
                 break;
         }
@@ -390,7 +390,7 @@ public sealed class ServerNode
     // Executes the output of the consensus module, and loops until no component causes further output.
     private void ExecuteEffects(MonoTime now)
     {
-        bool resolvedLostWrites;
+        bool resolvedInDoubt;
         do
         {
             _requests.RecordLeader(now);
@@ -407,13 +407,14 @@ public sealed class ServerNode
             }
 
             _changes.Report(now);
-            resolvedLostWrites = _requests.ResolveInDoubtWrites(now);
+            resolvedInDoubt = _requests.ResolveInDoubtWrites(now);
         }
-        while (!_self.IsFailed && (RunLeaderDuties(now) || _tenures.Advance(now) || _skips.Advance(now) || resolvedLostWrites));
+        while (!_self.IsFailed
+            && (RunLeaderDuties(now) || _leaderSessions.Advance(now) || _skips.Advance(now) || resolvedInDoubt));
 
         _followerReads.Advance(now);
         _snapshots.RunDueWork(now);
-        _log.Flush(_snapshots.IsStubPending);
+        _log.Flush(_snapshots.NeedsMetadataSnapshot);
         HandleLogEvents(now);
     }
 
@@ -430,14 +431,14 @@ public sealed class ServerNode
             _applier.Commit(slice.Span);
         }
 
-        if (_applier.FatalError is { } outdated)
+        if (_applier.FatalError is { } error)
         {
-            _shutdown.Fail(outdated);
+            _shutdown.Fail(error);
             return;
         }
 
         _reads.Confirm(ready.Reads);
-        _tenures.Confirm(ready.Reads);
+        _leaderSessions.Confirm(ready.Reads);
 
         // The output has been read, so the consensus module may be called again.
         _outbox.ReportUnreachable(now);
@@ -466,15 +467,15 @@ public sealed class ServerNode
 
     private void HandleLogEvents(MonoTime now)
     {
-        while (_log.TryAdvanceStartup(now, out RecoveredState? formed))
+        while (_log.TryAdvanceStartup(now, out RecoveredState? bootstrapped))
         {
-            if (formed is null)
+            if (bootstrapped is null)
             {
                 _snapshots.Open();
             }
             else
             {
-                StartAfterBootstrap(formed, now);
+                StartAfterBootstrap(bootstrapped, now);
             }
         }
     }
@@ -500,10 +501,10 @@ public sealed class ServerNode
     }
 
     // Starts the consensus module again after this server has written the first configuration.
-    private void StartAfterBootstrap(RecoveredState formed, MonoTime now)
+    private void StartAfterBootstrap(RecoveredState bootstrapped, MonoTime now)
     {
-        _self.EnterCluster(formed.Cluster, isSaved: true);
-        StartConsensus(formed, now);
+        _self.EnterCluster(bootstrapped.Cluster, isSaved: true);
+        StartConsensus(bootstrapped, now);
         _events.Raise(ServerEventKind.ClusterFormed, new(EventAction.FormCluster, EventPhase.Done),
             $"{_self.Options.Name} forms the cluster {Cluster}");
 

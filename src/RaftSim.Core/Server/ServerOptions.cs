@@ -11,7 +11,7 @@ namespace RaftSim.Server;
 /// </summary>
 /// <param name="Name">Its name; empty if not known.</param>
 /// <param name="Address">Its Raft address.</param>
-[TypeConverter(typeof(ListedPeerConverter))]
+[TypeConverter(typeof(InitialPeerConverter))]
 public readonly record struct ListedPeer(string Name, ServerAddress Address);
 
 /// <summary>The settings of one server.</summary>
@@ -271,15 +271,15 @@ public sealed record ServerOptions
     /// <summary>
     /// Throws an <see cref="ArgumentException"/> that names the value and the rule if a setting is out of range.
     /// </summary>
-    public void Validate() => Check().Throw();
+    public void Validate() => Check().ThrowIfAny();
 
     /// <summary>Returns the validation errors. Each line names one value and its rule; empty if all settings are valid.</summary>
-    public IReadOnlyList<string> Problems() => Check().Lines;
+    public IReadOnlyList<string> Problems() => Check().Messages;
 
-    private SettingProblems Check()
+    private SettingErrors Check()
     {
         const string NameRule = "must be letters, digits, '-', '_' and '.', not empty";
-        SettingProblems problems = new();
+        SettingErrors problems = new();
         problems.Check(IsName(Name), nameof(Name), Name, NameRule);
         problems.Check(IsName(Region), nameof(Region), Region, NameRule);
         problems.Check(!string.IsNullOrEmpty(Version), nameof(Version), Version, "must not be empty");
@@ -307,7 +307,7 @@ public sealed record ServerOptions
         return problems;
     }
 
-    private void CheckMeta(SettingProblems problems)
+    private void CheckMeta(SettingErrors problems)
     {
         problems.Check(Meta is not null, nameof(Meta), Meta, "must not be null");
         foreach ((string key, string value) in Meta ?? SortedTags.Empty)
@@ -316,7 +316,7 @@ public sealed record ServerOptions
         }
     }
 
-    private void CheckPeers(SettingProblems problems)
+    private void CheckPeers(SettingErrors problems)
     {
         SortedSet<ServerAddress> addresses = [];
         SortedSet<string> names = new(StringComparer.Ordinal);
@@ -334,7 +334,7 @@ public sealed record ServerOptions
             $"must include this server's own address, {Address}");
     }
 
-    private void CheckJoin(SettingProblems problems)
+    private void CheckJoin(SettingErrors problems)
     {
         IReadOnlyList<ServerAddress> join = Join ?? [];
         problems.Check(!WaitToJoin || !IsInitialServer, nameof(WaitToJoin), WaitToJoin,

@@ -36,9 +36,9 @@ internal sealed class FrameBuffer
     internal int FirstFrameBytes => _frames[_next].Length;
 
     /// <summary>
-    /// Encodes a batch and adds it after the others. <paramref name="after"/> is the state of the log including this batch.
+    /// Encodes a batch and adds it after the others. <paramref name="checkpoint"/> is the state of the log including this batch.
     /// </summary>
-    internal void Add(in LogBatch batch, in LogCheckpoint after)
+    internal void Add(in LogBatch batch, in LogCheckpoint checkpoint)
     {
         int bodyLength = BodyLength(batch, out int entries);
         int frameLength = LogFormat.FrameBytes(bodyLength);
@@ -53,7 +53,7 @@ internal sealed class FrameBuffer
         Encode(batch, entries, frame.Slice(LogFormat.FrameHeaderBytes, bodyLength));
         frame[(LogFormat.FrameHeaderBytes + bodyLength)..].Clear();
         _length = start + frameLength;
-        _frames.Add(new(start, frameLength, bodyLength, batch.Sequence, entries, after));
+        _frames.Add(new(start, frameLength, bodyLength, batch.Sequence, entries, checkpoint));
     }
 
     /// <summary>Returns how many frames fit into <paramref name="available"/> bytes, and how many bytes they need.</summary>
@@ -76,7 +76,7 @@ internal sealed class FrameBuffer
         for (int i = _next; i < _next + count; i++)
         {
             Frame frame = _frames[i];
-            LogIndex last = frame.After.Last.Index;
+            LogIndex last = frame.Checkpoint.Last.Index;
             extents.Add(new(segment, offset, offset + frame.Length, new(last.Next.Value - (ulong)frame.Entries), last));
             offset += frame.Length;
         }
@@ -86,7 +86,7 @@ internal sealed class FrameBuffer
     /// Takes the first <paramref name="count"/> frames and completes their headers for the offset at which they will be written.
     /// </summary>
     internal ReadOnlyMemory<byte> Take(
-        int count, ulong firstOrdinal, ulong syncedThrough, long filledTo, uint salt, long offset, out Frame last)
+        int count, ulong firstOrdinal, ulong syncedThrough, long allocatedTo, uint salt, long offset, out Frame last)
     {
         int start = _frames[_next].Start;
         last = default;
@@ -100,7 +100,7 @@ internal sealed class FrameBuffer
                 Crc32C.Compute(frame[LogFormat.FrameHeaderBytes..]),
                 firstOrdinal + (ulong)i,
                 syncedThrough,
-                filledTo);
+                allocatedTo);
             LogFormat.WriteFrameHeader(frame, header, salt, offset + (last.Start - start));
         }
 
@@ -224,5 +224,5 @@ internal sealed class FrameBuffer
     }
 
     internal readonly record struct Frame(
-        int Start, int Length, int BodyLength, ulong Sequence, int Entries, LogCheckpoint After);
+        int Start, int Length, int BodyLength, ulong Sequence, int Entries, LogCheckpoint Checkpoint);
 }

@@ -29,9 +29,9 @@ internal enum FrameKind : byte
 /// segment's first frame.
 /// </param>
 /// <param name="SyncedThrough">When the frame was written, every frame up to this ordinal was known to be durable.</param>
-/// <param name="FilledTo">When the frame was written, the file was known to durably have this length.</param>
+/// <param name="AllocatedTo">When the frame was written, the file was known to durably have this length.</param>
 internal readonly record struct FrameHeader(
-    FrameKind Kind, int BodyLength, uint BodyChecksum, ulong Ordinal, ulong SyncedThrough, long FilledTo);
+    FrameKind Kind, int BodyLength, uint BodyChecksum, ulong Ordinal, ulong SyncedThrough, long AllocatedTo);
 
 /// <summary>The header of a segment.</summary>
 /// <param name="Number">The segment's number, which is also in the file name; starts at 1.</param>
@@ -40,10 +40,10 @@ internal readonly record struct FrameHeader(
 /// <param name="FirstOrdinal">
 /// The ordinal of the segment's first frame. All earlier frames were synced when this header was written.
 /// </param>
-/// <param name="FilledTo">The length of the file when this header was written.</param>
-/// <param name="Before">The state of the log after all earlier frames.</param>
+/// <param name="AllocatedTo">The length of the file when this header was written.</param>
+/// <param name="Checkpoint">The state of the log after all earlier frames.</param>
 internal readonly record struct SegmentHeader(
-    ulong Number, ServerId Id, DiskId Disk, ulong FirstOrdinal, long FilledTo, LogCheckpoint Before);
+    ulong Number, ServerId Id, DiskId Disk, ulong FirstOrdinal, long AllocatedTo, LogCheckpoint Checkpoint);
 
 /// <summary>
 /// The binary format of the log: segments, their headers, and the headers of frames. Little-endian. See docs/STORAGE.md.
@@ -61,7 +61,7 @@ internal static class LogFormat
     private const int VoteOffset = ServerIdOffset + Limits.ServerIdBytesMax;
     private const string Prefix = "log-";
     private const string Suffix = ".seg";
-    private const string UnfinishedSuffix = ".seg.tmp";
+    private const string TempSuffix = ".seg.tmp";
     private const int NumberDigits = 16;
 
     /// <summary>
@@ -71,10 +71,10 @@ internal static class LogFormat
         new(string.Create(CultureInfo.InvariantCulture, $"{Prefix}{number:x16}{Suffix}"));
 
     /// <summary>Returns the temporary name of a segment file that is still being prepared.</summary>
-    internal static FileId UnfinishedNameOf(ulong number) =>
-        new(string.Create(CultureInfo.InvariantCulture, $"{Prefix}{number:x16}{UnfinishedSuffix}"));
+    internal static FileId TempNameOf(ulong number) =>
+        new(string.Create(CultureInfo.InvariantCulture, $"{Prefix}{number:x16}{TempSuffix}"));
 
-    internal static bool IsUnfinished(FileId file) => HasNumber(file, UnfinishedSuffix);
+    internal static bool IsTempFile(FileId file) => HasNumber(file, TempSuffix);
 
     internal static bool TryParseName(FileId file, out ulong number)
     {
@@ -113,7 +113,7 @@ internal static class LogFormat
         BinaryPrimitives.WriteInt32LittleEndian(frame[12..], header.BodyLength);
         BinaryPrimitives.WriteUInt64LittleEndian(frame[16..], header.Ordinal);
         BinaryPrimitives.WriteUInt64LittleEndian(frame[24..], header.SyncedThrough);
-        BinaryPrimitives.WriteInt64LittleEndian(frame[32..], header.FilledTo);
+        BinaryPrimitives.WriteInt64LittleEndian(frame[32..], header.AllocatedTo);
         frame[40] = (byte)header.Kind;
         BinaryPrimitives.WriteUInt32LittleEndian(frame[4..], HeaderChecksum(frame, salt, offset));
     }
@@ -151,15 +151,15 @@ internal static class LogFormat
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[24..], header.Disk.High);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[32..], header.Disk.Low);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[40..], header.FirstOrdinal);
-        BinaryPrimitives.WriteInt64LittleEndian(bytes[48..], header.FilledTo);
-        LogCheckpoint before = header.Before;
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes[56..], before.Cluster.High);
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes[64..], before.Cluster.Low);
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes[72..], before.HardState.Term.Value);
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes[80..], before.Last.Index.Value);
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes[88..], before.Last.Term.Value);
+        BinaryPrimitives.WriteInt64LittleEndian(bytes[48..], header.AllocatedTo);
+        LogCheckpoint checkpoint = header.Checkpoint;
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes[56..], checkpoint.Cluster.High);
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes[64..], checkpoint.Cluster.Low);
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes[72..], checkpoint.HardState.Term.Value);
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes[80..], checkpoint.Last.Index.Value);
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes[88..], checkpoint.Last.Term.Value);
         BinaryPrimitives.WriteUInt16LittleEndian(bytes[96..], (ushort)FileHeader.WriteId(bytes[ServerIdOffset..], header.Id));
-        int vote = FileHeader.WriteId(bytes[VoteOffset..], before.HardState.Vote);
+        int vote = FileHeader.WriteId(bytes[VoteOffset..], checkpoint.HardState.Vote);
         BinaryPrimitives.WriteUInt16LittleEndian(bytes[98..], (ushort)vote);
         FileHeader.Seal(bytes, SegmentMagic, Version);
     }

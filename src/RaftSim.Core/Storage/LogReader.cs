@@ -17,20 +17,20 @@ public sealed class LogReader
     private readonly SegmentChain _chain;
     private readonly FrameLocator _locator = new();
     private readonly List<LogSegment> _segments = [];
-    private readonly List<FileId> _unfinished = [];
+    private readonly List<FileId> _tempFiles = [];
     private readonly SnapshotPrefix _manifest = new();
     private FileId? _snapshotFile;
     private SnapshotHeader? _snapshot;
-    private SnapshotReading? _snapshotRead;
+    private SnapshotReading? _snapshotResult;
     private ulong _chunk;
     private long _contentBytes;
     private DiskOpKind _step = DiskOpKind.List;
-    private ulong _ticket;
+    private ulong _operationId;
     private byte[] _bytes = [];
     private int _length;
     private long _bytesRead;
     private ulong _syncedThrough;
-    private bool _isAtSnapshot;
+    private bool _isInSnapshot;
 
     /// <summary>Creates a reader; nothing is read before <see cref="Open"/>.</summary>
     public LogReader(IDisk disk)
@@ -55,7 +55,7 @@ public sealed class LogReader
     /// <summary>Starts reading. Throws <see cref="InvalidOperationException"/> on a second call.</summary>
     public void Open()
     {
-        if (_ticket != 0)
+        if (_operationId != 0)
         {
             throw new InvalidOperationException("a log can be read only once");
         }
@@ -66,11 +66,11 @@ public sealed class LogReader
     /// <summary>Handles the completion of the current disk operation.</summary>
     public void Complete(in DiskCompletion completion)
     {
-        Invariant.Require(completion.Ticket == _ticket, "a disk must complete operations in the order of submission");
+        Invariant.Require(completion.Ticket == _operationId, "a disk must complete operations in the order of submission");
         if (completion.Status != DiskStatus.Ok)
         {
-            FileId file = _isAtSnapshot ? _snapshotFile!.Value : default;
-            file = _isAtSnapshot || _step == DiskOpKind.List ? file : _chain.File;
+            FileId file = _isInSnapshot ? _snapshotFile!.Value : default;
+            file = _isInSnapshot || _step == DiskOpKind.List ? file : _chain.File;
             Finish(new(file, 0, $"{_step} failed: {completion.Status}: {completion.Detail ?? "no detail given"}"));
             return;
         }
@@ -83,7 +83,7 @@ public sealed class LogReader
             case DiskOpKind.Size:
                 OnSized(completion.Length);
                 break;
-            case DiskOpKind.Read when _isAtSnapshot:
+            case DiskOpKind.Read when _isInSnapshot:
                 ReadSnapshot((int)completion.Length);
                 break;
             default:
@@ -96,9 +96,9 @@ public sealed class LogReader
     {
         foreach (FileId file in files)
         {
-            if (LogFormat.IsUnfinished(file) || SnapshotFormat.IsUnfinished(file))
+            if (LogFormat.IsTempFile(file) || SnapshotFormat.IsTempFile(file))
             {
-                _unfinished.Add(file);
+                _tempFiles.Add(file);
             }
         }
 
@@ -159,7 +159,7 @@ public sealed class LogReader
         }
         else
         {
-            _isAtSnapshot = true;
+            _isInSnapshot = true;
             ReadSnapshotAt(0, SnapshotFormat.HeaderBytes);
         }
     }
@@ -206,7 +206,7 @@ public sealed class LogReader
             return;
         }
 
-        _snapshotRead = new(file, header.Snapshot, _chunk, _contentBytes, _manifest.Bytes);
+        _snapshotResult = new(file, header.Snapshot, _chunk, _contentBytes, _manifest.Bytes);
         FinishWithSnapshot(header.Snapshot.Last.Index);
     }
 
@@ -218,7 +218,7 @@ public sealed class LogReader
         _step = DiskOpKind.Read;
         _bytes = _bytes.Length < length ? new byte[length] : _bytes;
         _disk.Submit(
-            new(++_ticket, _step, _snapshotFile!.Value, Offset: offset, Buffer: _bytes.AsMemory(0, length)));
+            new(++_operationId, _step, _snapshotFile!.Value, Offset: offset, Buffer: _bytes.AsMemory(0, length)));
     }
 
     // Finishes reading. If the log lacks its first entries, a snapshot must cover them.
@@ -237,8 +237,8 @@ public sealed class LogReader
             Disk = _chain.Disk,
             State = _chain.Replay.ToState(),
             Segments = _segments,
-            Snapshot = _snapshotRead,
-            Unfinished = _unfinished,
+            Snapshot = _snapshotResult,
+            Unfinished = _tempFiles,
             Frames = _chain.Replay.NextOrdinal - 1,
             SyncedThrough = _syncedThrough,
             Damage = corruption,
@@ -249,7 +249,7 @@ public sealed class LogReader
     {
         _step = step;
         _disk.Submit(new(
-            ++_ticket,
+            ++_operationId,
             step,
             step == DiskOpKind.List ? default : _chain.File,
             Buffer: step == DiskOpKind.Read ? _bytes.AsMemory(0, _length) : default));

@@ -38,7 +38,7 @@ public sealed record SnapshotReading(
 public sealed class LogReading
 {
     private readonly FrameLocator _locations;
-    private LogOutline? _outline;
+    private LogMetadata? _outline;
 
     internal LogReading(FrameLocator locator) => _locations = locator;
 
@@ -72,7 +72,7 @@ public sealed class LogReading
     public required LogDamage? Damage { get; init; }
 
     /// <summary>Rereads the log and visits every entry that was ever appended. Needed if it is too long for memory.</summary>
-    internal Action<Action<LogEntry>>? ReadAgain { get; set; }
+    internal Action<Action<LogEntry>>? Rescan { get; set; }
 
     /// <summary>Returns the term of an entry, or of the position before the first one.</summary>
     internal Term TermAt(LogIndex index) => State switch
@@ -93,7 +93,7 @@ public sealed class LogReading
 
         // Entries with the same index and term are identical (Log Matching), so the first match is the surviving entry.
         LogIndex next = State.LogStart.Index.Next;
-        ReadAgain!(entry =>
+        Rescan!(entry =>
         {
             if (entry.Index == next && next <= State.LastIndex && entry.Term == TermAt(next))
             {
@@ -110,7 +110,7 @@ public sealed class LogReading
         return new(file, offset, $"entry {index}: {rule}");
     }
 
-    private LogOutline Outline(UnloadedLog unloaded)
+    private LogMetadata Outline(UnloadedLog unloaded)
     {
         if (_outline is null)
         {

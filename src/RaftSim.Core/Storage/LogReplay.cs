@@ -11,7 +11,7 @@ internal sealed class LogReplay(LogPaging? paging = null)
     // All entries while they fit the memory budget. After that only the always-loaded ones; the outline describes all.
     private readonly List<LogEntry> _entries = [];
     private readonly PayloadCopier _copier = new();
-    private LogOutline? _outline;
+    private LogMetadata? _outline;
     private long _loadedBytes;
     private ulong _count;
     private ClusterId _cluster;
@@ -28,7 +28,7 @@ internal sealed class LogReplay(LogPaging? paging = null)
     internal ulong NextOrdinal { get; private set; } = 1;
 
     /// <summary>The ordinal of the last frame that contains a batch; 0 for none.</summary>
-    internal ulong LastBatch { get; private set; }
+    internal ulong LastBatchOrdinal { get; private set; }
 
     /// <summary>
     /// The index of the first entry in the last frame; the index after <see cref="LastIndex"/> if the frame has no entries.
@@ -47,9 +47,9 @@ internal sealed class LogReplay(LogPaging? paging = null)
     internal void Begin(in SegmentHeader header)
     {
         NextOrdinal = header.FirstOrdinal;
-        _cluster = header.Before.Cluster;
-        _hardState = header.Before.HardState;
-        _start = header.Before.Last;
+        _cluster = header.Checkpoint.Cluster;
+        _hardState = header.Checkpoint.HardState;
+        _start = header.Checkpoint.Last;
         AppendedFrom = LastIndex.Next;
     }
 
@@ -77,7 +77,7 @@ internal sealed class LogReplay(LogPaging? paging = null)
         string? error = header.Kind == FrameKind.Batch ? ApplyBatch(body) : null;
         if (error is null)
         {
-            LastBatch = header.Kind == FrameKind.Batch ? header.Ordinal : LastBatch;
+            LastBatchOrdinal = header.Kind == FrameKind.Batch ? header.Ordinal : LastBatchOrdinal;
             NextOrdinal = header.Ordinal + 1;
             FrameBytes = LogFormat.FrameBytes(header.BodyLength);
         }
@@ -89,9 +89,9 @@ internal sealed class LogReplay(LogPaging? paging = null)
     {
         BodyReader reader = new(body);
         FrameBuffer.Parts parts = (FrameBuffer.Parts)reader.Byte();
-        const FrameBuffer.Parts known = FrameBuffer.Parts.Cluster | FrameBuffer.Parts.HardState
+        const FrameBuffer.Parts knownParts = FrameBuffer.Parts.Cluster | FrameBuffer.Parts.HardState
             | FrameBuffer.Parts.RestartAt | FrameBuffer.Parts.TruncateFrom | FrameBuffer.Parts.Entries;
-        if ((parts & ~known) != FrameBuffer.Parts.None)
+        if ((parts & ~knownParts) != FrameBuffer.Parts.None)
         {
             return $"the batch has parts that this program does not know ({parts:x})";
         }
@@ -215,7 +215,7 @@ internal sealed class LogReplay(LogPaging? paging = null)
 
     private void Unload()
     {
-        LogOutline outline = _outline = new();
+        LogMetadata outline = _outline = new();
         _entries.ForEach(entry => outline.Append(entry.Index, entry.Term, entry.Payload.Length));
         _entries.RemoveAll(entry => !paging!.IsAlwaysLoaded(entry.Kind, entry.Payload.Span));
         _entries.TrimExcess();

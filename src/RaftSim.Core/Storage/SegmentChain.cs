@@ -85,10 +85,10 @@ internal sealed class SegmentChain(ServerId requested = default, LogPaging? pagi
 
     /// <summary>
     /// Validates and replays the bytes of the current segment, <paramref name="read"/> of which could be read; returns false if
-    /// the log is rejected. Calls <paramref name="applied"/> with the offset of each valid frame after applying it.
+    /// the log is rejected. Calls <paramref name="onApplied"/> with the offset of each valid frame after applying it.
     /// </summary>
     internal bool AcceptSegment(
-        ReadOnlySpan<byte> bytes, long read, out SegmentHeader header, out SegmentEnd end, Action<int>? applied = null)
+        ReadOnlySpan<byte> bytes, long read, out SegmentHeader header, out SegmentEnd end, Action<int>? onApplied = null)
     {
         header = default;
         end = default;
@@ -102,7 +102,7 @@ internal sealed class SegmentChain(ServerId requested = default, LogPaging? pagi
             return false;
         }
 
-        end = SegmentReader.Read(bytes, header, Replay, applied);
+        end = SegmentReader.Read(bytes, header, Replay, onApplied);
         if (!CheckEnd(end, bytes.Length))
         {
             return false;
@@ -161,9 +161,9 @@ internal sealed class SegmentChain(ServerId requested = default, LogPaging? pagi
                     $"{_lastEnd.Corruption ?? "the frames end"}; {detail}, which proves that all earlier frames were synced");
         }
 
-        LogIndex before = header.Before.Last.Index;
-        return before == Replay.LastIndex
-            || Reject(File, 0, $"it continues a log that ends at {before}, not at {Replay.LastIndex}");
+        LogIndex previousIndex = header.Checkpoint.Last.Index;
+        return previousIndex == Replay.LastIndex
+            || Reject(File, 0, $"it continues a log that ends at {previousIndex}, not at {Replay.LastIndex}");
     }
 
     private bool CheckEnd(in SegmentEnd end, int length)
@@ -173,9 +173,9 @@ internal sealed class SegmentChain(ServerId requested = default, LogPaging? pagi
             return Reject(File, end.Offset, end.Violation);
         }
 
-        if (end.FilledTo > length)
+        if (end.AllocatedTo > length)
         {
-            return Reject(File, length, $"the file ends here, but {end.FilledTo} bytes had been synced");
+            return Reject(File, length, $"the file ends here, but {end.AllocatedTo} bytes had been synced");
         }
 
         // Never truncate synced data, because other servers rely on it. The cluster could lose acknowledged writes.
@@ -185,7 +185,8 @@ internal sealed class SegmentChain(ServerId requested = default, LogPaging? pagi
             return Reject(
                 File,
                 end.Offset,
-                $"{detail}; frame {Replay.NextOrdinal} belongs here, and offset {end.ProofOffset} records that everything up to "
+                $"{detail}; frame {Replay.NextOrdinal} belongs here, and offset {end.EvidenceOffset} records that "
+                    + "everything up to "
                 + $"{end.SyncedThrough} was synced");
         }
 
@@ -193,9 +194,9 @@ internal sealed class SegmentChain(ServerId requested = default, LogPaging? pagi
             || Reject(LogFormat.NameOf(_numbers[_current] + 1), 0, $"the segment is missing, but {File} says it exists");
     }
 
-    private bool Reject(FileId file, long offset, string rule)
+    private bool Reject(FileId file, long offset, string reason)
     {
-        Corruption = new(file, offset, rule);
+        Corruption = new(file, offset, reason);
         return false;
     }
 }

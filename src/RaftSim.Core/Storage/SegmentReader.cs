@@ -9,21 +9,22 @@ namespace RaftSim.Storage;
 /// <param name="Continued">Whether the segment records that the log continues in the next one.</param>
 /// <param name="UnprovenOffset">The offset of the first frame that the segment does not record as synced.</param>
 /// <param name="SyncedThrough">The highest ordinal that the segment records as synced.</param>
-/// <param name="ProofOffset">The offset at which this is recorded.</param>
-/// <param name="FilledTo">The largest file length that the segment records.</param>
+/// <param name="EvidenceOffset">The offset at which this is recorded.</param>
+/// <param name="AllocatedTo">The largest file length that the segment records.</param>
 internal readonly record struct SegmentEnd(
-    int Offset, string? Corruption, string? Violation, bool Continued, int UnprovenOffset, ulong SyncedThrough, int ProofOffset,
-        long FilledTo);
+    int Offset, string? Corruption, string? Violation, bool Continued, int UnprovenOffset, ulong SyncedThrough,
+        int EvidenceOffset,
+        long AllocatedTo);
 
 /// <summary>Reads the frames of one segment and examines what follows the last valid one.</summary>
 internal static class SegmentReader
 {
     /// <summary>
-    /// Applies every valid frame of a segment with a header that was already read. Calls <paramref name="applied"/> with the
+    /// Applies every valid frame of a segment with a header that was already read. Calls <paramref name="onApplied"/> with the
     /// offset of each frame afterwards.
     /// </summary>
     internal static SegmentEnd Read(
-        ReadOnlySpan<byte> bytes, in SegmentHeader segment, LogReplay replay, Action<int>? applied = null)
+        ReadOnlySpan<byte> bytes, in SegmentHeader segment, LogReplay replay, Action<int>? onApplied = null)
     {
         uint salt = LogFormat.SaltOf(segment.Disk, segment.Number);
         SyncEvidence evidence = new(segment);
@@ -53,7 +54,7 @@ internal static class SegmentReader
                 break;
             }
 
-            applied?.Invoke(offset);
+            onApplied?.Invoke(offset);
             starts.Add((header.Ordinal, offset));
             offset += LogFormat.FrameBytes(header.BodyLength);
         }
@@ -66,7 +67,8 @@ internal static class SegmentReader
         }
 
         return new(
-            offset, corruption, violation, continued, unproven, evidence.SyncedThrough, evidence.ProofOffset, evidence.FilledTo);
+            offset, corruption, violation, continued, unproven, evidence.SyncedThrough, evidence.EvidenceOffset,
+                evidence.AllocatedTo);
     }
 
     // Returns null and a kind for a valid frame, null without a kind if nothing was written here, and otherwise the error.
@@ -127,17 +129,17 @@ internal static class SegmentReader
     {
         internal ulong SyncedThrough { get; private set; } = segment.FirstOrdinal - 1;
 
-        internal int ProofOffset { get; private set; }
+        internal int EvidenceOffset { get; private set; }
 
-        internal long FilledTo { get; private set; } = segment.FilledTo;
+        internal long AllocatedTo { get; private set; } = segment.AllocatedTo;
 
         internal void Observe(in FrameHeader header, int offset)
         {
-            FilledTo = Math.Max(FilledTo, header.FilledTo);
+            AllocatedTo = Math.Max(AllocatedTo, header.AllocatedTo);
             if (header.SyncedThrough > SyncedThrough)
             {
                 SyncedThrough = header.SyncedThrough;
-                ProofOffset = offset;
+                EvidenceOffset = offset;
             }
         }
     }

@@ -30,7 +30,7 @@ public static class SnapshotFormat
     private const int ServerIdOffset = 112;
     private const string Prefix = "snapshot-";
     private const string Suffix = ".snap";
-    private const string UnfinishedSuffix = ".snap.tmp";
+    private const string TempSuffix = ".snap.tmp";
     private const int NumberDigits = 16;
 
     /// <summary>
@@ -85,9 +85,9 @@ public static class SnapshotFormat
 
     internal static FileId NameOf(in LogPosition last) => new(NameOf(last, Suffix));
 
-    internal static FileId UnfinishedNameOf(in LogPosition last) => new(NameOf(last, UnfinishedSuffix));
+    internal static FileId TempNameOf(in LogPosition last) => new(NameOf(last, TempSuffix));
 
-    internal static bool IsUnfinished(FileId file) => TryParse(file, UnfinishedSuffix, out _);
+    internal static bool IsTempFile(FileId file) => TryParse(file, TempSuffix, out _);
 
     internal static bool TryParseName(FileId file, out LogPosition last) => TryParse(file, Suffix, out last);
 
@@ -146,11 +146,11 @@ public static class SnapshotFormat
 
         header = new(
             FileHeader.ReadId(bytes[ServerIdOffset..], length),
-            new(Number(bytes, 16), Number(bytes, 24)),
+            new(UInt64At(bytes, 16), UInt64At(bytes, 24)),
             new(
-                new(Number(bytes, 32), Number(bytes, 40)),
-                new(Number(bytes, 48), Number(bytes, 56)),
-                new(new(Number(bytes, 64)), new(Number(bytes, 72))),
+                new(UInt64At(bytes, 32), UInt64At(bytes, 40)),
+                new(UInt64At(bytes, 48), UInt64At(bytes, 56)),
+                new(new(UInt64At(bytes, 64)), new(UInt64At(bytes, 72))),
                 chunkBytes));
         return null;
     }
@@ -169,7 +169,7 @@ public static class SnapshotFormat
             : $"the snapshot belongs to server {header.Server}, disk {header.Disk}, but the log to server {server}, disk {disk}";
     }
 
-    private static ulong Number(ReadOnlySpan<byte> bytes, int offset) =>
+    private static ulong UInt64At(ReadOnlySpan<byte> bytes, int offset) =>
         BinaryPrimitives.ReadUInt64LittleEndian(bytes[offset..]);
 
     // Depends on the snapshot and the number of the chunk, so a chunk from elsewhere is never valid here.

@@ -55,10 +55,10 @@ public sealed class SnapshotStore
     private readonly IDisk _disk;
     private readonly Queue<Operation> _operations = new();
     private readonly Queue<SnapshotStoreEvent> _events = new();
-    private readonly List<FileId> _old = [];
+    private readonly List<FileId> _obsolete = [];
     private ServerId _server;
-    private DiskId _identity;
-    private ulong _lastTicket = TicketBit;
+    private DiskId _diskId;
+    private ulong _lastOperationId = TicketBit;
     private FileId _currentFile;
     private StoredSnapshot _writing;
     private FileId _writingFile;
@@ -103,7 +103,7 @@ public sealed class SnapshotStore
     public void Open(ServerId server, DiskId identity)
     {
         _server = server;
-        _identity = identity;
+        _diskId = identity;
         Submit(new(Purpose.List), DiskOpKind.List);
     }
 
@@ -115,11 +115,11 @@ public sealed class SnapshotStore
         Abandon();
         IsWriting = true;
         _writing = snapshot;
-        _writingFile = SnapshotFormat.UnfinishedNameOf(snapshot.Last);
+        _writingFile = SnapshotFormat.TempNameOf(snapshot.Last);
         _nextChunk = 0;
         _isLastWritten = _isRenaming = false;
         Submit(new(Purpose.Step, _attempt), DiskOpKind.Create, _writingFile);
-        byte[] headerBytes = SnapshotFormat.WriteHeader(new(_server, _identity, snapshot));
+        byte[] headerBytes = SnapshotFormat.WriteHeader(new(_server, _diskId, snapshot));
         Submit(new(Purpose.Step, _attempt), DiskOpKind.Write, _writingFile, data: headerBytes);
     }
 
@@ -157,7 +157,7 @@ public sealed class SnapshotStore
         if (_isRenaming)
         {
             // It is too late to prevent the rename, so the file is deleted once the next snapshot is complete.
-            _old.Add(SnapshotFormat.NameOf(_writing.Last));
+            _obsolete.Add(SnapshotFormat.NameOf(_writing.Last));
         }
     }
 
@@ -180,17 +180,17 @@ public sealed class SnapshotStore
     /// <summary>Deletes old snapshots that a crash left behind. Call it once the current snapshot has been verified.</summary>
     public void DropOld()
     {
-        foreach (FileId file in _old)
+        foreach (FileId file in _obsolete)
         {
             Submit(new(Purpose.Step), DiskOpKind.Delete, file);
         }
 
-        if (_old.Count > 0)
+        if (_obsolete.Count > 0)
         {
             Submit(new(Purpose.Step), DiskOpKind.SyncDirectory);
         }
 
-        _old.Clear();
+        _obsolete.Clear();
     }
 
     /// <summary>
@@ -199,7 +199,7 @@ public sealed class SnapshotStore
     public void Complete(in DiskCompletion completion)
     {
         Operation operation = _operations.Dequeue();
-        Invariant.Require(operation.Ticket == completion.Ticket, "a disk must complete operations in the order of submission");
+        Invariant.Require(operation.Id == completion.Ticket, "a disk must complete operations in the order of submission");
         if (_failed)
         {
             return;
@@ -229,8 +229,8 @@ public sealed class SnapshotStore
     // deleted, or the disk may have been full.
     private static bool IsIgnorable(in Operation operation, DiskStatus status) => status switch
     {
-        DiskStatus.NotFound => operation.Kind == DiskOpKind.Delete || SnapshotFormat.IsUnfinished(operation.File),
-        DiskStatus.Full => SnapshotFormat.IsUnfinished(operation.File),
+        DiskStatus.NotFound => operation.Kind == DiskOpKind.Delete || SnapshotFormat.IsTempFile(operation.File),
+        DiskStatus.Full => SnapshotFormat.IsTempFile(operation.File),
         _ => false,
     };
 
@@ -269,13 +269,13 @@ public sealed class SnapshotStore
         FileId? latest = SnapshotFormat.Latest(files);
         foreach (FileId file in files)
         {
-            if (SnapshotFormat.IsUnfinished(file))
+            if (SnapshotFormat.IsTempFile(file))
             {
                 Submit(new(Purpose.Step), DiskOpKind.Delete, file);
             }
             else if (SnapshotFormat.TryParseName(file, out _) && file != latest)
             {
-                _old.Add(file);
+                _obsolete.Add(file);
             }
         }
 
@@ -293,7 +293,7 @@ public sealed class SnapshotStore
     private void HandleHeader(byte[] buffer, long length)
     {
         string? error = SnapshotFormat.ReadHeader(buffer.AsSpan(0, (int)length), out SnapshotHeader header);
-        error ??= SnapshotFormat.CheckOwnership(header, _currentFile, _server, _identity);
+        error ??= SnapshotFormat.CheckOwnership(header, _currentFile, _server, _diskId);
         if (error is not null)
         {
             Fail(new LogDamage(_currentFile, 0, error).ToString());
@@ -310,11 +310,11 @@ public sealed class SnapshotStore
         FileId file = SnapshotFormat.NameOf(_writing.Last);
         if (Current is not null && _currentFile != file)
         {
-            _old.Add(_currentFile);
+            _obsolete.Add(_currentFile);
         }
 
         // An aborted attempt may have left this name in the list before the snapshot was fetched again.
-        _old.RemoveAll(old => old == file);
+        _obsolete.RemoveAll(old => old == file);
         CurrentChunks = _nextChunk;
         Current = _writing;
         _currentFile = file;
@@ -355,8 +355,8 @@ public sealed class SnapshotStore
         ReadOnlyMemory<byte> data = default,
         Memory<byte> buffer = default)
     {
-        _operations.Enqueue(new(++_lastTicket, context, kind, file));
-        _disk.Submit(new(_lastTicket, kind, file, target, offset, Data: data, Buffer: buffer));
+        _operations.Enqueue(new(++_lastOperationId, context, kind, file));
+        _disk.Submit(new(_lastOperationId, kind, file, target, offset, Data: data, Buffer: buffer));
     }
 
     // Number is the attempt number for a write step, and the tag for a read.
@@ -374,5 +374,5 @@ public sealed class SnapshotStore
         public byte[] Buffer { get; } = buffer ?? [];
     }
 
-    private readonly record struct Operation(ulong Ticket, Context Context, DiskOpKind Kind, FileId File);
+    private readonly record struct Operation(ulong Id, Context Context, DiskOpKind Kind, FileId File);
 }

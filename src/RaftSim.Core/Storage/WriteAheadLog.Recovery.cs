@@ -9,7 +9,7 @@ public sealed partial class WriteAheadLog
     private bool _previousContinued = true;
     private ulong _previousNextOrdinal;
     private long _previousPosition;
-    private long _previousFilled;
+    private long _previousAllocated;
 
     // The steps of recovery. Each one waits for the previous one.
     private enum RecoveryStep : byte
@@ -47,7 +47,7 @@ public sealed partial class WriteAheadLog
     {
         foreach (FileId file in files)
         {
-            if (LogFormat.IsUnfinished(file))
+            if (LogFormat.IsTempFile(file))
             {
                 // The file never got its final name, so nothing in it was ever acknowledged.
                 Submit(Purpose.Step, DiskOpKind.Delete, file);
@@ -103,7 +103,7 @@ public sealed partial class WriteAheadLog
             _readBytes.AsSpan(0, _readLength), length, out SegmentHeader header, out SegmentEnd end, RecordExtent);
         Id = _chain.Id;
         Disk = _chain.Disk;
-        _segments.Add((header.Number, header.Before.CoveredThrough));
+        _segments.Add((header.Number, header.Checkpoint.CoveredThrough));
         if (!isValid)
         {
             FailRecovery();
@@ -117,7 +117,7 @@ public sealed partial class WriteAheadLog
             _previousContinued = end.Continued;
             _previousNextOrdinal = _chain.Replay.NextOrdinal;
             _previousPosition = end.Offset;
-            _previousFilled = _readLength;
+            _previousAllocated = _readLength;
             _chain.MoveNext();
             BeginReading();
         }
@@ -137,13 +137,13 @@ public sealed partial class WriteAheadLog
     {
         EnterSegment(header.Number);
         _position = end.Offset;
-        _filled = Math.Max(end.FilledTo, end.Offset);
-        if (_filled < _readLength)
+        _allocated = Math.Max(end.AllocatedTo, end.Offset);
+        if (_allocated < _readLength)
         {
-            Submit(Purpose.Step, DiskOpKind.Truncate, _file, length: _filled);
+            Submit(Purpose.Step, DiskOpKind.Truncate, _file, length: _allocated);
         }
 
-        Span<byte> tail = _readBytes.AsSpan(end.Offset, (int)_filled - end.Offset);
+        Span<byte> tail = _readBytes.AsSpan(end.Offset, (int)_allocated - end.Offset);
         int dirty = end.Offset + tail.LastIndexOfAnyExcept((byte)0) + 1;
         tail.Clear();
         if (dirty > end.UnprovenOffset)
@@ -155,7 +155,7 @@ public sealed partial class WriteAheadLog
         _capacity = _options.SegmentBytes;
         _nextOrdinal = _chain.Replay.NextOrdinal;
         _syncedThrough = _nextOrdinal - 1;
-        _lastBatch = _chain.Replay.LastBatch;
+        _lastBatchOrdinal = _chain.Replay.LastBatchOrdinal;
         _recordedSynced = end.SyncedThrough;
         _appended = _written = _chain.Replay.Checkpoint;
         _recoveryStep = RecoveryStep.Repair;
@@ -166,7 +166,7 @@ public sealed partial class WriteAheadLog
     {
         if (!_previousContinued)
         {
-            WriteContinued(_number - 1, _previousNextOrdinal, _previousPosition, _previousFilled);
+            WriteContinued(_segmentNumber - 1, _previousNextOrdinal, _previousPosition, _previousAllocated);
         }
 
         OnOpened();

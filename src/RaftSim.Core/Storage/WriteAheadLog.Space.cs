@@ -21,11 +21,11 @@ public sealed partial class WriteAheadLog
         _waitsForSpace = false;
         _isRetryRequested = true;
         RetryDeferred();
-        if (_activation == Activation.Prepare)
+        if (_rollover == Rollover.Prepare)
         {
             WriteHeader();
         }
-        else if (_activation == Activation.None)
+        else if (_rollover == Rollover.None)
         {
             // Not while a segment is being started: when the allocation ends, its file must still be the one that is
             // written to.
@@ -38,7 +38,7 @@ public sealed partial class WriteAheadLog
     // not be created for lack of space cannot be synced either.
     private bool IsOutOfSpace(in Operation operation, DiskStatus status) => operation.Purpose switch
     {
-        Purpose.Space => status == DiskStatus.Full || (_lacksSpace && status == DiskStatus.NotFound),
+        Purpose.ReserveSpace => status == DiskStatus.Full || (_lacksSpace && status == DiskStatus.NotFound),
         Purpose.Prepare => _lacksSpace && status == DiskStatus.NotFound,
         Purpose.Continued => status == DiskStatus.Full,
         _ => false,
@@ -47,7 +47,7 @@ public sealed partial class WriteAheadLog
     // Defers an operation for a retry, because it or an earlier one failed on a full disk.
     private bool TryDefer(in Operation operation, DiskStatus status)
     {
-        bool isStep = operation.Purpose is Purpose.Step or Purpose.Mark or Purpose.Activate or Purpose.Flush
+        bool isStep = operation.Purpose is Purpose.Step or Purpose.Mark or Purpose.Rollover or Purpose.Flush
             && operation.Kind is DiskOpKind.Write or DiskOpKind.Sync or DiskOpKind.Rename;
         bool isRejected = operation.Kind is DiskOpKind.Write or DiskOpKind.Rename && status == DiskStatus.Full;
         bool isAfterRejected = _deferred.Count > 0 && status == DiskStatus.Ok && operation.Kind != DiskOpKind.Rename;

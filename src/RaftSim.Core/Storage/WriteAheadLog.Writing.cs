@@ -4,11 +4,11 @@ public sealed partial class WriteAheadLog
 {
     // Segments are preallocated with zeros in steps of this size. A step then delays a batch by a few milliseconds at most, and a
     // new directory stays small.
-    private const long FillStepBytes = 1L << 20;
+    private const long PreallocStepBytes = 1L << 20;
 
     // Each step costs a sync, so after a large write it has room for several more, but stays a fraction of a segment.
-    private const long WritesPerFillStep = 8;
-    private const long FillStepsMin = 8;
+    private const long WritesPerStep = 8;
+    private const long PreallocStepsMin = 8;
 
     private readonly byte[] _markBytes = new byte[LogFormat.FrameHeaderBytes];
     private readonly byte[] _continuedBytes = new byte[LogFormat.FrameHeaderBytes];
@@ -22,26 +22,26 @@ public sealed partial class WriteAheadLog
     private bool _isDeleting;
 
     // The segment that is written to; its number is 0 before there is one.
-    private ulong _number;
+    private ulong _segmentNumber;
     private FileId _file;
     private uint _salt;
     private long _position;
     private long _capacity;
-    private long _filled;
-    private long _fillTarget;
-    private long _fillStep = FillStepBytes;
+    private long _allocated;
+    private long _preallocTarget;
+    private long _preallocStep = PreallocStepBytes;
 
     // The next segment, under its temporary name, and how much of it is durably filled with zeros.
-    private FileId _nextFile = LogFormat.UnfinishedNameOf(1);
+    private FileId _nextFile = LogFormat.TempNameOf(1);
     private bool _preparing;
     private bool _isNextCreated;
-    private long _prepared;
+    private long _preparedBytes;
     private long _prepareTarget;
-    private Activation _activation;
+    private Rollover _rollover;
 
     private ulong _nextOrdinal = 1;
     private ulong _syncedThrough;
-    private ulong _lastBatch;
+    private ulong _lastBatchOrdinal;
     private ulong _recordedSynced;
     private LogCheckpoint _written;
 
@@ -52,7 +52,7 @@ public sealed partial class WriteAheadLog
     private bool _markUnsynced;
 
     // The steps of a segment rollover, in order. Each one waits for the previous one.
-    private enum Activation : byte
+    private enum Rollover : byte
     {
         None,
         SyncMark,
@@ -68,7 +68,7 @@ public sealed partial class WriteAheadLog
     // Decides what to write next. No other method does.
     private void Advance()
     {
-        if (_phase != Phase.Open || IsPaused || _flushing || _deferred.Count > 0 || _activation != Activation.None)
+        if (_phase != Phase.Open || IsPaused || _flushing || _deferred.Count > 0 || _rollover != Rollover.None)
         {
             return;
         }
@@ -95,7 +95,8 @@ public sealed partial class WriteAheadLog
         // Without space for more, write at least the frames that fit into the preallocated space.
         long end = _capacity - LogFormat.FrameHeaderBytes;
         int count = _writing.CountThatFit(end - _position, out int bytes);
-        if (_waitsForSpace && _writing.CountThatFit(Math.Min(end, _filled) - _position, out int fewerBytes) is > 0 and int fewer)
+        if (_waitsForSpace
+            && _writing.CountThatFit(Math.Min(end, _allocated) - _position, out int fewerBytes) is > 0 and int fewer)
         {
             (count, bytes) = (fewer, fewerBytes);
         }
@@ -104,9 +105,9 @@ public sealed partial class WriteAheadLog
         {
             StartSegment();
         }
-        else if (_position + bytes > _filled)
+        else if (_position + bytes > _allocated)
         {
-            Fill(_position + bytes);
+            Preallocate(_position + bytes);
         }
         else
         {
@@ -116,19 +117,19 @@ public sealed partial class WriteAheadLog
 
     private void WriteFrames(int count, int bytes)
     {
-        _writing.RecordExtents(count, _number, _position, _pages.Extents);
+        _writing.RecordExtents(count, _segmentNumber, _position, _pages.Extents);
         ReadOnlyMemory<byte> data = _writing.Take(
-            count, _nextOrdinal, _syncedThrough, _filled, _salt, _position, out FrameBuffer.Frame last);
+            count, _nextOrdinal, _syncedThrough, _allocated, _salt, _position, out FrameBuffer.Frame last);
         Submit(Purpose.Step, DiskOpKind.Write, _file, offset: _position, data: data);
         Submit(Purpose.Flush, DiskOpKind.Sync, _file);
         _flushing = true;
         _nextOrdinal += (ulong)count;
-        _flushingThrough = _lastBatch = _nextOrdinal - 1;
+        _flushingThrough = _lastBatchOrdinal = _nextOrdinal - 1;
         _flushingSequence = last.Sequence;
-        _written = last.After;
+        _written = last.Checkpoint;
         _position += bytes;
         _recordedSynced = _syncedThrough;
-        _fillStep = Math.Max(FillStepBytes, Math.Min(WritesPerFillStep * bytes, _capacity / FillStepsMin));
+        _preallocStep = Math.Max(PreallocStepBytes, Math.Min(WritesPerStep * bytes, _capacity / PreallocStepsMin));
 
         PreallocateAhead();
     }
@@ -136,14 +137,14 @@ public sealed partial class WriteAheadLog
     // Preallocates space right after a write, when no batch is waiting for the disk.
     private void PreallocateAhead()
     {
-        long step = Math.Min(_fillStep, _capacity);
-        if (_filled < _capacity && _filled - _position < step / 2)
+        long step = Math.Min(_preallocStep, _capacity);
+        if (_allocated < _capacity && _allocated - _position < step / 2)
         {
-            Fill(Math.Min(_filled + step, _capacity));
+            Preallocate(Math.Min(_allocated + step, _capacity));
         }
-        else if (_position > _capacity / 2 && _prepared == 0)
+        else if (_position > _capacity / 2 && _preparedBytes == 0)
         {
-            Prepare(Math.Min(FillStepBytes, _options.SegmentBytes));
+            Prepare(Math.Min(PreallocStepBytes, _options.SegmentBytes));
         }
     }
 
@@ -158,7 +159,7 @@ public sealed partial class WriteAheadLog
     /// <summary>Writes a sync mark if the log is idle. See <see cref="WriteAheadLogOptions.MarksOnRequest"/>.</summary>
     internal void MarkIfIdle()
     {
-        if (_phase == Phase.Open && !_flushing && _deferred.Count == 0 && _activation == Activation.None
+        if (_phase == Phase.Open && !_flushing && _deferred.Count == 0 && _rollover == Rollover.None
             && _writing.IsEmpty && _queued.IsEmpty)
         {
             WriteMark();
@@ -170,12 +171,12 @@ public sealed partial class WriteAheadLog
     // waits for the mark, and it is not synced: if it is lost, only that proof is lost.
     private void WriteMark()
     {
-        if (_markInFlight || _lastBatch <= _recordedSynced || _position + (2 * LogFormat.FrameHeaderBytes) > _filled)
+        if (_markInFlight || _lastBatchOrdinal <= _recordedSynced || _position + (2 * LogFormat.FrameHeaderBytes) > _allocated)
         {
             return;
         }
 
-        FrameHeader mark = new(FrameKind.Mark, 0, Crc32C.Compute([]), _nextOrdinal, _syncedThrough, _filled);
+        FrameHeader mark = new(FrameKind.Mark, 0, Crc32C.Compute([]), _nextOrdinal, _syncedThrough, _allocated);
         LogFormat.WriteFrameHeader(_markBytes, mark, _salt, _position);
         Submit(Purpose.Mark, DiskOpKind.Write, _file, offset: _position, data: _markBytes);
         _markInFlight = true;
@@ -185,30 +186,30 @@ public sealed partial class WriteAheadLog
         _recordedSynced = _syncedThrough;
     }
 
-    private void Fill(long length)
+    private void Preallocate(long length)
     {
-        if (_fillTarget == 0 && !_waitsForSpace)
+        if (_preallocTarget == 0 && !_waitsForSpace)
         {
-            _fillTarget = Math.Max(length, Math.Min(_filled + _fillStep, _capacity));
-            Submit(Purpose.Space, DiskOpKind.Preallocate, _file, length: _fillTarget);
-            Submit(Purpose.Fill, DiskOpKind.Sync, _file);
+            _preallocTarget = Math.Max(length, Math.Min(_allocated + _preallocStep, _capacity));
+            Submit(Purpose.ReserveSpace, DiskOpKind.Preallocate, _file, length: _preallocTarget);
+            Submit(Purpose.Preallocate, DiskOpKind.Sync, _file);
         }
     }
 
-    private void OnFilled()
+    private void OnPreallocated()
     {
         if (CheckOutOfSpace())
         {
             // The disk may still have room for a small step.
-            _fillStep = FillStepBytes;
+            _preallocStep = PreallocStepBytes;
         }
         else
         {
-            _filled = _fillTarget;
+            _allocated = _preallocTarget;
         }
 
-        _fillTarget = 0;
-        if (_activation == Activation.Prepare && !_preparing)
+        _preallocTarget = 0;
+        if (_rollover == Rollover.Prepare && !_preparing)
         {
             // The new segment may have run out of space earlier. There is space now, so retry.
             WriteHeader();
@@ -227,10 +228,10 @@ public sealed partial class WriteAheadLog
         if (!_isNextCreated)
         {
             _isNextCreated = true;
-            Submit(Purpose.Space, DiskOpKind.Create, _nextFile);
+            Submit(Purpose.ReserveSpace, DiskOpKind.Create, _nextFile);
         }
 
-        Submit(Purpose.Space, DiskOpKind.Preallocate, _nextFile, length: length);
+        Submit(Purpose.ReserveSpace, DiskOpKind.Preallocate, _nextFile, length: length);
         Submit(Purpose.Prepare, DiskOpKind.Sync, _nextFile);
     }
 
@@ -242,8 +243,8 @@ public sealed partial class WriteAheadLog
             return;
         }
 
-        _prepared = _prepareTarget;
-        if (_activation == Activation.Prepare)
+        _preparedBytes = _prepareTarget;
+        if (_rollover == Rollover.Prepare)
         {
             WriteHeader();
         }
@@ -254,38 +255,38 @@ public sealed partial class WriteAheadLog
     {
         if (_markUnsynced)
         {
-            _activation = Activation.SyncMark;
-            Submit(Purpose.Activate, DiskOpKind.Sync, _file);
+            _rollover = Rollover.SyncMark;
+            Submit(Purpose.Rollover, DiskOpKind.Sync, _file);
         }
         else
         {
-            _activation = Activation.Prepare;
+            _rollover = Rollover.Prepare;
             WriteHeader();
         }
     }
 
-    private void Activate()
+    private void ContinueRollover()
     {
-        switch (_activation)
+        switch (_rollover)
         {
-            case Activation.SyncMark:
+            case Rollover.SyncMark:
                 _markUnsynced = false;
                 _syncedThrough = _nextOrdinal - 1;
-                _activation = Activation.Prepare;
+                _rollover = Rollover.Prepare;
                 WriteHeader();
                 break;
-            case Activation.WriteHeader:
-                _activation = Activation.SyncHeader;
-                Submit(Purpose.Activate, DiskOpKind.Sync, _nextFile);
+            case Rollover.WriteHeader:
+                _rollover = Rollover.SyncHeader;
+                Submit(Purpose.Rollover, DiskOpKind.Sync, _nextFile);
                 break;
-            case Activation.SyncHeader:
+            case Rollover.SyncHeader:
                 // Only a complete and durable file gets the final name.
-                _activation = Activation.Rename;
-                Submit(Purpose.Activate, DiskOpKind.Rename, _nextFile, LogFormat.NameOf(_number + 1));
+                _rollover = Rollover.Rename;
+                Submit(Purpose.Rollover, DiskOpKind.Rename, _nextFile, LogFormat.NameOf(_segmentNumber + 1));
                 break;
-            case Activation.Rename:
-                _activation = Activation.SyncDirectory;
-                Submit(Purpose.Activate, DiskOpKind.SyncDirectory);
+            case Rollover.Rename:
+                _rollover = Rollover.SyncDirectory;
+                Submit(Purpose.Rollover, DiskOpKind.SyncDirectory);
                 break;
             default:
                 BeginSegment();
@@ -297,32 +298,32 @@ public sealed partial class WriteAheadLog
     private void WriteHeader()
     {
         long needed = LogFormat.SegmentHeaderBytes + WaitingFrameBytes + LogFormat.FrameHeaderBytes;
-        if (_prepared < needed)
+        if (_preparedBytes < needed)
         {
-            Prepare(Math.Max(needed, Math.Min(FillStepBytes, _options.SegmentBytes)));
+            Prepare(Math.Max(needed, Math.Min(PreallocStepBytes, _options.SegmentBytes)));
             return;
         }
 
-        _activation = Activation.WriteHeader;
-        LogFormat.WriteSegmentHeader(_headerBytes, new(_number + 1, Id, Disk, _nextOrdinal, _prepared, _written));
-        Submit(Purpose.Activate, DiskOpKind.Write, _nextFile, data: _headerBytes);
+        _rollover = Rollover.WriteHeader;
+        LogFormat.WriteSegmentHeader(_headerBytes, new(_segmentNumber + 1, Id, Disk, _nextOrdinal, _preparedBytes, _written));
+        Submit(Purpose.Rollover, DiskOpKind.Write, _nextFile, data: _headerBytes);
     }
 
     private void BeginSegment()
     {
-        if (_number > 0)
+        if (_segmentNumber > 0)
         {
-            WriteContinued(_number, _nextOrdinal, _position, _filled);
+            WriteContinued(_segmentNumber, _nextOrdinal, _position, _allocated);
         }
 
-        _activation = Activation.None;
-        EnterSegment(_number + 1);
-        _segments.Add((_number, _written.CoveredThrough));
+        _rollover = Rollover.None;
+        EnterSegment(_segmentNumber + 1);
+        _segments.Add((_segmentNumber, _written.CoveredThrough));
         _position = LogFormat.SegmentHeaderBytes;
         _capacity = Math.Max(
             _options.SegmentBytes, LogFormat.SegmentHeaderBytes + WaitingFrameBytes + LogFormat.FrameHeaderBytes);
-        _filled = _prepared;
-        _prepared = 0;
+        _allocated = _preparedBytes;
+        _preparedBytes = 0;
         _isNextCreated = false;
         if (_phase == Phase.Opening)
         {
@@ -332,16 +333,16 @@ public sealed partial class WriteAheadLog
 
     private void EnterSegment(ulong number)
     {
-        _number = number;
+        _segmentNumber = number;
         _file = LogFormat.NameOf(number);
-        _nextFile = LogFormat.UnfinishedNameOf(number + 1);
+        _nextFile = LogFormat.TempNameOf(number + 1);
         _salt = LogFormat.SaltOf(Disk, number);
     }
 
     // Written only once the next segment is durable. It lets recovery distinguish a lost segment from the end of the log.
-    private void WriteContinued(ulong number, ulong nextOrdinal, long position, long filled)
+    private void WriteContinued(ulong number, ulong nextOrdinal, long position, long allocated)
     {
-        FrameHeader header = new(FrameKind.Continued, 0, Crc32C.Compute([]), nextOrdinal, nextOrdinal - 1, filled);
+        FrameHeader header = new(FrameKind.Continued, 0, Crc32C.Compute([]), nextOrdinal, nextOrdinal - 1, allocated);
         LogFormat.WriteFrameHeader(_continuedBytes, header, LogFormat.SaltOf(Disk, number), position);
         FileId file = LogFormat.NameOf(number);
         Submit(Purpose.Continued, DiskOpKind.Write, file, offset: position, data: _continuedBytes);

@@ -87,7 +87,7 @@ public sealed partial class WriteAheadLog
     private readonly Queue<Operation> _operations = new();
     private FrameBuffer _writing = new();
     private FrameBuffer _queued = new();
-    private ulong _lastTicket;
+    private ulong _lastOperationId;
     private ulong _lastSequence;
     private LogCheckpoint _appended;
     private RecoveredState? _recovered;
@@ -136,15 +136,15 @@ public sealed partial class WriteAheadLog
         Step,
 
         // Preallocates space that nothing depends on yet.
-        Space,
+        ReserveSpace,
 
         // Needs space, but the log can do without this operation.
         Continued,
         Recovery,
         Flush,
-        Fill,
+        Preallocate,
         Prepare,
-        Activate,
+        Rollover,
         Mark,
         Delete,
         Page,
@@ -199,9 +199,9 @@ public sealed partial class WriteAheadLog
 
         // Apply the same rules as recovery, so that nothing is written that recovery would reject.
         Invariant.Require(batch.Sequence > _lastSequence, "a batch's sequence must be greater than the previous one");
-        LogCheckpoint after = _appended.With(batch);
-        _queued.Add(batch, after);
-        _appended = after;
+        LogCheckpoint checkpoint = _appended.With(batch);
+        _queued.Add(batch, checkpoint);
+        _appended = checkpoint;
         _lastSequence = batch.Sequence;
         _recovered = null;
     }
@@ -264,7 +264,7 @@ public sealed partial class WriteAheadLog
         }
 
         Operation operation = _operations.Dequeue();
-        Invariant.Require(operation.Ticket == completion.Ticket, "a disk must complete operations in the order of submission");
+        Invariant.Require(operation.Id == completion.Ticket, "a disk must complete operations in the order of submission");
         if (TryDefer(operation, completion.Status))
         {
             RetryDeferred();
@@ -273,7 +273,7 @@ public sealed partial class WriteAheadLog
 
         if (_phase == Phase.Open && IsOutOfSpace(operation, completion.Status))
         {
-            _lacksSpace |= operation.Purpose == Purpose.Space;
+            _lacksSpace |= operation.Purpose == Purpose.ReserveSpace;
             _isNextCreated &= operation.Kind != DiskOpKind.Create;
         }
         else if (completion.Status != DiskStatus.Ok)
@@ -309,14 +309,14 @@ public sealed partial class WriteAheadLog
             case Purpose.Flush:
                 OnFlushed();
                 break;
-            case Purpose.Fill:
-                OnFilled();
+            case Purpose.Preallocate:
+                OnPreallocated();
                 break;
             case Purpose.Prepare:
                 OnPrepared();
                 break;
-            case Purpose.Activate:
-                Activate();
+            case Purpose.Rollover:
+                ContinueRollover();
                 break;
             case Purpose.Mark:
                 _markInFlight = false;
@@ -352,12 +352,12 @@ public sealed partial class WriteAheadLog
         Memory<byte> buffer = default,
         bool isRetry = false)
     {
-        _operations.Enqueue(new(++_lastTicket, purpose, kind, file, target, offset, data, isRetry));
-        _disk.Submit(new(_lastTicket, kind, file, target, offset, length, data, buffer));
+        _operations.Enqueue(new(++_lastOperationId, purpose, kind, file, target, offset, data, isRetry));
+        _disk.Submit(new(_lastOperationId, kind, file, target, offset, length, data, buffer));
     }
 
     private readonly record struct Operation(
-        ulong Ticket,
+        ulong Id,
         Purpose Purpose,
         DiskOpKind Kind,
         FileId File,

@@ -30,7 +30,7 @@ internal static class AnnouncementMap
             Applied = announcement.Applied.Value,
             NotAt = announcement.MisroutedAddress.ToString(),
         };
-        WireText.AddTags(result.Meta, announcement.Meta);
+        WireStrings.AddTags(result.Meta, announcement.Meta);
         foreach (PeerIdentity peer in announcement.Met)
         {
             result.Met.Add(new Proto.PeerIdentity
@@ -47,31 +47,31 @@ internal static class AnnouncementMap
 
     public static Announcement From(Proto.Announcement announcement)
     {
-        WireText.CheckCount(announcement.Met.Count, "known peers");
+        WireStrings.CheckCount(announcement.Met.Count, "known peers");
         return new()
         {
             Name = announcement.Name,
             Region = announcement.Region,
             Version = announcement.Version,
             RaftProtocol = announcement.RaftProtocol,
-            Meta = WireText.Tags(announcement.Meta),
+            Meta = WireStrings.Tags(announcement.Meta),
             IsEmpty = announcement.IsEmpty,
             PeerListHash = announcement.PeerListHash,
             Met = [.. announcement.Met.Select(From)],
             WantsAnswer = announcement.WantsAnswer,
             AddedAt = new(announcement.AddedAt),
-            TwinAt = WireText.Address(announcement.TwinAt),
-            ConfiguredAddress = WireText.Address(announcement.ConfiguredAddress),
+            TwinAt = WireStrings.Address(announcement.TwinAt),
+            ConfiguredAddress = WireStrings.Address(announcement.ConfiguredAddress),
             Intent = IntentOf(announcement.Intent),
-            AskedAt = WireText.Address(announcement.AskedAt),
-            LeaderAt = WireText.Address(announcement.LeaderAt),
+            AskedAt = WireStrings.Address(announcement.AskedAt),
+            LeaderAt = WireStrings.Address(announcement.LeaderAt),
             Rejection = announcement.Rejection,
             CommandLevel = (int)Math.Min(announcement.CommandLevel, int.MaxValue),
             CodeVersion = (int)Math.Min(announcement.CodeVersion, int.MaxValue),
             Skips = SkipMap.ParseList(announcement.Skips),
             AwaitedSkip = announcement.AwaitedSkip.Length == 0 ? null : SkipMap.Parse(announcement.AwaitedSkip),
             Applied = new(announcement.Applied),
-            MisroutedAddress = WireText.Address(announcement.NotAt),
+            MisroutedAddress = WireStrings.Address(announcement.NotAt),
         };
     }
 
@@ -80,5 +80,5 @@ internal static class AnnouncementMap
         number <= (uint)JoinIntent.Invites ? (JoinIntent)number : JoinIntent.None;
 
     private static PeerIdentity From(Proto.PeerIdentity peer) =>
-        new(WireText.Address(peer.Address), WireText.Id(peer.Id), new(peer.DiskHigh, peer.DiskLow));
+        new(WireStrings.Address(peer.Address), WireStrings.Id(peer.Id), new(peer.DiskHigh, peer.DiskLow));
 }

@@ -46,14 +46,14 @@ internal static class AutopilotMap
     public static Proto.StatsRequest To(StatsRequest request) => new()
     {
         Round = request.Round,
-        Roster = request.Roster is { } part ? RosterMap.To(part) : null,
+        Roster = request.Roster is { } delta ? RosterMap.To(delta) : null,
         Judged = request.Verdict is { } verdict ? ChecksumMap.To(verdict.Sample) : null,
         Divergence = ChecksumMap.To(request.Verdict?.Divergence ?? default),
     };
 
     public static StatsRequest From(Proto.StatsRequest request) => new(request.Round)
     {
-        Roster = request.Roster is { } part ? RosterMap.From(part) : null,
+        Roster = request.Roster is { } delta ? RosterMap.From(delta) : null,
         Verdict = request.Judged is { } sample ? new(ChecksumMap.From(sample), ChecksumMap.From(request.Divergence)) : null,
     };
 
@@ -103,9 +103,9 @@ internal static class AutopilotMap
 
     public static AutopilotState From(Proto.AutopilotState state)
     {
-        WireText.CheckCount(state.Voters.Count, "voters");
-        WireText.CheckCount(state.Servers.Count, "servers");
-        WireText.CheckCount(state.RedundancyZones.Count, "zones");
+        WireStrings.CheckCount(state.Voters.Count, "voters");
+        WireStrings.CheckCount(state.Servers.Count, "servers");
+        WireStrings.CheckCount(state.RedundancyZones.Count, "zones");
         return new()
         {
             OptimisticFailureTolerance = state.OptimisticFailureTolerance,
@@ -115,8 +115,8 @@ internal static class AutopilotMap
             FirstStateTime = new(state.FirstStateTime),
             Healthy = state.Healthy,
             FailureTolerance = state.FailureTolerance,
-            Leader = WireText.Id(state.Leader),
-            Voters = [.. state.Voters.Select(WireText.Id)],
+            Leader = WireStrings.Id(state.Leader),
+            Voters = [.. state.Voters.Select(WireStrings.Id)],
             Servers = [.. state.Servers.Select(From)],
         };
     }
@@ -166,7 +166,7 @@ internal static class AutopilotMap
             IsLeader = server.IsLeader,
             NodeType = EnumMap.To(server.NodeType),
         };
-        WireText.AddTags(result.Meta, server.Meta);
+        WireStrings.AddTags(result.Meta, server.Meta);
         return result;
     }
 
@@ -174,14 +174,14 @@ internal static class AutopilotMap
         ? throw new WireFormatException("a server of an autopilot state is missing")
         : new()
         {
-            Id = WireText.Id(server.Id),
+            Id = WireStrings.Id(server.Id),
             Name = server.Name,
-            Address = WireText.Address(server.Address),
+            Address = WireStrings.Address(server.Address),
             NodeStatus = EnumMap.From(server.NodeStatus),
             Version = server.Version,
             RaftVersion = server.RaftVersion,
             IsLeader = server.IsLeader,
             NodeType = EnumMap.From(server.NodeType),
-            Meta = WireText.Tags(server.Meta),
+            Meta = WireStrings.Tags(server.Meta),
         };
 }

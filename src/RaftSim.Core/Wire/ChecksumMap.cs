@@ -28,9 +28,9 @@ internal static class ChecksumMap
 
     public static Proto.Divergence? To(Divergence divergence) => divergence == default ? null : new()
     {
-        At = divergence.At.Value,
+        At = divergence.Index.Value,
         IsTie = divergence.IsTie,
-        OwnVersion = divergence.OwnVersion,
+        OwnVersion = divergence.LocalVersion,
         OtherVersion = divergence.OtherVersion,
     };
 
@@ -38,6 +38,6 @@ internal static class ChecksumMap
         ? default
         : new(new(divergence.At), divergence.IsTie)
         {
-            OwnVersion = divergence.OwnVersion, OtherVersion = divergence.OtherVersion,
+            LocalVersion = divergence.OwnVersion, OtherVersion = divergence.OtherVersion,
         };
 }

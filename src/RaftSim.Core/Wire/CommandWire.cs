@@ -49,24 +49,24 @@ internal static class CommandWire
 
         ulong time = unchecked((ulong)command.Time.UnixNanos);
         byte[] bytes = new byte[1
-            + ProtoSize.Text(Origin, command.Id.Origin.Value)
-            + ProtoSize.Fixed(Incarnation, command.Id.Incarnation)
+            + ProtoSize.String(Origin, command.Id.Origin.Value)
+            + ProtoSize.Fixed64(Incarnation, command.Id.Incarnation)
             + ProtoSize.Number(Sequence, command.Id.Sequence)
-            + ProtoSize.Fixed(Time, time)
+            + ProtoSize.Fixed64(Time, time)
             + ProtoSize.Number(Clock, (ulong)command.Clock.Nanos)
             + ProtoSize.Number(RequiredVersion, (ulong)command.RequiredVersion)
             + ProtoSize.Bytes(field, bodyBytes)];
         ProtoWriter writer = new(bytes);
         writer.Byte(WireCodec.Version);
-        writer.Text(Origin, command.Id.Origin.Value);
-        writer.Fixed(Incarnation, command.Id.Incarnation);
+        writer.String(Origin, command.Id.Origin.Value);
+        writer.Fixed64(Incarnation, command.Id.Incarnation);
         writer.Number(Sequence, command.Id.Sequence);
-        writer.Fixed(Time, time);
+        writer.Fixed64(Time, time);
         writer.Number(Clock, (ulong)command.Clock.Nanos);
         writer.Number(RequiredVersion, (ulong)command.RequiredVersion);
         if (body is null)
         {
-            writer.PresentBytes(field, payload!.Value.Span);
+            writer.OptionalBytes(field, payload!.Value.Span);
         }
         else
         {
@@ -91,9 +91,9 @@ internal static class CommandWire
             switch (field)
             {
                 case Origin: origin = reader.Id(cache); break;
-                case Incarnation: incarnation = reader.Fixed(); break;
+                case Incarnation: incarnation = reader.Fixed64(); break;
                 case Sequence: sequence = reader.Number(); break;
-                case Time: time = reader.Fixed(); break;
+                case Time: time = reader.Fixed64(); break;
                 case Clock: clock = reader.Number(); break;
                 case RequiredVersion: version = reader.Number(); break;
                 case VersionedUser or VersionedSession or Skipped:
@@ -135,37 +135,38 @@ internal static class CommandWire
         }
     }
 
-    private static ClusterCommand ReadBody(int field, ReadOnlyMemory<byte> body, CommandId id, WallTime stamp, Duration at)
+    private static ClusterCommand ReadBody(int field, ReadOnlyMemory<byte> body, CommandId id, WallTime time, Duration clock)
     {
         switch (field)
         {
             case User or VersionedUser:
-                return new UserCommand(body) { Id = id, Time = stamp, Clock = at };
+                return new UserCommand(body) { Id = id, Time = time, Clock = clock };
             case Tick:
-                return new TickCommand { Id = id, Time = stamp, Clock = at };
+                return new TickCommand { Id = id, Time = time, Clock = clock };
             case Skipped:
-                return new SkipCommand(SkipMap.Parse(Encoding.UTF8.GetString(body.Span))) { Id = id, Time = stamp };
+                return new SkipCommand(SkipMap.Parse(Encoding.UTF8.GetString(body.Span))) { Id = id, Time = time };
             case InitializeAutopilot:
                 Proto.AutopilotConfig config = EnvelopeWire.Parse(Proto.AutopilotConfig.Parser, body);
-                return new InitializeAutopilotCommand(AutopilotMap.From(config)) { Id = id, Time = stamp };
+                return new InitializeAutopilotCommand(AutopilotMap.From(config)) { Id = id, Time = time };
             case SetAutopilot:
                 Proto.SetAutopilotConfigRequest set =
                     EnvelopeWire.Parse(Proto.SetAutopilotConfigRequest.Parser, body);
                 return new SetAutopilotCommand(AutopilotMap.From(set.Config), set.HasCas ? set.Cas : null)
                 {
                     Id = id,
-                    Time = stamp,
+                    Time = time,
                 };
             case Session or VersionedSession:
                 Proto.SessionCommand session = EnvelopeWire.Parse(Proto.SessionCommand.Parser, body);
-                return new SessionCommand(SessionMap.From(session), session.Payload.Memory) { Id = id, Time = stamp, Clock = at };
+                return new SessionCommand(
+                    SessionMap.From(session), session.Payload.Memory) { Id = id, Time = time, Clock = clock };
             case WriteRecords:
                 Proto.WriteRecordsRequest write = EnvelopeWire.Parse(Proto.WriteRecordsRequest.Parser, body);
-                return new WriteRecordsCommand(RecordMap.From(write)) { Id = id, Time = stamp };
+                return new WriteRecordsCommand(RecordMap.From(write)) { Id = id, Time = time };
             case Restore:
                 ReadOnlyMemory<byte> part = ExtractField(Proto.RestoreCommand.PayloadFieldNumber, ref body);
                 Proto.RestoreCommand restore = EnvelopeWire.Parse(Proto.RestoreCommand.Parser, body);
-                return new RestoreCommand(SnapshotMap.From(restore), part) { Id = id, Time = stamp, Clock = at };
+                return new RestoreCommand(SnapshotMap.From(restore), part) { Id = id, Time = time, Clock = clock };
             default:
                 throw new WireFormatException("the command is missing or of an unknown kind");
         }
@@ -173,13 +174,13 @@ internal static class CommandWire
 
     // Returns a bytes field without copying it, as generated code would, and removes it from the message. Used for payloads: the
     // part of a command that comes from the user's program.
-    private static ReadOnlyMemory<byte> ExtractField(int wanted, ref ReadOnlyMemory<byte> message)
+    private static ReadOnlyMemory<byte> ExtractField(int fieldNumber, ref ReadOnlyMemory<byte> message)
     {
         (Range value, int from, int to) = (default, 0, 0);
         ProtoReader reader = new(message.Span);
         for (int start = 0; reader.Next(out int field); start = reader.Position)
         {
-            if (field == wanted)
+            if (field == fieldNumber)
             {
                 (value, from, to) = (reader.Bytes(), start, reader.Position);
             }

@@ -61,22 +61,22 @@ internal static class ConfigurationWire
         {
             Proto.Configuration configuration =
                 EnvelopeWire.Parse(Proto.Configuration.Parser, WireDecoder.StripVersion(bytes));
-            WireText.CheckCount(configuration.Servers.Count, "servers");
-            WireText.CheckCount(configuration.Absent.Count, "absent servers");
-            WireText.CheckCount(configuration.GivenUp.Count, "abandoned servers");
+            WireStrings.CheckCount(configuration.Servers.Count, "servers");
+            WireStrings.CheckCount(configuration.Absent.Count, "absent servers");
+            WireStrings.CheckCount(configuration.GivenUp.Count, "abandoned servers");
             return new([.. configuration.Servers.Select(server => From(server, intern))])
             {
                 Upgrade = configuration.VotersBeforeUpgrade == 0 ? default : new(
                     (int)Math.Min(configuration.VotersBeforeUpgrade, Limits.ConfigurationServersMax),
                     configuration.UpgradeVersion),
                 Absent = [.. configuration.Absent.Select(static server =>
-                    new AbsentServer(WireText.Id(server.Id), new(server.DiskHigh, server.DiskLow))
+                    new AbsentServer(WireStrings.Id(server.Id), new(server.DiskHigh, server.DiskLow))
                     {
                         JoinedAs = server.JoinedAs,
-                        Address = WireText.Address(server.Address),
+                        Address = WireStrings.Address(server.Address),
                         IsMissed = server.IsMissed,
                     })],
-                GivenUp = [.. configuration.GivenUp.Select(WireText.Id)],
+                GivenUp = [.. configuration.GivenUp.Select(WireStrings.Id)],
             };
         }
         catch (Exception exception) when (exception is WireFormatException or ArgumentException)
@@ -86,8 +86,8 @@ internal static class ConfigurationWire
     }
 
     private static ConfiguredServer From(Proto.ConfiguredServer server, Func<string, string> intern) => new(
-        WireText.Id(intern(server.Id)),
-        WireText.Address(intern(server.Address)),
+        WireStrings.Id(intern(server.Id)),
+        WireStrings.Address(intern(server.Address)),
         new(server.DiskHigh, server.DiskLow),
         EnumMap.From(server.Suffrage),
         new(server.AddedAt))

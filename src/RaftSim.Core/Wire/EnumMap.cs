@@ -15,7 +15,7 @@ internal static class EnumMap
         NodeStatus.Alive => Proto.NodeStatus.Alive,
         NodeStatus.Failed => Proto.NodeStatus.Failed,
         NodeStatus.Left => Proto.NodeStatus.Left,
-        _ => throw Unwritable(value),
+        _ => throw Unmapped(value),
     };
 
     public static NodeStatus From(Proto.NodeStatus value) => value switch
@@ -35,7 +35,7 @@ internal static class EnumMap
         NodeType.ZoneVoter => Proto.NodeType.ZoneVoter,
         NodeType.ZoneStandby => Proto.NodeType.ZoneStandby,
         NodeType.ZoneExtraVoter => Proto.NodeType.ZoneExtraVoter,
-        _ => throw Unwritable(value),
+        _ => throw Unmapped(value),
     };
 
     public static NodeType From(Proto.NodeType value) => value switch
@@ -59,7 +59,7 @@ internal static class EnumMap
         UpgradeStatus.AwaitNewServers => Proto.UpgradeStatus.AwaitNewServers,
         UpgradeStatus.AwaitServerRemoval => Proto.UpgradeStatus.AwaitServerRemoval,
         UpgradeStatus.Disabled => Proto.UpgradeStatus.Disabled,
-        _ => throw Unwritable(value),
+        _ => throw Unmapped(value),
     };
 
     public static UpgradeStatus From(Proto.UpgradeStatus value) => value switch
@@ -82,7 +82,7 @@ internal static class EnumMap
         RaftState.Voter => Proto.RaftState.Voter,
         RaftState.NonVoter => Proto.RaftState.NonVoter,
         RaftState.Staging => Proto.RaftState.Staging,
-        _ => throw Unwritable(value),
+        _ => throw Unmapped(value),
     };
 
     public static RaftState From(Proto.RaftState value) => value switch
@@ -100,7 +100,7 @@ internal static class EnumMap
         AutopilotEventKind.Health => Proto.AutopilotEventKind.Health,
         AutopilotEventKind.Action => Proto.AutopilotEventKind.Action,
         AutopilotEventKind.Refusal => Proto.AutopilotEventKind.Refusal,
-        _ => throw Unwritable(value),
+        _ => throw Unmapped(value),
     };
 
     public static AutopilotEventKind From(Proto.AutopilotEventKind value) => value switch
@@ -115,7 +115,7 @@ internal static class EnumMap
     {
         Suffrage.Voter => Proto.Suffrage.Voter,
         Suffrage.NonVoter => Proto.Suffrage.NonVoter,
-        _ => throw Unwritable(value),
+        _ => throw Unmapped(value),
     };
 
     public static Suffrage From(Proto.Suffrage value) => value switch
@@ -125,9 +125,9 @@ internal static class EnumMap
         _ => throw Unknown("suffrage", (int)value),
     };
 
-    private static ArgumentException Unwritable<T>(T value) where T : struct, Enum =>
+    private static ArgumentException Unmapped<T>(T value) where T : struct, Enum =>
         new($"{typeof(T).Name} {value} has no number in the schema", nameof(value));
 
-    private static WireFormatException Unknown(string what, int value) =>
-        new(FormattableString.Invariant($"unknown {what} {value}"));
+    private static WireFormatException Unknown(string subject, int value) =>
+        new(FormattableString.Invariant($"unknown {subject} {value}"));
 }

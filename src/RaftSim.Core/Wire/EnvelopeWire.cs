@@ -25,30 +25,30 @@ internal static class EnvelopeWire
 
     /// <summary>Returns the encoded size of the envelope without its message.</summary>
     public static int MeasureHeader(in Envelope envelope) =>
-        ProtoSize.Fixed(ClusterHigh, envelope.Cluster.High)
-        + ProtoSize.Fixed(ClusterLow, envelope.Cluster.Low)
-        + ProtoSize.Text(From, envelope.From.Value)
-        + ProtoSize.Fixed(FromDiskHigh, envelope.FromDisk.High)
-        + ProtoSize.Fixed(FromDiskLow, envelope.FromDisk.Low)
-        + ProtoSize.Text(FromAddress, envelope.FromAddress.Value)
-        + ProtoSize.Text(To, envelope.To.Value)
-        + ProtoSize.Fixed(ToDiskHigh, envelope.ToDisk.High)
-        + ProtoSize.Fixed(ToDiskLow, envelope.ToDisk.Low)
-        + ProtoSize.Text(ToAddress, envelope.ToAddress.Value)
+        ProtoSize.Fixed64(ClusterHigh, envelope.Cluster.High)
+        + ProtoSize.Fixed64(ClusterLow, envelope.Cluster.Low)
+        + ProtoSize.String(From, envelope.From.Value)
+        + ProtoSize.Fixed64(FromDiskHigh, envelope.FromDisk.High)
+        + ProtoSize.Fixed64(FromDiskLow, envelope.FromDisk.Low)
+        + ProtoSize.String(FromAddress, envelope.FromAddress.Value)
+        + ProtoSize.String(To, envelope.To.Value)
+        + ProtoSize.Fixed64(ToDiskHigh, envelope.ToDisk.High)
+        + ProtoSize.Fixed64(ToDiskLow, envelope.ToDisk.Low)
+        + ProtoSize.String(ToAddress, envelope.ToAddress.Value)
         + ProtoSize.Number(LaneField, (ulong)envelope.Lane);
 
     public static void WriteHeader(ref ProtoWriter writer, in Envelope envelope)
     {
-        writer.Fixed(ClusterHigh, envelope.Cluster.High);
-        writer.Fixed(ClusterLow, envelope.Cluster.Low);
-        writer.Text(From, envelope.From.Value);
-        writer.Fixed(FromDiskHigh, envelope.FromDisk.High);
-        writer.Fixed(FromDiskLow, envelope.FromDisk.Low);
-        writer.Text(FromAddress, envelope.FromAddress.Value);
-        writer.Text(To, envelope.To.Value);
-        writer.Fixed(ToDiskHigh, envelope.ToDisk.High);
-        writer.Fixed(ToDiskLow, envelope.ToDisk.Low);
-        writer.Text(ToAddress, envelope.ToAddress.Value);
+        writer.Fixed64(ClusterHigh, envelope.Cluster.High);
+        writer.Fixed64(ClusterLow, envelope.Cluster.Low);
+        writer.String(From, envelope.From.Value);
+        writer.Fixed64(FromDiskHigh, envelope.FromDisk.High);
+        writer.Fixed64(FromDiskLow, envelope.FromDisk.Low);
+        writer.String(FromAddress, envelope.FromAddress.Value);
+        writer.String(To, envelope.To.Value);
+        writer.Fixed64(ToDiskHigh, envelope.ToDisk.High);
+        writer.Fixed64(ToDiskLow, envelope.ToDisk.Low);
+        writer.String(ToAddress, envelope.ToAddress.Value);
         writer.Number(LaneField, (ulong)envelope.Lane);
     }
 
@@ -69,16 +69,16 @@ internal static class EnvelopeWire
         {
             switch (field)
             {
-                case ClusterHigh: clusterHigh = reader.Fixed(); break;
-                case ClusterLow: clusterLow = reader.Fixed(); break;
+                case ClusterHigh: clusterHigh = reader.Fixed64(); break;
+                case ClusterLow: clusterLow = reader.Fixed64(); break;
                 case From: from = reader.Id(cache); break;
-                case FromDiskHigh: fromHigh = reader.Fixed(); break;
-                case FromDiskLow: fromLow = reader.Fixed(); break;
-                case FromAddress: fromAddress = reader.Text(cache); break;
+                case FromDiskHigh: fromHigh = reader.Fixed64(); break;
+                case FromDiskLow: fromLow = reader.Fixed64(); break;
+                case FromAddress: fromAddress = reader.String(cache); break;
                 case To: to = reader.Id(cache); break;
-                case ToDiskHigh: toHigh = reader.Fixed(); break;
-                case ToDiskLow: toLow = reader.Fixed(); break;
-                case ToAddress: toAddress = reader.Text(cache); break;
+                case ToDiskHigh: toHigh = reader.Fixed64(); break;
+                case ToDiskLow: toLow = reader.Fixed64(); break;
+                case ToAddress: toAddress = reader.String(cache); break;
                 case LaneField: lane = (Lane)reader.Number((int)Lane.Datagram, "lane"); break;
                 case >= FirstMessage and <= FirstMessage + (int)ServerMessageKind.SnapshotChunk - 1:
                     messageField = field;

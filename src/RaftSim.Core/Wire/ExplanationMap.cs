@@ -25,7 +25,7 @@ internal static class ExplanationMap
 
     public static AutopilotExplanationReply From(Proto.AutopilotExplanation explanation)
     {
-        WireText.CheckCount(explanation.Servers.Count, "servers");
+        WireStrings.CheckCount(explanation.Servers.Count, "servers");
         if (explanation.Events.Count > Limits.AutopilotEventsMax)
         {
             throw new WireFormatException(FormattableString.Invariant(
@@ -47,7 +47,8 @@ internal static class ExplanationMap
 
     private static Proto.CommitFigures To(CommitStats commits) => new()
     {
-        Span = commits.Span.Nanos, Count = commits.Count, Total = commits.Total.Nanos, Longest = commits.Longest.Nanos,
+        Span = commits.Window.Nanos, Count = commits.Count, Total = commits.TotalLatency.Nanos, Longest =
+            commits.MaxLatency.Nanos,
     };
 
     private static CommitStats From(Proto.CommitFigures commits) =>
@@ -68,9 +69,9 @@ internal static class ExplanationMap
 
     private static ServerExplanation From(Proto.ServerExplanation server) => new()
     {
-        Id = WireText.Id(server.Id),
+        Id = WireStrings.Id(server.Id),
         Name = server.Name,
-        Address = WireText.Address(server.Address),
+        Address = WireStrings.Address(server.Address),
         State = EnumMap.From(server.State),
         Health = new(server.Healthy, new(server.StableSince)),
         HealthReason = server.HealthReason,
@@ -88,5 +89,5 @@ internal static class ExplanationMap
     };
 
     private static PastAutopilotEvent From(Proto.AutopilotEvent pastEvent) => new(
-        new(pastEvent.Time), EnumMap.From(pastEvent.Kind), WireText.Id(pastEvent.Server), pastEvent.Name, pastEvent.Text);
+        new(pastEvent.Time), EnumMap.From(pastEvent.Kind), WireStrings.Id(pastEvent.Server), pastEvent.Name, pastEvent.Text);
 }

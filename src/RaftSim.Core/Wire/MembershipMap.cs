@@ -53,7 +53,8 @@ internal static class MembershipMap
     };
 
     public static TransferLeadershipReply From(Proto.TransferLeadershipReply reply) => new(
-        WireText.Id(reply.From), WireText.Address(reply.FromAddress), WireText.Id(reply.To), WireText.Address(reply.ToAddress));
+        WireStrings.Id(reply.From), WireStrings.Address(reply.FromAddress), WireStrings.Id(reply.To),
+            WireStrings.Address(reply.ToAddress));
 
     public static Proto.RaftConfigurationReply To(RaftConfigurationReply configuration)
     {
@@ -75,8 +76,8 @@ internal static class MembershipMap
 
     public static RaftConfigurationReply From(Proto.RaftConfigurationReply configuration)
     {
-        WireText.CheckCount(configuration.Servers.Count, "servers");
-        WireText.CheckCount(configuration.Absent.Count, "absent servers");
+        WireStrings.CheckCount(configuration.Servers.Count, "servers");
+        WireStrings.CheckCount(configuration.Absent.Count, "absent servers");
         return new(new(configuration.Index), [.. configuration.Servers.Select(From)])
         {
             Commit = new(configuration.Commit),
@@ -85,9 +86,9 @@ internal static class MembershipMap
     }
 
     private static RaftConfigurationServer From(Proto.RaftConfigurationServer server) => new(
-        WireText.Id(server.Id),
+        WireStrings.Id(server.Id),
         server.Node,
-        WireText.Address(server.Address),
+        WireStrings.Address(server.Address),
         server.IsLeader,
         EnumMap.From(server.Suffrage),
         server.RaftProtocol);

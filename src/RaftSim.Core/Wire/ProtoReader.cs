@@ -52,20 +52,20 @@ internal ref struct ProtoReader
     }
 
     /// <summary>Reads a number that must be at most <paramref name="max"/>.</summary>
-    public int Number(int max, string what)
+    public int Number(int max, string subject)
     {
         ulong value = Number();
         if (value > (ulong)max)
         {
-            Fail($"unknown {what} {value}");
+            Fail($"unknown {subject} {value}");
         }
 
         return (int)value;
     }
 
-    public bool Flag() => Number() != 0;
+    public bool Bool() => Number() != 0;
 
-    public ulong Fixed()
+    public ulong Fixed64()
     {
         Expect(WireType.Fixed64);
         int start = Advance(sizeof(ulong));
@@ -75,7 +75,7 @@ internal ref struct ProtoReader
     /// <summary>
     /// Reads a string. Returns <see langword="null"/> for an empty one, because ids and addresses represent "none" that way.
     /// </summary>
-    public string? Text(StringCache? cache)
+    public string? String(StringCache? cache)
     {
         ReadOnlySpan<byte> utf8 = _bytes[Bytes()];
         if (utf8.IsEmpty)
@@ -83,9 +83,9 @@ internal ref struct ProtoReader
             return null;
         }
 
-        if (cache is not null && cache.TryFind(utf8, out string? known))
+        if (cache is not null && cache.TryFind(utf8, out string? cached))
         {
-            return known;
+            return cached;
         }
 
         if (!Utf8.IsValid(utf8))
@@ -102,7 +102,7 @@ internal ref struct ProtoReader
     public ServerId Id(StringCache? cache)
     {
         int start = _position;
-        string? text = Text(cache);
+        string? text = String(cache);
         if (_position - start > Limits.ServerIdBytesMax + 2)
         {
             Fail($"a server's id has more than {Limits.ServerIdBytesMax} bytes");

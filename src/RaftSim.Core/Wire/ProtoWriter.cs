@@ -32,9 +32,9 @@ internal ref struct ProtoWriter
         }
     }
 
-    public void Flag(int field, bool value) => Number(field, value ? 1UL : 0UL);
+    public void Bool(int field, bool value) => Number(field, value ? 1UL : 0UL);
 
-    public void Fixed(int field, ulong value)
+    public void Fixed64(int field, ulong value)
     {
         if (value == 0)
         {
@@ -46,16 +46,16 @@ internal ref struct ProtoWriter
         _position += sizeof(ulong);
     }
 
-    public void Text(int field, string? value)
+    public void String(int field, string? value)
     {
         if (!string.IsNullOrEmpty(value))
         {
-            PresentText(field, value);
+            OptionalString(field, value);
         }
     }
 
     /// <summary>Writes a string field with presence, even if it is empty.</summary>
-    public void PresentText(int field, string value)
+    public void OptionalString(int field, string value)
     {
         Tag(field, WireType.Bytes);
         // Fast path: most strings are short ASCII. Their length takes one byte, and encoding them already yields it.
@@ -72,7 +72,7 @@ internal ref struct ProtoWriter
     }
 
     /// <summary>Writes a bytes field with presence, even if it is empty.</summary>
-    public void PresentBytes(int field, ReadOnlySpan<byte> value)
+    public void OptionalBytes(int field, ReadOnlySpan<byte> value)
     {
         Header(field, value.Length);
         value.CopyTo(_buffer[_position..]);
@@ -110,13 +110,13 @@ internal static class ProtoSize
 {
     public static int Number(int field, ulong value) => value == 0 ? 0 : Tag(field) + Varint(value);
 
-    public static int Flag(int field, bool value) => value ? Tag(field) + 1 : 0;
+    public static int Bool(int field, bool value) => value ? Tag(field) + 1 : 0;
 
-    public static int Fixed(int field, ulong value) => value == 0 ? 0 : Tag(field) + sizeof(ulong);
+    public static int Fixed64(int field, ulong value) => value == 0 ? 0 : Tag(field) + sizeof(ulong);
 
-    public static int Text(int field, string? value) => string.IsNullOrEmpty(value) ? 0 : PresentText(field, value);
+    public static int String(int field, string? value) => string.IsNullOrEmpty(value) ? 0 : OptionalString(field, value);
 
-    public static int PresentText(int field, string value) => Bytes(field, Encoding.UTF8.GetByteCount(value));
+    public static int OptionalString(int field, string value) => Bytes(field, Encoding.UTF8.GetByteCount(value));
 
     /// <summary>Returns the size of a field with <paramref name="length"/> bytes, including its tag and length.</summary>
     public static int Bytes(int field, int length) => Tag(field) + Varint((ulong)length) + length;

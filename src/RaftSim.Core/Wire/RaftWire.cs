@@ -38,16 +38,16 @@ internal static class RaftWire
         }
 
         long bytes = ProtoSize.Number(Kind, (ulong)message.Kind)
-            + (message.From == from ? 0 : ProtoSize.PresentText(From, message.From.ToString()))
-            + (message.To == to ? 0 : ProtoSize.PresentText(To, message.To.ToString()))
+            + (message.From == from ? 0 : ProtoSize.OptionalString(From, message.From.ToString()))
+            + (message.To == to ? 0 : ProtoSize.OptionalString(To, message.To.ToString()))
             + ProtoSize.Number(TermField, message.Term.Value)
             + ProtoSize.Number(Index, message.Index.Value)
             + ProtoSize.Number(LogTerm, message.LogTerm.Value)
             + ProtoSize.Number(Commit, message.Commit.Value)
-            + ProtoSize.Flag(Reject, message.Reject)
+            + ProtoSize.Bool(Reject, message.Reject)
             + ProtoSize.Number(Hint, message.Hint.Value)
             + ProtoSize.Number(AddedAt, message.AddedAt.Value)
-            + ProtoSize.Flag(IsTransfer, message.IsTransfer)
+            + ProtoSize.Bool(IsTransfer, message.IsTransfer)
             + ProtoSize.Number(Round, message.Round);
         ReadOnlySpan<LogEntry> entries = message.Entries.Span;
         if (entries.Length > Limits.AppendEntriesMax)
@@ -79,19 +79,19 @@ internal static class RaftWire
         writer.Number(Kind, (ulong)message.Kind);
         if (message.From != from)
         {
-            writer.PresentText(From, message.From.ToString());
+            writer.OptionalString(From, message.From.ToString());
         }
 
         if (message.To != to)
         {
-            writer.PresentText(To, message.To.ToString());
+            writer.OptionalString(To, message.To.ToString());
         }
 
         writer.Number(TermField, message.Term.Value);
         writer.Number(Index, message.Index.Value);
         writer.Number(LogTerm, message.LogTerm.Value);
         writer.Number(Commit, message.Commit.Value);
-        writer.Flag(Reject, message.Reject);
+        writer.Bool(Reject, message.Reject);
         writer.Number(Hint, message.Hint.Value);
         writer.Number(AddedAt, message.AddedAt.Value);
         foreach (ref readonly LogEntry entry in message.Entries.Span)
@@ -101,11 +101,11 @@ internal static class RaftWire
             writer.Number(EntryKindField, (ulong)entry.Kind);
             if (!entry.Payload.IsEmpty)
             {
-                writer.PresentBytes(EntryPayload, entry.Payload.Span);
+                writer.OptionalBytes(EntryPayload, entry.Payload.Span);
             }
         }
 
-        writer.Flag(IsTransfer, message.IsTransfer);
+        writer.Bool(IsTransfer, message.IsTransfer);
         writer.Number(Round, message.Round);
     }
 
@@ -130,11 +130,11 @@ internal static class RaftWire
                 case Index: index = reader.Number(); break;
                 case LogTerm: logTerm = reader.Number(); break;
                 case Commit: commit = reader.Number(); break;
-                case Reject: reject = reader.Flag(); break;
+                case Reject: reject = reader.Bool(); break;
                 case Hint: hint = reader.Number(); break;
                 case AddedAt: addedAt = reader.Number(); break;
                 case Entries: _ = reader.Bytes(); count++; break;
-                case IsTransfer: isTransfer = reader.Flag(); break;
+                case IsTransfer: isTransfer = reader.Bool(); break;
                 case Round: round = reader.Number(); break;
                 default: reader.Skip(); break;
             }
@@ -164,14 +164,14 @@ internal static class RaftWire
     }
 
     // Reads the entries into one array, which has the right length because they were counted before.
-    private static LogEntry[] ReadEntries(ReadOnlyMemory<byte> bytes, ulong before, int count)
+    private static LogEntry[] ReadEntries(ReadOnlyMemory<byte> bytes, ulong prevIndex, int count)
     {
         if (count > Limits.AppendEntriesMax)
         {
             ProtoReader.Fail($"{count} entries in one message, more than {Limits.AppendEntriesMax}");
         }
 
-        if (before > ulong.MaxValue - (ulong)count)
+        if (prevIndex > ulong.MaxValue - (ulong)count)
         {
             ProtoReader.Fail("the index of an entry is out of range");
         }
@@ -184,7 +184,7 @@ internal static class RaftWire
             if (field == Entries)
             {
                 ReadOnlyMemory<byte> entry = bytes[reader.Bytes()];
-                entries[read] = ReadEntry(entry, new(before + (ulong)read + 1));
+                entries[read] = ReadEntry(entry, new(prevIndex + (ulong)read + 1));
                 read++;
             }
             else

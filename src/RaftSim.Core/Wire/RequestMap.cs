@@ -36,8 +36,8 @@ internal static class RequestMap
         Request<QueryRequest>(
             RequestCase.Query,
             (query, wire) => wire.Query =
-                new() { Query = Wrap(query.Query), Stale = query.Stale, TakesReadIndex = query.TakesReadIndex },
-            wire => new(CheckSize(wire.Query.Query), wire.Query.Stale) { TakesReadIndex = wire.Query.TakesReadIndex }),
+                new() { Query = Wrap(query.Query), Stale = query.Stale, TakesReadIndex = query.PrefersReadIndex },
+            wire => new(CheckSize(wire.Query.Query), wire.Query.Stale) { PrefersReadIndex = wire.Query.TakesReadIndex }),
         Request<ReadIndexRequest>(RequestCase.ReadIndex, (_, wire) => wire.ReadIndex = new(), _ => new()),
         Request<OpenSessionRequest>(
             RequestCase.OpenSession,
@@ -211,7 +211,7 @@ internal static class RequestMap
 
     private static CommandId From(Proto.CommandId? id) => id is null
         ? throw new WireFormatException("the id of a request is missing")
-        : new(WireText.Id(id.Origin), id.Incarnation, id.Sequence);
+        : new(WireStrings.Id(id.Origin), id.Incarnation, id.Sequence);
 
     // An unknown kind from a later version is still an error, but this version cannot know whether the request took effect.
     private static ErrorReply From(Proto.ErrorReply error) => new(
@@ -268,7 +268,8 @@ internal static class RequestMap
         Func<Proto.ForwardedRequest, T> read,
         Func<T, bool>? matches = null)
         where T : ServerRequest =>
-        new((int)field, value => value is T one && matches?.Invoke(one) != false, (value, wire) => write((T)value, wire), read);
+        new((int)field, value => value is T typed && matches?.Invoke(typed) != false, (value, wire) => write((T)value, wire),
+            read);
 
     private static Row<ServerReply, Proto.ForwardedReply> Reply<T>(
         ReplyCase field, Action<T, Proto.ForwardedReply> write, Func<Proto.ForwardedReply, T> read)

@@ -5,13 +5,13 @@ namespace RaftSim.Wire;
 /// <summary>Converts parts of a leader's roster to and from their generated classes.</summary>
 internal static class RosterMap
 {
-    public static Proto.RosterPart To(RosterDelta part) =>
-        new() { Since = part.Since, Through = part.Through, Members = { part.Members.Select(To) } };
+    public static Proto.RosterPart To(RosterDelta delta) =>
+        new() { Since = delta.Since, Through = delta.Through, Members = { delta.Members.Select(To) } };
 
-    public static RosterDelta From(Proto.RosterPart part)
+    public static RosterDelta From(Proto.RosterPart delta)
     {
-        WireText.CheckCount(part.Members.Count, "members");
-        return new(part.Since, part.Through, [.. part.Members.Select(From)]);
+        WireStrings.CheckCount(delta.Members.Count, "members");
+        return new(delta.Since, delta.Through, [.. delta.Members.Select(From)]);
     }
 
     private static Proto.RosterMember To(AgentMember member)
@@ -26,16 +26,16 @@ internal static class RosterMap
             Version = member.Version,
             RaftProtocol = member.RaftProtocol,
         };
-        WireText.AddTags(result.Meta, member.Meta);
+        WireStrings.AddTags(result.Meta, member.Meta);
         return result;
     }
 
     private static AgentMember From(Proto.RosterMember member) =>
-        new(WireText.Id(member.Id), member.Node, WireText.Address(member.Address), EnumMap.From(member.Status))
+        new(WireStrings.Id(member.Id), member.Node, WireStrings.Address(member.Address), EnumMap.From(member.Status))
         {
             Region = member.Region,
             Version = member.Version,
             RaftProtocol = member.RaftProtocol,
-            Meta = WireText.Tags(member.Meta),
+            Meta = WireStrings.Tags(member.Meta),
         };
 }

@@ -44,9 +44,9 @@ internal static class SessionMap
         Proto.Session result = new()
         {
             Id = session.Id.Value,
-            Lifetime = session.Lifetime.Nanos,
+            Lifetime = session.IdleTimeout.Nanos,
             UsedAt = session.UsedAt.Nanos,
-            OldestOpen = session.OldestOpen,
+            OldestOpen = session.LowWatermark,
             Forgotten = { session.Evicted },
         };
         foreach ((ulong number, CachedResult cached) in session.Results)

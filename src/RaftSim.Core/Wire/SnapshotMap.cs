@@ -103,7 +103,7 @@ internal static class SnapshotMap
             ClusterTime = manifest.ClusterTime.Nanos,
             Content = manifest switch
             {
-                { IsStub: true } => NoContent,
+                { IsMetadataOnly: true } => NoContent,
                 { UsedVersion: > 0 } => VersionedContent,
                 _ => Content,
             },
@@ -145,7 +145,7 @@ internal static class SnapshotMap
                 Checksum = manifest.Checksum is null ? null : ChecksumMap.From(manifest.Checksum),
                 UsedVersion = (int)Math.Min(manifest.UsedVersion, int.MaxValue),
                 Skips = SkipMap.ParseList(manifest.Skips),
-                IsStub = manifest.Content == NoContent,
+                IsMetadataOnly = manifest.Content == NoContent,
                 IndexShift = manifest.IndexShift,
             };
         }

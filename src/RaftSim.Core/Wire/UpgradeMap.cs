@@ -36,7 +36,7 @@ internal static class UpgradeMap
 
     public static UpgradeInfo From(Proto.Upgrade upgrade)
     {
-        WireText.CheckCount(upgrade.Zones.Count, "zones");
+        WireStrings.CheckCount(upgrade.Zones.Count, "zones");
         return new()
         {
             Status = EnumMap.From(upgrade.Status),
@@ -57,8 +57,8 @@ internal static class UpgradeMap
 
     public static IReadOnlyList<ServerId> Ids(RepeatedField<string> servers)
     {
-        WireText.CheckCount(servers.Count, "servers");
-        return [.. servers.Select(WireText.Id)];
+        WireStrings.CheckCount(servers.Count, "servers");
+        return [.. servers.Select(WireStrings.Id)];
     }
 
     private static Proto.UpgradeSide To(UpgradeSide side)

@@ -59,7 +59,7 @@ internal sealed class NodeBootstrap
     public DotNextNode? Node { get; private set; }
 
     /// <summary>Whether the server has never belonged to a cluster.</summary>
-    public bool IsEmpty => _initialEntry is null && _pendingState < StateHasFiles;
+    public bool HasEmptyLog => _initialEntry is null && _pendingState < StateHasFiles;
 
     /// <summary>Whether this server has just formed the cluster, and its node has not started.</summary>
     public bool IsFirstLeader => _responded is not null;
@@ -163,7 +163,8 @@ internal sealed class NodeBootstrap
     public bool TryEndReplay()
     {
         // The node must not acknowledge anything until StateHasFiles is durable, which makes a restart reopen the files.
-        if (_replayEnd is not null || _durableState < StateHasFiles || Node?.Replay is not { IsCompleted: true, Result: true })
+        if (_replayEnd is not null || _durableState < StateHasFiles
+            || Node?.ReplayTask is not { IsCompleted: true, Result: true })
         {
             return false;
         }

@@ -25,7 +25,7 @@ internal sealed record PeerHeartbeat
     public MemberAdvertisement? Members { get; init; }
 
     /// <summary>The sender's protocol level.</summary>
-    public ulong Level { get; init; }
+    public ulong ProtocolLevel { get; init; }
 
     /// <summary>The send time on the sender's clock, which the response echoes.</summary>
     public MonoTime SentAt { get; init; }
@@ -39,7 +39,7 @@ internal sealed record PeerHeartbeat
         Members = message.Entries.Span is [_, { } members]
             ? new(members.Payload, (long)message.Commit.Value, (long)members.Term.Value)
             : null,
-        Level = message.Round,
+        ProtocolLevel = message.Round,
         SentAt = new((long)message.Hint.Value),
     };
 
@@ -78,7 +78,7 @@ internal sealed record PeerHeartbeat
             _ => [],
         },
         Commit = new((ulong)(Members?.Version ?? 0)),
-        Round = Level,
+        Round = ProtocolLevel,
         Hint = new((ulong)SentAt.Nanos),
     };
 }

@@ -24,12 +24,12 @@ internal sealed class PeerTracker(string server, ILogger logger, Duration electi
     public (ServerId From, Term Term, MonoTime At)? LeaderHeartbeat { get; private set; }
 
     /// <summary>The last server to report that it won an election but has not yet committed an entry.</summary>
-    public ServerId Elected { get; private set; }
+    public ServerId LeaderElect { get; private set; }
 
     /// <summary>Records a heartbeat.</summary>
     public void RecordHeartbeat(in RaftMessage message, PeerHeartbeat heartbeat, Term localTerm, MonoTime now)
     {
-        _levels[message.Disk] = heartbeat.Level;
+        _levels[message.Disk] = heartbeat.ProtocolLevel;
         if (heartbeat.LeaderTerm != Term.Zero && !(heartbeat.LeaderTerm < LeaderHeartbeat?.Term))
         {
             LeaderHeartbeat = (message.From, heartbeat.LeaderTerm, now);
@@ -37,7 +37,7 @@ internal sealed class PeerTracker(string server, ILogger logger, Duration electi
 
         if (heartbeat.ElectedTerm != Term.Zero && heartbeat.ElectedTerm >= localTerm)
         {
-            Elected = message.From;
+            LeaderElect = message.From;
         }
     }
 

@@ -52,7 +52,7 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
 
         // The server never applies DotNext's internal entries.
         long appliedIndex = applied >= node.Entries.Queue.Last ? node.Log.LastCommittedEntryIndex : (long)applied.Value;
-        if (node.Log.LastEntryIndex - appliedIndex + batch.Length > _options.UncommittedEntriesMax && !batch[0].Unblocks)
+        if (node.Log.LastEntryIndex - appliedIndex + batch.Length > _options.UncommittedEntriesMax && !batch[0].BypassesLimits)
         {
             return new(ProposeResult.Busy, default, term, start.Id);
         }
@@ -101,7 +101,7 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
     {
         if (_transfer.HasYielded || Membership.IsChangingMembers
             || !Configuration.TryFind(TransferTargetAt(now), out ConfiguredServer target)
-            || !(ContactOfMember(target)?.Match >= node.Log.LastEntryIndex))
+            || !(ProgressOfMember(target)?.Match >= node.Log.LastEntryIndex))
         {
             return false;
         }
@@ -136,10 +136,10 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
         List<ProgressStatus> all = [];
         foreach (ConfiguredServer server in Configuration.Servers)
         {
-            if (PeerNameOf(server) is { } name && node.ContactOf(name) is { } contact)
+            if (PeerNameOf(server) is { } name && node.ProgressOf(name) is { } progress)
             {
-                LogIndex match = new((ulong)contact.Match);
-                all.Add(new(server.Id, ProgressState.Replicate, match, match.Next, contact.RespondedAt));
+                LogIndex match = new((ulong)progress.Match);
+                all.Add(new(server.Id, ProgressState.Replicate, match, match.Next, progress.RespondedAt));
             }
         }
 
@@ -149,8 +149,8 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
     private string? PeerNameOf(in ConfiguredServer server) =>
         server.Id == start.Id ? null : committed.Current.NameOf(server.Disk);
 
-    private MemberContact? ContactOfMember(in ConfiguredServer server) =>
-        PeerNameOf(server) is { } name && node.Members.List.Contains(name) ? node.ContactOf(name) : null;
+    private MemberProgress? ProgressOfMember(in ConfiguredServer server) =>
+        PeerNameOf(server) is { } name && node.Members.List.Contains(name) ? node.ProgressOf(name) : null;
 
     // Returns the responsive voter with the highest match index.
     private ServerId FindTransferTarget(MonoTime now)
@@ -158,10 +158,10 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
         (ServerId Id, long Match) best = (default, -1);
         foreach (ConfiguredServer server in Configuration.Servers)
         {
-            if (server.Suffrage == Suffrage.Voter && ContactOfMember(server) is { RespondedAt: { } respondedAt } contact
-                && now - respondedAt <= _options.ElectionTimeout && contact.Match > best.Match)
+            if (server.Suffrage == Suffrage.Voter && ProgressOfMember(server) is { RespondedAt: { } respondedAt } progress
+                && now - respondedAt <= _options.ElectionTimeout && progress.Match > best.Match)
             {
-                best = (server.Id, contact.Match);
+                best = (server.Id, progress.Match);
             }
         }
 

@@ -13,15 +13,15 @@ namespace RaftSim.DotNext;
 internal sealed class CommittedEntries(MemberFile members, Action wake) : IStateMachine
 {
     private readonly Lock _gate = new();
-    private readonly List<(long Index, TaskCompletionSource Installed)> _installing = [];
-    private volatile SnapshotEnd? _published;
-    private volatile SnapshotEnd? _stored;
+    private readonly List<(long Index, TaskCompletionSource Installed)> _installWaiters = [];
+    private volatile PlaceholderSnapshot? _published;
+    private volatile PlaceholderSnapshot? _stored;
     private LogPosition? _requested;
-    private long _restored;
+    private long _restoredIndex;
 
     // True in the background tasks of DotNext's log. One of them runs flush rounds, and reads Snapshot at the start of each.
     private readonly AsyncLocal<bool> _isLogTask = new();
-    private TaskCompletionSource? _round;
+    private TaskCompletionSource? _flushRound;
 
     /// <inheritdoc/>
     public ISnapshot? Snapshot
@@ -35,7 +35,7 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
 
             lock (_gate)
             {
-                _round?.TrySetResult();
+                _flushRound?.TrySetResult();
                 return _published;
             }
         }
@@ -53,7 +53,7 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
     public Func<CancellationToken, Task> Flush { get; set; } = static _ => Task.CompletedTask;
 
     /// <summary>The last position of the snapshot from which the server started.</summary>
-    public LogPosition Start { get; private set; }
+    public LogPosition StartPosition { get; private set; }
 
     /// <summary>The snapshot that the leader requires this server to install; <see langword="null"/> for none.</summary>
     public LogPosition? RequestedSnapshot
@@ -81,19 +81,19 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
     public async Task FlushAllAsync(CancellationToken token)
     {
         // The first round begins after this call, and the second begins only when the first has ended.
-        await BeginRoundAsync(publishes: false, token).ConfigureAwait(false);
-        await BeginRoundAsync(publishes: false, token).ConfigureAwait(false);
+        await AwaitFlushRoundAsync(publishes: false, token).ConfigureAwait(false);
+        await AwaitFlushRoundAsync(publishes: false, token).ConfigureAwait(false);
     }
 
     /// <summary>Sets the snapshot from which the server starts, if there is one.</summary>
     public void StartFrom(LogPosition snapshot)
     {
-        Start = snapshot;
+        StartPosition = snapshot;
         if (snapshot.Index > LogIndex.Zero)
         {
-            _published = _stored = new SnapshotEnd(snapshot);
-            _restored = (long)snapshot.Index.Value;
-            Queue.DropThrough(_restored);
+            _published = _stored = new PlaceholderSnapshot(snapshot);
+            _restoredIndex = (long)snapshot.Index.Value;
+            Queue.DropThrough(_restoredIndex);
         }
     }
 
@@ -105,7 +105,7 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
     public void SnapshotStored(LogPosition snapshot, LogIndex commit, ulong trailing)
     {
         _published = _stored ?? _published;
-        _stored = new SnapshotEnd(snapshot);
+        _stored = new PlaceholderSnapshot(snapshot);
         PublishIfReady(commit, trailing);
     }
 
@@ -137,15 +137,15 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
     {
         lock (_gate)
         {
-            _stored = new SnapshotEnd(snapshot);
-            _restored = (long)snapshot.Index.Value;
-            Queue.DropThrough(_restored);
+            _stored = new PlaceholderSnapshot(snapshot);
+            _restoredIndex = (long)snapshot.Index.Value;
+            Queue.DropThrough(_restoredIndex);
 
             // The leader may have requested a newer one by now.
             _requested = _requested is { } requested && requested.Index > snapshot.Index ? requested : null;
-            foreach ((long index, TaskCompletionSource installed) in _installing)
+            foreach ((long index, TaskCompletionSource installed) in _installWaiters)
             {
-                if (index <= _restored)
+                if (index <= _restoredIndex)
                 {
                     installed.TrySetResult();
                 }
@@ -181,14 +181,14 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
         TaskCompletionSource installed = new(TaskCreationOptions.RunContinuationsAsynchronously);
         lock (_gate)
         {
-            if (_restored >= entry.Index)
+            if (_restoredIndex >= entry.Index)
             {
                 installed.SetResult();
             }
             else
             {
                 _requested = new(new((ulong)entry.Index), new((ulong)entry.Term));
-                _installing.Add((entry.Index, installed));
+                _installWaiters.Add((entry.Index, installed));
             }
         }
 
@@ -201,24 +201,24 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
         {
             lock (_gate)
             {
-                _installing.RemoveAll(waiter => waiter.Installed == installed);
+                _installWaiters.RemoveAll(waiter => waiter.Installed == installed);
             }
         }
 
         // Do not publish earlier: until DotNext has advanced its last log index, it would treat the gap as entries.
-        await BeginRoundAsync(publishes: true, token).ConfigureAwait(false);
-        return Math.Max(_restored, entry.Index);
+        await AwaitFlushRoundAsync(publishes: true, token).ConfigureAwait(false);
+        return Math.Max(_restoredIndex, entry.Index);
     }
 
     // Optionally publishes the latest snapshot, then waits for a new flush round to begin. All earlier rounds have ended by
     // then.
-    private async Task BeginRoundAsync(bool publishes, CancellationToken token)
+    private async Task AwaitFlushRoundAsync(bool publishes, CancellationToken token)
     {
         TaskCompletionSource round = new(TaskCreationOptions.RunContinuationsAsynchronously);
         lock (_gate)
         {
             _published = publishes ? _stored : _published;
-            _round = round;
+            _flushRound = round;
         }
 
         if (!IsGapGuardEnabled)

@@ -27,7 +27,7 @@ internal sealed class DeliveryQueue(Action wake)
     private readonly List<LogEntry> _copied = [];
     private readonly Queue<(long Index, int Bytes)> _unapplied = new();
     private long _bytes;
-    private long _last;
+    private long _lastIndex;
 
     // The entries through this index are copied, or are in an installed snapshot.
     private long _copiedThrough;
@@ -43,7 +43,7 @@ internal sealed class DeliveryQueue(Action wake)
     public long SkipIndex { get; init; }
 
     /// <summary>The last committed entry for the server.</summary>
-    public LogIndex Last => new((ulong)Volatile.Read(ref _last));
+    public LogIndex Last => new((ulong)Volatile.Read(ref _lastIndex));
 
     /// <summary>The last skip entry that could not be copied and stayed in the log.</summary>
     public LogIndex LastSkip => new((ulong)Volatile.Read(ref _lastSkip));
@@ -63,7 +63,7 @@ internal sealed class DeliveryQueue(Action wake)
 
         lock (_gate)
         {
-            if (_copiedThrough >= _last && HasCapacity)
+            if (_copiedThrough >= _lastIndex && HasCapacity)
             {
                 Copy(entry, payload);
             }
@@ -72,7 +72,7 @@ internal sealed class DeliveryQueue(Action wake)
                 _lastSkip = entry.Index;
             }
 
-            _last = entry.Index;
+            _lastIndex = entry.Index;
         }
 
         MappedPages.Release(entry);
@@ -105,7 +105,7 @@ internal sealed class DeliveryQueue(Action wake)
                 _bytes -= _unapplied.Dequeue().Bytes;
             }
 
-            missing = (_copiedThrough + 1, HasCapacity ? _last : 0);
+            missing = (_copiedThrough + 1, HasCapacity ? _lastIndex : 0);
         }
 
         if (missing.From <= missing.To && ReadTask.IsCompletedSuccessfully)

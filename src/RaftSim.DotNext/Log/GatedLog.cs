@@ -28,22 +28,23 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     private readonly Lock _durableLock = new();
     private readonly CommittedEntries _entries;
     private readonly LogDirectory _directory;
-    private long _ledTerm;
+    private long _electedTerm;
     private long _lastTerm;
-    private long _durable;
+    private long _durableIndex;
     private int _overwrites;
-    private LogGuards _disabled;
+    private LogGuards _disabledGuards;
 
     /// <summary>Opens the log in a directory.</summary>
     /// <param name="dir">The log directory.</param>
     /// <param name="entries">Receives the committed entries, and knows the snapshot at which the log begins.</param>
-    public GatedLog(LogDirectory dir, CommittedEntries entries) : base(dir.Open(entries.Start), entries.SetLogContext(true))
+    public GatedLog(LogDirectory dir, CommittedEntries entries) : base(
+        dir.Open(entries.StartPosition), entries.SetLogContext(true))
     {
         entries.SetLogContext(false);
         entries.Flush = FlushAsync;
         _entries = entries;
         _directory = dir;
-        _durable = LastEntryIndex;
+        _durableIndex = LastEntryIndex;
         _lastTerm = dir.LastTerm;
     }
 
@@ -51,7 +52,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     public Func<long?> Majority { get; set; } = static () => null;
 
     /// <summary>Called whenever the leader has written to this server.</summary>
-    public Action HeardLeader { get; set; } = static () => { };
+    public Action OnLeaderContact { get; set; } = static () => { };
 
     /// <summary>Called before a term from another server is stored.</summary>
     public Action<long> UpdatingTerm { get; init; } = static _ => { };
@@ -63,24 +64,24 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     public Action MemberLagging { get; init; } = static () => { };
 
     /// <summary>The disabled guards. Tests disable them to show what each one prevents.</summary>
-    public LogGuards Disabled
+    public LogGuards DisabledGuards
     {
-        get => _disabled;
+        get => _disabledGuards;
         set
         {
-            _disabled = value;
+            _disabledGuards = value;
             _entries.IsGapGuardEnabled = !value.HasFlag(LogGuards.Gap);
         }
     }
 
     /// <summary>The term in which this server was last elected.</summary>
-    public long LedTerm => Volatile.Read(ref _ledTerm);
+    public long ElectedTerm => Volatile.Read(ref _electedTerm);
 
     /// <summary>The term of the last entry.</summary>
     public long LastTerm => Volatile.Read(ref _lastTerm);
 
     /// <summary>The last index that is known to be on disk. Later entries may be there, too.</summary>
-    public long DurableIndex => Volatile.Read(ref _durable);
+    public long DurableIndex => Volatile.Read(ref _durableIndex);
 
     /// <summary>
     /// The last index that a member has just acknowledged, or 0. Read by the member's failure detector, which DotNext calls
@@ -94,7 +95,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
         // Without a new term, other servers could hold entries that this one lost in a crash, with the same index and term as
         // new entries.
         long term = await ((IPersistentState)this).IncrementTermAsync(self, token).ConfigureAwait(false);
-        Volatile.Write(ref _ledTerm, term);
+        Volatile.Write(ref _electedTerm, term);
     }
 
     /// <summary>Sends a follower the entries from an index on, or the latest snapshot if some of them were compacted.</summary>
@@ -159,13 +160,13 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     async ValueTask IAuditTrail<IRaftLogEntry>.AppendAsync<TEntry>(
         ILogEntryProducer<TEntry> entries, long startIndex, bool skipCommitted, CancellationToken token)
     {
-        HeardLeader();
+        OnLeaderContact();
         await _appendLock.WaitAsync(token).ConfigureAwait(false);
         try
         {
             NewEntries<TEntry> incoming = new(entries, startIndex, _directory);
-            if (Disabled.HasFlag(LogGuards.Duplicates)
-                || await incoming.SkipKnownAsync(this, token).ConfigureAwait(false))
+            if (DisabledGuards.HasFlag(LogGuards.Duplicates)
+                || await incoming.SkipDuplicatesAsync(this, token).ConfigureAwait(false))
             {
                 await AppendNewAsync(incoming, skipCommitted, token).ConfigureAwait(false);
             }
@@ -175,7 +176,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
             _appendLock.Release();
         }
 
-        if (!Disabled.HasFlag(LogGuards.Durability))
+        if (!DisabledGuards.HasFlag(LogGuards.Durability))
         {
             await LockAndFlushAsync(token).ConfigureAwait(false);
         }
@@ -193,10 +194,10 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
                 long term = ((IPersistentState)this).Term;
                 if (typeof(TEntry) == typeof(EmptyLogEntry) && entry.Term == term)
                 {
-                    Volatile.Write(ref _ledTerm, term);
+                    Volatile.Write(ref _electedTerm, term);
                 }
 
-                if (entry.Term != term || term != _ledTerm)
+                if (entry.Term != term || term != _electedTerm)
                 {
                     throw new NotLeaderException();
                 }
@@ -221,7 +222,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     // Appends a snapshot from the leader.
     async ValueTask IAuditTrail<IRaftLogEntry>.AppendAsync<TEntry>(TEntry entry, long startIndex, CancellationToken token)
     {
-        HeardLeader();
+        OnLeaderContact();
         await _appendLock.WaitAsync(token).ConfigureAwait(false);
         try
         {
@@ -245,7 +246,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
 
     async ValueTask<long> IAuditTrail.CommitAsync(long endIndex, CancellationToken token)
     {
-        if (!Disabled.HasFlag(LogGuards.Majority) && Majority() is { } majority && majority < endIndex)
+        if (!DisabledGuards.HasFlag(LogGuards.Majority) && Majority() is { } majority && majority < endIndex)
         {
             // The next heartbeat retries. Committing only a prefix is unsafe, because the last committed entry must be from the
             // leader's current term.
@@ -283,7 +284,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
             return ReadAsync(reader, startIndex, endIndex, token);
         }
 
-        AppendRpc rpc = new(sender, LedTerm, LimitsFor(sender));
+        AppendRpc rpc = new(sender, ElectedTerm, LimitsFor(sender));
         _currentRpc.Value = rpc;
         return SendToMemberAsync();
 
@@ -378,7 +379,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     {
         lock (_durableLock)
         {
-            _durable = overwrites == _overwrites ? Math.Max(_durable, index) : _durable;
+            _durableIndex = overwrites == _overwrites ? Math.Max(_durableIndex, index) : _durableIndex;
         }
     }
 
@@ -386,8 +387,8 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     {
         lock (_durableLock)
         {
-            _overwrites += from <= _durable ? 1 : 0;
-            _durable = Math.Min(_durable, from - 1);
+            _overwrites += from <= _durableIndex ? 1 : 0;
+            _durableIndex = Math.Min(_durableIndex, from - 1);
         }
     }
 }

@@ -22,7 +22,7 @@ internal sealed class LogDirectory(string path)
     private bool _isReplacing;
 
     // DotNext writes the next entry at this address or, after an interrupted message, at a lower one.
-    private long _address;
+    private long _writeAddress;
     private long _nextDataPage;
     private (long From, long To) _metadataPages;
 
@@ -53,12 +53,12 @@ internal sealed class LogDirectory(string path)
         Create(Path.Combine(path, "state"), 0);
         Create(Path.Combine(path, StoredEntries.Checkpoint), 0);
         long? replacing = ReadReplacing();
-        (LastTerm, _address) = new StoredEntries(path).Recover(snapshot, replacing);
+        (LastTerm, _writeAddress) = new StoredEntries(path).Recover(snapshot, replacing);
 
         // Created only after recovery, because its absence shows that an earlier release wrote the entries.
         Create(_replacingFile, 0);
         SyncDir(path);
-        _nextDataPage = _address / StoredEntries.DataPageBytes;
+        _nextDataPage = _writeAddress / StoredEntries.DataPageBytes;
         _isReplacing = replacing > 0;
         EndReplacing();
         return new()
@@ -86,9 +86,9 @@ internal sealed class LogDirectory(string path)
     /// </param>
     public void Reserve(long index, long bytes, bool isStreamed)
     {
-        long remaining = StoredEntries.DataPageBytes - (_address % StoredEntries.DataPageBytes);
-        _address += bytes + (isStreamed && bytes > remaining && bytes <= StoredEntries.DataPageBytes ? remaining : 0);
-        long dataEnd = (_address / StoredEntries.DataPageBytes) + 1;
+        long remaining = StoredEntries.DataPageBytes - (_writeAddress % StoredEntries.DataPageBytes);
+        _writeAddress += bytes + (isStreamed && bytes > remaining && bytes <= StoredEntries.DataPageBytes ? remaining : 0);
+        long dataEnd = (_writeAddress / StoredEntries.DataPageBytes) + 1;
         if (dataEnd > _nextDataPage)
         {
             CreatePages(StoredEntries.Data, StoredEntries.DataPageBytes, _nextDataPage, dataEnd);

@@ -23,9 +23,9 @@ internal static class MappedPages
         {
             if (MemoryMarshal.TryGetMemoryManager(segment, out MemoryManager<byte>? page, out int start, out int length)
                 && start / StepBytes != (start + length) / StepBytes
-                && page.GetSpan() is { Length: StoredEntries.DataPageBytes } whole)
+                && page.GetSpan() is { Length: StoredEntries.DataPageBytes } pageBytes)
             {
-                MappedMemory.Release(whole);
+                MappedMemory.Release(pageBytes);
             }
         }
     }

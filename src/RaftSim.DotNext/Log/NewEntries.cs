@@ -32,7 +32,7 @@ internal sealed class NewEntries<TEntry>(ILogEntryProducer<TEntry> entries, long
     public TEntry Current => entries.Current;
 
     /// <summary>Skips the entries that the log already has; false when no entry is left.</summary>
-    public async ValueTask<bool> SkipKnownAsync(GatedLog log, CancellationToken token)
+    public async ValueTask<bool> SkipDuplicatesAsync(GatedLog log, CancellationToken token)
     {
         // Committed entries are the same on the leader.
         long committed = log.LastCommittedEntryIndex;
@@ -41,8 +41,8 @@ internal sealed class NewEntries<TEntry>(ILogEntryProducer<TEntry> entries, long
         long[] terms = first <= last ? await log.ReadAsync(TermReader.Instance, first, last, token).ConfigureAwait(false) : [];
         while (await entries.MoveNextAsync().ConfigureAwait(false))
         {
-            bool isKnown = Index <= committed || (Index <= last && terms[Index - first] == entries.Current.Term);
-            if (!isKnown)
+            bool isDuplicate = Index <= committed || (Index <= last && terms[Index - first] == entries.Current.Term);
+            if (!isDuplicate)
             {
                 _hasPeeked = true;
                 return true;

@@ -99,21 +99,21 @@ internal sealed class StoredEntries(string path)
     public LogPosition FindStart(LogPosition snapshot, Term currentTerm)
     {
         (long commit, long last) = ReadCheckpoint();
-        long known = (long)snapshot.Index.Value;
+        long snapshotIndex = (long)snapshot.Index.Value;
         long firstSlot = FirstPageOf(Metadata) * EntriesPerPage;
-        if (last > known && commit == last && firstSlot == last + 1)
+        if (last > snapshotIndex && commit == last && firstSlot == last + 1)
         {
             return new(new((ulong)last), currentTerm);
         }
 
         long firstAddress = FirstPageOf(Data) * DataPageBytes;
-        long start = firstSlot > known + 1 ? firstSlot : known;
+        long start = firstSlot > snapshotIndex + 1 ? firstSlot : snapshotIndex;
         while (start < last && SlotOf(start + 1).Address < firstAddress)
         {
             start++;
         }
 
-        return start > known && start <= last ? new(new((ulong)start), new((ulong)SlotOf(start).Term)) : snapshot;
+        return start > snapshotIndex && start <= last ? new(new((ulong)start), new((ulong)SlotOf(start).Term)) : snapshot;
     }
 
     /// <summary>

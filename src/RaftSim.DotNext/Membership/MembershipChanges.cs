@@ -27,13 +27,13 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
     private Configuration? _proposed;
 
     // The member list that has not taken effect yet, and the configuration to append after it.
-    private (long Index, NamedConfiguration? Next)? _changing;
+    private (long Index, NamedConfiguration? Next)? _pendingChange;
 
     /// <summary>The index of the last configuration that this leader has appended, or has reserved.</summary>
     public LogIndex LastIndex { get; private set; }
 
     /// <summary>Whether a member list change is in progress. Nothing may be appended meanwhile.</summary>
-    public bool IsChangingMembers => _changing is not null;
+    public bool IsChangingMembers => _pendingChange is not null;
 
     /// <summary>The configuration that the server has proposed, until it is committed.</summary>
     public (LogIndex Index, Configuration Configuration)? Proposed =>
@@ -42,11 +42,11 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
     /// <summary>
     /// The next change needed to make the configuration's voters match DotNext's members. Promotions come first.
     /// </summary>
-    public ConfigurationChange? Unrecorded
+    public ConfigurationChange? UnrecordedChange
     {
         get
         {
-            if (_changing is not null || LastIndex > committed.Index)
+            if (_pendingChange is not null || LastIndex > committed.Index)
             {
                 return null;
             }
@@ -70,7 +70,7 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
 
     private MemberList Members => node.Members.List;
 
-    private bool IsIdle => _changing is null && LastIndex <= committed.Index && Members.HasExactly(node.MemberNames);
+    private bool IsIdle => _pendingChange is null && LastIndex <= committed.Index && Members.HasExactly(node.MemberNames);
 
     // A member that is missing from the configuration. An earlier release removed a server from the configuration first.
     private string? OrphanedMember => Members.Names.Except(committed.Current.Names, StringComparer.Ordinal).FirstOrDefault();
@@ -94,7 +94,7 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
         }
 
         NamedConfiguration next = committed.Current.Next(changed, hasNonVoters);
-        ConfigurationChange? unrecorded = Unrecorded;
+        ConfigurationChange? unrecorded = UnrecordedChange;
         if (Members.HasExactly(next.VoterNames) || (unrecorded?.Kind, unrecorded?.Server) == (change.Kind, change.Server))
         {
             result = Append(next) ? ProposeResult.Accepted : ProposeResult.NotLeader;
@@ -113,14 +113,14 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
     /// <summary>Appends the pending configuration once the node uses the new member list.</summary>
     public void Advance()
     {
-        if (_changing is not var (index, next) || node.Members.Version < index || !Members.HasExactly(node.MemberNames))
+        if (_pendingChange is not var (index, next) || node.Members.Version < index || !Members.HasExactly(node.MemberNames))
         {
             return;
         }
 
         LogIndex appended = next is null ? default : node.Append(EntryKind.Configuration, next.Payload, term);
         Invariant.Require(appended == LogIndex.Zero || appended == LastIndex, "the configuration must get its reserved index");
-        _changing = next is null || appended == LastIndex ? null : _changing;
+        _pendingChange = next is null || appended == LastIndex ? null : _pendingChange;
     }
 
     /// <summary>
@@ -175,8 +175,8 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
 
     // Dissertation §4.2.1: commits would wait for a voter that is far behind. A non-voter gets only committed entries.
     private bool IsCaughtUp(string name, MonoTime now) =>
-        node.ContactOf(name) is { Match: > 0, RespondedAt: { } at } contact && now - at <= options.ElectionTimeout
-        && (ulong)Math.Max(0, node.Log.LastCommittedEntryIndex - contact.Match) <= options.PromoteLagMax;
+        node.ProgressOf(name) is { Match: > 0, RespondedAt: { } at } progress && now - at <= options.ElectionTimeout
+        && (ulong)Math.Max(0, node.Log.LastCommittedEntryIndex - progress.Match) <= options.PromoteLagMax;
 
     private bool Append(NamedConfiguration next)
     {
@@ -192,7 +192,7 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
             return false;
         }
 
-        _changing = ((long)index.Value, next);
+        _pendingChange = ((long)index.Value, next);
         (LastIndex, _proposed) = (next is null ? LastIndex : index.Next, null);
         return true;
     }

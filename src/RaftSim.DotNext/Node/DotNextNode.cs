@@ -10,15 +10,15 @@ namespace RaftSim.DotNext;
 /// <summary>Wraps one server's DotNext cluster node and its log.</summary>
 internal sealed class DotNextNode : IAsyncDisposable
 {
-    private readonly ConcurrentDictionary<EndPoint, MemberContact> _contacts = new();
+    private readonly ConcurrentDictionary<EndPoint, MemberProgress> _progress = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly EngineServices _services;
     private readonly NodeSettings _settings;
     private readonly NonVoterReplicators _nonVoters;
     private readonly LogDirectory _directory;
     private TermAwareCluster? _cluster;
-    private Task _starting = Task.CompletedTask;
-    private long _heardAt = -1;
+    private Task _startTask = Task.CompletedTask;
+    private long _leaderContactAt = -1;
     private long _highestLastTerm;
     private bool _isStarted;
 
@@ -29,11 +29,12 @@ internal sealed class DotNextNode : IAsyncDisposable
     /// <param name="options">The settings.</param>
     /// <param name="disk">The id of this server's data directory.</param>
     /// <param name="snapshot">The last position of the snapshot from which the server started.</param>
-    /// <param name="first">
+    /// <param name="initial">
     /// The member list and version to store if there is none yet; <see langword="null"/> if the files must exist.
     /// </param>
     public DotNextNode(
-        EngineServices services, ServerOptions options, DiskId disk, LogPosition snapshot, (MemberList List, long Version)? first)
+        EngineServices services, ServerOptions options, DiskId disk, LogPosition snapshot,
+            (MemberList List, long Version)? initial)
     {
         _services = services;
         _directory = new LogDirectory(Path.Combine(services.Folder, "log"));
@@ -41,14 +42,14 @@ internal sealed class DotNextNode : IAsyncDisposable
         _settings = new NodeSettings(options, Connections, services.Loggers);
         _nonVoters = new NonVoterReplicators(this, _settings, services);
         Members = new MemberFile(Path.Combine(services.Folder, "members"));
-        if (first is null && (Members.Version < MemberFile.Provisional || !_directory.Exists))
+        if (initial is null && (Members.Version < MemberFile.Provisional || !_directory.Exists))
         {
             throw new ServerFailedException(
                 $"{services.Folder} is missing or corrupt: without its log this server could vote twice or lose acknowledged "
                 + "entries. Empty the whole data folder, so that it joins as a new server");
         }
 
-        if (first is var (list, version) && Members.Version < MemberFile.Provisional)
+        if (initial is var (list, version) && Members.Version < MemberFile.Provisional)
         {
             PrivateFiles.CreateDirectory(services.Folder);
             Members.Save(list, version);
@@ -62,13 +63,13 @@ internal sealed class DotNextNode : IAsyncDisposable
         Entries.StartFrom(snapshot);
         Log = new GatedLog(_directory, Entries)
         {
-            HeardLeader = () => Volatile.Write(ref _heardAt, services.Clock().Nanos),
+            OnLeaderContact = () => Volatile.Write(ref _leaderContactAt, services.Clock().Nanos),
             UpdatingTerm = term => MemberAdvertisement.PrepareForTerm(this, term),
             Majority = MajorityIndex,
             Limits = new(options.AppendEntriesMax, options.AppendBytesMax),
             MemberLagging = () => FireAndForget(Volatile.Read(ref _cluster)?.ForceReplicationAsync(_stopping.Token).AsTask()),
         };
-        Replay = TryAsync(() => Log.InitializeAsync(_stopping.Token));
+        ReplayTask = TryAsync(() => Log.InitializeAsync(_stopping.Token));
     }
 
     /// <summary>The log.</summary>
@@ -89,7 +90,7 @@ internal sealed class DotNextNode : IAsyncDisposable
     public long RecordLastTerm(long term) => _highestLastTerm = Math.Max(_highestLastTerm, Math.Max(term, Log.LastTerm));
 
     /// <summary>Completes when <see cref="Entries"/> has received all entries known to be committed at startup.</summary>
-    public Task<bool> Replay { get; }
+    public Task<bool> ReplayTask { get; }
 
     /// <summary>Test hook: called when this leader has appended a member list.</summary>
     public Action MembersAppended { get; set; } = static () => { };
@@ -108,7 +109,7 @@ internal sealed class DotNextNode : IAsyncDisposable
     public long Term => ((IPersistentState)Log).Term;
 
     /// <summary>The time when the leader last wrote to this server; <see langword="null"/> if it never has.</summary>
-    public MonoTime? HeardLeaderAt => Volatile.Read(ref _heardAt) is >= 0 and var nanos ? new MonoTime(nanos) : null;
+    public MonoTime? LeaderContactAt => Volatile.Read(ref _leaderContactAt) is >= 0 and var nanos ? new MonoTime(nanos) : null;
 
     /// <summary>The names of the members that the running node uses, including this server if it is one.</summary>
     public IReadOnlyList<string> MemberNames =>
@@ -125,7 +126,7 @@ internal sealed class DotNextNode : IAsyncDisposable
     /// case the server must stop.
     /// </summary>
     public bool IsLeaderIn(long term) => IsStarted && Volatile.Read(ref _cluster) is { } cluster
-        && !cluster.LeadershipToken.IsCancellationRequested && Log.LedTerm == term && Term == term
+        && !cluster.LeadershipToken.IsCancellationRequested && Log.ElectedTerm == term && Term == term
 
         // The first leader starts alone, and must append nothing until it has loaded the other members.
         && (Log.LastEntryIndex > 0 || cluster.Members.Count == Members.List.Members.Count);
@@ -153,7 +154,7 @@ internal sealed class DotNextNode : IAsyncDisposable
     {
         IsStarted = false;
         Name = name;
-        _starting = Task.Run(async () =>
+        _startTask = Task.Run(async () =>
         {
             try
             {
@@ -186,7 +187,7 @@ internal sealed class DotNextNode : IAsyncDisposable
         // A new member may reuse a former member's name, whose match index does not apply to the new member's log.
         foreach (EndPoint added in members.Members.Except(Members.List.Members))
         {
-            _contacts.TryRemove(added, out _);
+            _progress.TryRemove(added, out _);
         }
 
         PendingAppend pending = new();
@@ -224,15 +225,15 @@ internal sealed class DotNextNode : IAsyncDisposable
     /// <summary>
     /// Returns a server's replication progress in this leader's term; <see langword="null"/> if there is none.
     /// </summary>
-    public MemberContact? ContactOf(string name) =>
-        (Members.List.Contains(name) ? ContactOf(MemberList.EndPointOf(name)) : null) ?? _nonVoters.ContactOf(name);
+    public MemberProgress? ProgressOf(string name) =>
+        (Members.List.Contains(name) ? ProgressOf(MemberList.EndPointOf(name)) : null) ?? _nonVoters.ProgressOf(name);
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _nonVoters.DisposeAsync().ConfigureAwait(false);
-        await _starting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _startTask.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await StopAsync().ConfigureAwait(false);
         await Entries.Queue.ReadTask.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Log.DisposeAsync().ConfigureAwait(false);
@@ -352,20 +353,20 @@ internal sealed class DotNextNode : IAsyncDisposable
         }
     }
 
-    private MemberContact TrackMember(EndPoint member)
+    private MemberProgress TrackMember(EndPoint member)
     {
-        MemberContact contact = new(Log.LedTerm, () => Log.AckedIndex, _services.Clock);
-        _contacts[member] = contact;
-        return contact;
+        MemberProgress progress = new(Log.ElectedTerm, () => Log.AckedIndex, _services.Clock);
+        _progress[member] = progress;
+        return progress;
     }
 
-    private MemberContact? ContactOf(EndPoint member) =>
-        _contacts.TryGetValue(member, out MemberContact? contact) && contact.Term == Log.LedTerm ? contact : null;
+    private MemberProgress? ProgressOf(EndPoint member) =>
+        _progress.TryGetValue(member, out MemberProgress? progress) && progress.Term == Log.ElectedTerm ? progress : null;
 
     // Returns the largest index that a majority of the members has; null when this server does not lead.
     private long? MajorityIndex()
     {
-        if (Log.LedTerm != Term || Volatile.Read(ref _cluster) is not { } cluster)
+        if (Log.ElectedTerm != Term || Volatile.Read(ref _cluster) is not { } cluster)
         {
             return null;
         }
@@ -373,7 +374,7 @@ internal sealed class DotNextNode : IAsyncDisposable
         long[] matchIndexes =
         [
             .. cluster.Members
-                .Select(member => member.IsRemote ? ContactOf(member.EndPoint)?.Match ?? 0 : Log.LastEntryIndex)
+                .Select(member => member.IsRemote ? ProgressOf(member.EndPoint)?.Match ?? 0 : Log.LastEntryIndex)
                 .Order(),
         ];
         return matchIndexes.Length == 0 ? null : matchIndexes[(matchIndexes.Length - 1) / 2];

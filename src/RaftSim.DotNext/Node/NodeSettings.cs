@@ -36,7 +36,7 @@ internal sealed class NodeSettings(ServerOptions options, StreamConnections conn
             HeartbeatThreshold = (double)options.HeartbeatInterval.Nanos / timeout.Nanos,
 
             // DotNext has a single timeout for requests of any size. The connections enforce shorter, size-dependent timeouts.
-            RequestTimeout = 2 * connections.Timeouts.ResponseTo((long)options.AppendBytesMax + Limits.CommandBytesMax),
+            RequestTimeout = 2 * connections.Timeouts.ForRequest((long)options.AppendBytesMax + Limits.CommandBytesMax),
             ConnectTimeout = connections.Timeouts.ConnectWait,
             LoggerFactory = new QuietLoggerFactory(loggers),
         };

@@ -53,7 +53,7 @@ internal sealed class OfflineLog
             (Commit, last) = Check(logDirectory);
         }
 
-        LogEntry? first = server.State.Loaded is [{ } entry, ..] ? entry : null;
+        LogEntry? first = server.State.LoadedEntries is [{ } entry, ..] ? entry : null;
         if ((server.Snapshot is { } stored ? SnapshotMap.Decode(stored.Manifest).Configuration : first?.Payload) is { } payload)
         {
             Adopt(NamedConfiguration.Decode(payload), isCommitted: true);
@@ -93,7 +93,7 @@ internal sealed class OfflineLog
     public long MembersVersion { get; }
 
     /// <summary>The index of the last member list in the log; 0 for none.</summary>
-    public long LastMemberList { get; private set; }
+    public long LastMemberListIndex { get; private set; }
 
     /// <summary>The latest configuration.</summary>
     public NamedConfiguration Latest { get; private set; } = NamedConfiguration.Empty;
@@ -138,14 +138,14 @@ internal sealed class OfflineLog
 
     private UnloadedLog Scan(long last)
     {
-        LogOutline outline = new();
+        LogMetadata outline = new();
         LogPosition end = Start;
         foreach (LogEntry entry in EntriesThrough(last))
         {
             long index = (long)entry.Index.Value;
             end = new(entry.Index, entry.Term);
             outline.Append(entry.Index, entry.Term, entry.Payload.Length);
-            LastMemberList = _entries.IsMemberList(index) ? index : LastMemberList;
+            LastMemberListIndex = _entries.IsMemberList(index) ? index : LastMemberListIndex;
 
             // LogContents reports a configuration that cannot be decoded.
             if (entry.Kind == EntryKind.Configuration && NamedConfiguration.TryDecode(entry.Payload) is { } configuration)
@@ -185,7 +185,7 @@ internal sealed class OfflineLog
         Frames = server.Frames,
         SyncedThrough = server.SyncedThrough,
         Damage = null,
-        ReadAgain = visit =>
+        Rescan = visit =>
         {
             foreach (LogEntry entry in EntriesThrough((long)outline.Last.Index.Value))
             {

@@ -36,7 +36,7 @@ internal sealed class OfflineRecovery
     private const int CommittedSurvivorsMax = 2;
 
     private readonly OfflineLog _log;
-    private readonly NamedConfiguration _after;
+    private readonly NamedConfiguration _newConfig;
     private readonly string _name;
     private readonly long _listIndex;
     private readonly string? _commitReason;
@@ -44,8 +44,8 @@ internal sealed class OfflineRecovery
     private OfflineRecovery(OfflineLog log, MembershipRecovery plan)
     {
         _log = log;
-        _after = log.Latest.Next(plan.After);
-        _name = _after.NameOf(plan.Self.Disk)!;
+        _newConfig = log.Latest.Next(plan.After);
+        _name = _newConfig.NameOf(plan.Self.Disk)!;
         _listIndex = Math.Max((long)log.Contents.Last.Index.Value, log.MembersVersion) + 1;
         _commitReason = UnelectableReason(plan.Self);
         Plan = plan with { Index = new((ulong)_listIndex + 1) };
@@ -55,16 +55,16 @@ internal sealed class OfflineRecovery
     public MembershipRecovery Plan { get; }
 
     /// <summary>Whether the survivors are a majority of DotNext's members. They then need no recovery.</summary>
-    public bool IsMajority => _after.Names.Count(IsMember) > _log.Members.Members.Count / 2;
+    public bool IsMajority => _newConfig.Names.Count(IsMember) > _log.Members.Members.Count / 2;
 
     /// <summary>Warnings about risks specific to this engine.</summary>
-    public IReadOnlyList<string> Notes => _after.Servers.Count == 1 ? [] :
+    public IReadOnlyList<string> Notes => _newConfig.Servers.Count == 1 ? [] :
     [
         "the engine dotnext never replaces entries that a server has committed, so a server in --peers that has a longer log, "
             + "or is recovered too, can end with a different state than the others",
     ];
 
-    private bool IsCommitted => _commitReason is not null || _after.Servers.Count == CommittedSurvivorsMax;
+    private bool IsCommitted => _commitReason is not null || _newConfig.Servers.Count == CommittedSurvivorsMax;
 
     /// <summary>Prepares a recovery. Returns <see langword="null"/> and the reason if this is not possible.</summary>
     /// <param name="log">The log.</param>
@@ -73,7 +73,7 @@ internal sealed class OfflineRecovery
     /// <param name="problem">Why the recovery is not possible; empty if it is.</param>
     public static OfflineRecovery? Prepare(OfflineLog log, IReadOnlyList<ServerAddress> peers, Prng prng, out string problem)
     {
-        bool isInEffect = log.MembersVersion >= log.LastMemberList && log.Members.HasExactly(log.Latest.Names);
+        bool isInEffect = log.MembersVersion >= log.LastMemberListIndex && log.Members.HasExactly(log.Latest.Names);
         if (MembershipRecovery.PlanFrom(log.Reading, log.Contents, isInEffect, peers, prng, out problem) is not { } plan)
         {
             return null;
@@ -96,7 +96,7 @@ internal sealed class OfflineRecovery
     /// </summary>
     public async Task WriteAsync()
     {
-        MemberList members = MemberList.Of(_after.Names);
+        MemberList members = MemberList.Of(_newConfig.Names);
         LogDirectory directory = new(_log.LogPath);
         try
         {
@@ -132,9 +132,10 @@ internal sealed class OfflineRecovery
             return $"server {self.Id} is not a voter";
         }
 
-        foreach ((string name, ConfiguredServer server) in _after.Servers)
+        foreach ((string name, ConfiguredServer server) in _newConfig.Servers)
         {
-            if (_log.Committed.Find(name) is var known && (known.Disk != server.Disk || !known.Address.IsSameAs(server.Address)))
+            if (_log.Committed.Find(name) is var committed
+                && (committed.Disk != server.Disk || !committed.Address.IsSameAs(server.Address)))
             {
                 return $"the committed configuration does not have server {server.Id} at {server.Address}";
             }
@@ -159,8 +160,9 @@ internal sealed class OfflineRecovery
 
         directory.Reserve(_listIndex, members.Bytes.Length, isStreamed: false);
         await state.AppendAsync(members).ConfigureAwait(false);
-        directory.Reserve(_listIndex + 1, _after.Payload.Length, isStreamed: false);
-        BinaryLogEntry configuration = new() { Content = _after.Payload, Term = term, CommandId = (int)EntryKind.Configuration };
+        directory.Reserve(_listIndex + 1, _newConfig.Payload.Length, isStreamed: false);
+        BinaryLogEntry configuration =
+            new() { Content = _newConfig.Payload, Term = term, CommandId = (int)EntryKind.Configuration };
         long last = await log.AppendAsync(configuration).ConfigureAwait(false);
         await log.FlushAsync().ConfigureAwait(false);
         if (IsCommitted)
@@ -173,7 +175,7 @@ internal sealed class OfflineRecovery
     // Reports the start of the log to DotNext, and ignores the committed entries.
     private sealed class NullStateMachine(LogPosition start) : IDotNextStateMachine
     {
-        public ISnapshot? Snapshot { get; } = start.Index > LogIndex.Zero ? new SnapshotEnd(start) : null;
+        public ISnapshot? Snapshot { get; } = start.Index > LogIndex.Zero ? new PlaceholderSnapshot(start) : null;
 
         public ValueTask<long> ApplyAsync(DotNextEntry entry, CancellationToken token) => new(entry.Index);
 

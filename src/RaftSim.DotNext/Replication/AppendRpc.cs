@@ -20,8 +20,8 @@ internal sealed class AppendRpc(
     // waits for that lock, and all appends wait for compaction.
     private const long BytesUnderLockMax = 64 << 10;
 
-    private BufferedEntry[]? _copies;
-    private SnapshotEnd? _snapshot;
+    private BufferedEntry[]? _buffered;
+    private PlaceholderSnapshot? _snapshot;
 
     /// <summary>Identifies the follower within one term.</summary>
     public object Sender => sender;
@@ -44,12 +44,13 @@ internal sealed class AppendRpc(
         Result<ReplicationStatus> response = await log.ReadAsync(this, from, to, token).ConfigureAwait(false);
         if (_snapshot is not null)
         {
-            return await SendAsync<SnapshotEnd, SnapshotEnd[]>([_snapshot], _snapshot.Index, token).ConfigureAwait(false);
+            return await SendAsync<PlaceholderSnapshot,
+                PlaceholderSnapshot[]>([_snapshot], _snapshot.Index, token).ConfigureAwait(false);
         }
 
-        return _copies is null
+        return _buffered is null
             ? response
-            : await SendAsync<BufferedEntry, BufferedEntry[]>(_copies, null, token).ConfigureAwait(false);
+            : await SendAsync<BufferedEntry, BufferedEntry[]>(_buffered, null, token).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
@@ -67,12 +68,12 @@ internal sealed class AppendRpc(
         }
         else if (NeverHoldsLock || bytes > BytesUnderLockMax)
         {
-            _copies = new BufferedEntry[count];
+            _buffered = new BufferedEntry[count];
             for (int i = 0; i < count; i++)
             {
                 TEntry entry = entries[i];
                 byte[] content = await entry.ToByteArrayAsync(token: token).ConfigureAwait(false);
-                _copies[i] = new(entry.Term, content) { CommandId = entry.CommandId, IsConfiguration = entry.IsConfiguration };
+                _buffered[i] = new(entry.Term, content) { CommandId = entry.CommandId, IsConfiguration = entry.IsConfiguration };
             }
         }
         else

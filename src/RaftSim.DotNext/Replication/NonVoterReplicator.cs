@@ -24,15 +24,16 @@ internal sealed class NonVoterReplicator : ILogEntryConsumer<IRaftLogEntry, Resu
     public NonVoterReplicator(DotNextNode node, long term, Func<MonoTime> clock)
     {
         (_node, _term) = (node, term);
-        Contact = new(term, () => _ackedIndex, clock);
+        Progress = new(term, () => _ackedIndex, clock);
     }
 
     /// <summary>The non-voter's match index and last contact.</summary>
-    public MemberContact Contact { get; }
+    public MemberProgress Progress { get; }
 
     private GatedLog Log => _node.Log;
 
-    private long CommitIndex => Log.Disabled.HasFlag(LogGuards.CommittedOnly) ? Log.LastEntryIndex : Log.LastCommittedEntryIndex;
+    private long CommitIndex =>
+        Log.DisabledGuards.HasFlag(LogGuards.CommittedOnly) ? Log.LastEntryIndex : Log.LastCommittedEntryIndex;
 
     /// <summary>Replicates until it is cancelled, or the server reports a higher term.</summary>
     public async Task RunAsync(IRaftClusterMember client, TimeSpan heartbeat, CancellationToken token)
@@ -56,7 +57,7 @@ internal sealed class NonVoterReplicator : ILogEntryConsumer<IRaftLogEntry, Resu
             }
 
             // After a rejection, the leader lowers the next index until the logs match (dissertation §3.5).
-            Contact.ReportHeartbeat();
+            Progress.ReportHeartbeat();
             next = _ackedIndex > 0 ? _ackedIndex + 1 : Math.Min(next - 1, last + 1);
             if (next > CommitIndex)
             {

@@ -35,8 +35,8 @@ internal sealed class NonVoterReplicators(DotNextNode node, NodeSettings setting
     }
 
     /// <summary>Returns a non-voter's replication progress; <see langword="null"/> if it has no replicator.</summary>
-    public MemberContact? ContactOf(string name) =>
-        _running.FirstOrDefault(pair => string.Equals(pair.Key.Name, name, StringComparison.Ordinal)).Value.Replicator?.Contact;
+    public MemberProgress? ProgressOf(string name) =>
+        _running.FirstOrDefault(pair => string.Equals(pair.Key.Name, name, StringComparison.Ordinal)).Value.Replicator?.Progress;
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()

@@ -57,7 +57,7 @@ internal sealed class DeadlineStream(Stream inner, RpcTimeouts timeouts, bool is
     public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
         _requestBytes += buffer.Length;
-        _deadline.CancelAfter(isClient ? timeouts.ResponseTo(_requestBytes) : Timeout.InfiniteTimeSpan);
+        _deadline.CancelAfter(isClient ? timeouts.ForRequest(_requestBytes) : Timeout.InfiniteTimeSpan);
         using CancellationTokenSource linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Expired);
         try
         {

@@ -22,5 +22,5 @@ internal readonly record struct RpcTimeouts(TimeSpan Election)
     public TimeSpan Connect => Election * 2;
 
     /// <summary>Returns the timeout for a request of this size.</summary>
-    public TimeSpan ResponseTo(long bytes) => Response + TimeSpan.FromSeconds(bytes / BytesPerSecondMin);
+    public TimeSpan ForRequest(long bytes) => Response + TimeSpan.FromSeconds(bytes / BytesPerSecondMin);
 }

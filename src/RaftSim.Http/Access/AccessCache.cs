@@ -30,13 +30,13 @@ internal sealed class AccessCache(IOperator server, TimeProvider time)
     {
         // The server publishes this index before it replies to the client that wrote the records, so most requests need no
         // round trip through the server's event loop.
-        RecordCache<AccessState> copy = _latest;
-        if (isStale && server is ServerHost { Status: { IsStarted: true } status } && copy.Includes(status.RecordsIndex))
+        RecordCache<AccessState> cached = _latest;
+        if (isStale && server is ServerHost { Status: { IsStarted: true } status } && cached.Includes(status.RecordsIndex))
         {
             return null;
         }
 
-        ServerReply reply = await server.RequestAsync(copy.Request(isStale), cancellation).ConfigureAwait(false);
+        ServerReply reply = await server.RequestAsync(cached.Request(isStale), cancellation).ConfigureAwait(false);
         if (reply is RecordsReply records)
         {
             lock (_gate)

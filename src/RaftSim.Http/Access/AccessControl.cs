@@ -79,15 +79,15 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
         AccessCache cache = CacheOf(server);
         await cache.UpdateAsync(isStale: true, context.RequestAborted).ConfigureAwait(false);
         RecordCache<AccessState> local = cache.Latest;
-        ClientIdentity client = Identify(context, local.Known);
-        bool isBehind = server is ServerHost { Status.IsBehind: true } or LocalServer { Status.IsBehind: true };
+        ClientIdentity client = Identify(context, local.View);
+        bool isBehind = server is ServerHost { Status.HasApplyBacklog: true } or LocalServer { Status.HasApplyBacklog: true };
         if (isAllowed is null || (local.IsSufficient(isAllowed: true, isWrite || isBehind) && isAllowed(client)))
         {
             return client;
         }
 
         await cache.CatchUpAsync(context.RequestAborted).ConfigureAwait(false);
-        return cache.Latest is { IsComplete: true } latest ? Identify(context, latest.Known) : new(null, AclPermissions.Unknown);
+        return cache.Latest is { IsComplete: true } latest ? Identify(context, latest.View) : new(null, AclPermissions.Unknown);
     }
 
     /// <summary>Returns the cache of a server's tokens and policies.</summary>
@@ -95,7 +95,7 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
         _cache is { } cache && ReferenceEquals(cache.Server, server) ? cache : _cache = new(server, time);
 
     /// <summary>Identifies the client from the cached tokens and policies.</summary>
-    public ClientIdentity Identify(HttpContext context) => Identify(context, _cache?.Latest.Known ?? AccessState.None);
+    public ClientIdentity Identify(HttpContext context) => Identify(context, _cache?.Latest.View ?? AccessState.None);
 
     /// <summary>Identifies the client from the local settings and the given ACL state of the cluster.</summary>
     public ClientIdentity Identify(HttpContext context, AccessState cluster)
@@ -108,7 +108,7 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
         AccessSettings settings = Settings;
         foreach (string problem in settings.TakeWarnings())
         {
-            AccessLog.Outdated(context, problem);
+            AccessLog.WarnLegacyPolicy(context, problem);
         }
 
         Stored<StoredToken>? token = Find(SecretOf(context.Request.Headers), settings, cluster);

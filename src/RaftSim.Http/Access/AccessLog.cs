@@ -17,7 +17,7 @@ internal sealed partial class AccessLog(TimeProvider time)
     private long _count;
 
     /// <summary>Warns that a policy in the local settings is interpreted with the semantics of version 0.1.</summary>
-    public static void Outdated(HttpContext context, string problem) => LogOutdated(LoggerOf(context), problem);
+    public static void WarnLegacyPolicy(HttpContext context, string problem) => LogOutdated(LoggerOf(context), problem);
 
     /// <summary>Logs a denied request, or counts it.</summary>
     /// <param name="context">The request. Its route is logged, because a path or a query may contain a secret.</param>

@@ -54,7 +54,7 @@ internal sealed class AccessPipeline(ApiPipeline api, BodyReader bodies, TimePro
                     : ApiResult.Error(StatusCodes.Status413PayloadTooLarge, $"not written: {overLimit}"));
             }
 
-            BlockingRead.SetIndex(request, reply.Index + reply.IndexShift);
+            BlockingQuery.SetIndex(request, reply.Index + reply.IndexShift);
             return respond(reply.Index + reply.IndexShift);
         });
     }
@@ -95,7 +95,7 @@ internal sealed class AccessPipeline(ApiPipeline api, BodyReader bodies, TimePro
         AccessCache cache = api.Access.CacheOf(request.Server);
         return await cache.UpdateAsync(isStale, request.Context.RequestAborted).ConfigureAwait(false) is { } error
             ? ApiResult.Error(StatusCodes.Status500InternalServerError, ErrorText.Of(error))
-            : await respond(cache.Latest.Known).ConfigureAwait(false);
+            : await respond(cache.Latest.View).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -115,9 +115,9 @@ internal sealed class AccessPipeline(ApiPipeline api, BodyReader bodies, TimePro
         }
 
         HttpContext context = request.Context;
-        (ulong after, TimeSpan wait) = BlockingRead.ParseWait(request.Query);
+        (ulong minIndex, TimeSpan wait) = BlockingQuery.ParseWait(request.Query);
         long start = time.GetTimestamp();
-        using CancellationTokenSource waitEnd = BlockingRead.LinkCancellation(context);
+        using CancellationTokenSource waitCancel = BlockingQuery.LinkCancellation(context);
         AccessCache cache = api.Access.CacheOf(request.Server);
         while (true)
         {
@@ -127,18 +127,18 @@ internal sealed class AccessPipeline(ApiPipeline api, BodyReader bodies, TimePro
             }
 
             RecordCache<AccessState> latest = cache.Latest;
-            ClientIdentity client = api.Access.Identify(context, latest.Known);
-            LookupResult result = client.Has(ApiRequest.RequiredBy(context)) ? find(latest.Known, client) : Denied;
+            ClientIdentity client = api.Access.Identify(context, latest.View);
+            LookupResult result = client.Has(ApiRequest.RequiredBy(context)) ? find(latest.View, client) : Denied;
             if (result.Index is not { } index)
             {
                 return result.CreateResponse();
             }
 
             TimeSpan remaining = wait - time.GetElapsedTime(start);
-            if (after == 0 || index.Value > after || remaining <= TimeSpan.Zero || waitEnd.IsCancellationRequested)
+            if (minIndex == 0 || index.Value > minIndex || remaining <= TimeSpan.Zero || waitCancel.IsCancellationRequested)
             {
-                BlockingRead.SetIndex(request, index);
-                await BlockingRead.SetLeaderAsync(request, isStale).ConfigureAwait(false);
+                BlockingQuery.SetIndex(request, index);
+                await BlockingQuery.SetLeaderAsync(request, isStale).ConfigureAwait(false);
                 return result.CreateResponse();
             }
 
@@ -147,7 +147,8 @@ internal sealed class AccessPipeline(ApiPipeline api, BodyReader bodies, TimePro
                 return overLimit;
             }
 
-            await cache.WhenChangedAsync(latest.Index, remaining < _recheckInterval ? remaining : _recheckInterval, waitEnd.Token)
+            await cache.WhenChangedAsync(
+                latest.Index, remaining < _recheckInterval ? remaining : _recheckInterval, waitCancel.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -156,7 +157,7 @@ internal sealed class AccessPipeline(ApiPipeline api, BodyReader bodies, TimePro
     private ApiResult? Precheck(ApiRequest request, string methods, bool worksWithoutAcl) => request.Method switch
     {
         var method when !methods.Split(' ').Contains(method, StringComparer.Ordinal) => ApiPipeline.WrongMethod,
-        _ when !api.NeedTokens && !worksWithoutAcl => BadRequest("ACL support disabled"),
+        _ when !api.RequiresToken && !worksWithoutAcl => BadRequest("ACL support disabled"),
         "GET" => null,
         _ => ApiPipeline.Rejection(request),
     };

@@ -70,9 +70,9 @@ internal sealed class AccessSettings
     public string[] TakeWarnings() => _warnings.Length == 0 ? [] : Interlocked.Exchange(ref _warnings, []);
 
     // Version 0.1 skipped some attributes, such as those with a capital letter. An upgrade must not make them grant anything.
-    private PolicyRules WithoutNewGrants(string name, PolicyRules rules, PolicyRules? before)
+    private PolicyRules WithoutNewGrants(string name, PolicyRules rules, PolicyRules? legacy)
     {
-        if (before is not { } old || (rules.Allows & ~old.Allows) == AclPermissions.None)
+        if (legacy is not { } old || (rules.Allows & ~old.Allows) == AclPermissions.None)
         {
             return rules;
         }

@@ -10,7 +10,7 @@ namespace RaftSim.Http.Access;
 /// <param name="api">The pipeline shared by the ACL endpoints.</param>
 internal sealed class PolicyApi(AccessPipeline api)
 {
-    private static readonly RecordWrite _deleted = new(PolicyDeleted, ReadOnlyMemory<byte>.Empty);
+    private static readonly RecordWrite _deletionMarker = new(PolicyDeleted, ReadOnlyMemory<byte>.Empty);
 
     /// <summary>Maps the routes and their required permissions.</summary>
     public void MapTo(RouteGroupBuilder group)
@@ -31,7 +31,7 @@ internal sealed class PolicyApi(AccessPipeline api)
             ("GET", "self") => api.ReadAsync(
                 request, (state, client) => client.Token == ClientIdentity.Anonymous ? Denied : List(request, state, client)),
             ("GET", var name) => api.ReadAsync(request, (state, client) => Find(request, name, state, client)),
-            ("DELETE", var name) => WriteAsync(request, [new(PolicyPrefix + name, null), _deleted], static _ => Ok),
+            ("DELETE", var name) => WriteAsync(request, [new(PolicyPrefix + name, null), _deletionMarker], static _ => Ok),
             (_, "self") => Task.FromResult(ApiPipeline.WrongMethod),
             (_, var name) => api.WithBodyAsync(request, PolicyRequest.Read, body => PutAsync(request, name, body)),
         });

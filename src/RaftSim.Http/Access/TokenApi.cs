@@ -12,7 +12,7 @@ internal sealed class TokenApi(AccessPipeline api)
 {
     private const int ExpiredMax = 100;
 
-    private static readonly RecordWrite _deleted = new(AccessRecords.TokenDeleted, ReadOnlyMemory<byte>.Empty);
+    private static readonly RecordWrite _deletionMarker = new(AccessRecords.TokenDeleted, ReadOnlyMemory<byte>.Empty);
 
     /// <summary>Maps the routes and their required permissions.</summary>
     public void MapTo(RouteGroupBuilder group)
@@ -82,8 +82,8 @@ internal sealed class TokenApi(AccessPipeline api)
 
     private static LookupResult Find(ApiRequest request, Stored<StoredToken> token, ClientIdentity client)
     {
-        bool isSent = token == client.Token && token.Value.Hash.Length > 0;
-        string secret = isSent ? AccessControl.SecretOf(request.Context.Request.Headers) : "";
+        bool isOwnToken = token == client.Token && token.Value.Hash.Length > 0;
+        string secret = isOwnToken ? AccessControl.SecretOf(request.Context.Request.Headers) : "";
         return new(token.ModifyIndex, () => TokenResponse(request, token, secret));
     }
 
@@ -116,7 +116,7 @@ internal sealed class TokenApi(AccessPipeline api)
             ? ApiPipeline.BadRequest("ACL token accessor does not match request path")
             : api.WithStateAsync(request, isStale: body.Accessor.Length == 0, state => body.Accessor.Length == 0
                 ? CreateAsync(request, body, state)
-                : ChangeAsync(request, body, state)));
+                : UpdateAsync(request, body, state)));
 
     // Creating a token also garbage-collects some expired ones. Otherwise a job that creates a token per run would exhaust the
     // size limit shared by all records.
@@ -132,22 +132,22 @@ internal sealed class TokenApi(AccessPipeline api)
             index => TokenResponse(request, new(accessor, token, index, index), secret));
     }
 
-    private Task<ApiResult> ChangeAsync(ApiRequest request, TokenRequest body, AccessState state)
+    private Task<ApiResult> UpdateAsync(ApiRequest request, TokenRequest body, AccessState state)
     {
-        if (!state.Tokens.TryGetValue(body.Accessor, out Stored<StoredToken>? before))
+        if (!state.Tokens.TryGetValue(body.Accessor, out Stored<StoredToken>? existing))
         {
             return ApiPipeline.BadRequest($"cannot find token {UserText.Escape(body.Accessor)}");
         }
 
-        StoredToken token = body.ToToken(before.Value, "", api.Now);
-        RecordWrite write = new(AccessRecords.TokenPrefix + before.Name, AccessRecords.Serialize(token)) { Cas = before.Cas };
+        StoredToken token = body.ToToken(existing.Value, "", api.Now);
+        RecordWrite write = new(AccessRecords.TokenPrefix + existing.Name, AccessRecords.Serialize(token)) { Cas = existing.Cas };
         return WriteAsync(
-            request, [write], index => TokenResponse(request, before with { Value = token, ModifyIndex = index }, ""));
+            request, [write], index => TokenResponse(request, existing with { Value = token, ModifyIndex = index }, ""));
     }
 
     // An unknown accessor is an error, so that a typo cannot silently leave the token valid.
     private Task<ApiResult> DeleteAsync(ApiRequest request, string accessor) =>
         api.WithStateAsync(request, isStale: false, state => state.Tokens.ContainsKey(accessor)
-            ? WriteAsync(request, [Removal(accessor), _deleted], static _ => Ok)
+            ? WriteAsync(request, [Removal(accessor), _deletionMarker], static _ => Ok)
             : ApiPipeline.BadRequest($"Cannot delete nonexistent tokens: {UserText.Escape(accessor)}"));
 }

@@ -37,12 +37,12 @@ internal sealed record TokenRequest(
     }
 
     /// <summary>Returns the token to store. Throws <see cref="FormatException"/> with Nomad's message if it is invalid.</summary>
-    /// <param name="before">The token that is changed; <see langword="null"/> for a new one.</param>
+    /// <param name="existing">The token that is changed; <see langword="null"/> for a new one.</param>
     /// <param name="secret">The secret of a new token.</param>
     /// <param name="now">The current time.</param>
-    public StoredToken ToToken(StoredToken? before, string secret, DateTimeOffset now)
+    public StoredToken ToToken(StoredToken? existing, string secret, DateTimeOffset now)
     {
-        if ((Validate() ?? (before is null ? ValidateCreate(now) : ValidateUpdate(before))) is { } error)
+        if ((Validate() ?? (existing is null ? ValidateCreate(now) : ValidateUpdate(existing))) is { } error)
         {
             throw new FormatException($"token 0 invalid: {error}");
         }
@@ -54,9 +54,9 @@ internal sealed record TokenRequest(
 
         DateTimeOffset? expiry = Expiry ?? (Ttl == Duration.Zero ? null : now + Ttl.ToTimeSpan());
         bool isManagement = Type is "management";
-        return before is null
+        return existing is null
             ? new(AccessSettings.HashOf(secret), Name, isManagement, Policies, IsGlobal, now, expiry) { TtlNanos = Ttl.Nanos }
-            : before with { Name = Name, IsManagement = isManagement, Policies = Policies };
+            : existing with { Name = Name, IsManagement = isManagement, Policies = Policies };
     }
 
     // Go's clients send the zero time for none.
@@ -88,13 +88,13 @@ internal sealed record TokenRequest(
     };
 
     // Tokens of version 0.1 have no stored TTL, so it is derived from the expiration time.
-    private string? ValidateUpdate(StoredToken before)
+    private string? ValidateUpdate(StoredToken existing)
     {
-        TimeSpan? change = before.ExpirationTime - before.CreateTime - Ttl.ToTimeSpan();
-        bool isSameTtl = before.TtlNanos is { } nanos
+        TimeSpan? difference = existing.ExpirationTime - existing.CreateTime - Ttl.ToTimeSpan();
+        bool isSameTtl = existing.TtlNanos is { } nanos
             ? nanos == Ttl.Nanos
-            : Ttl == Duration.Zero || change?.Duration() < TimeSpan.FromSeconds(1);
-        return (before.IsGlobal == IsGlobal, isSameTtl, Expiry is null || Expiry == before.ExpirationTime) switch
+            : Ttl == Duration.Zero || difference?.Duration() < TimeSpan.FromSeconds(1);
+        return (existing.IsGlobal == IsGlobal, isSameTtl, Expiry is null || Expiry == existing.ExpirationTime) switch
         {
             (false, _, _) => "cannot toggle global mode",
             (_, false, _) => "cannot update expiration TTL",

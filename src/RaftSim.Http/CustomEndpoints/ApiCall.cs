@@ -73,7 +73,7 @@ public sealed class ApiCall
 
     /// <summary>Sets the header <c>X-Nomad-Index</c>.</summary>
     /// <param name="index">The index of the last change to the returned data.</param>
-    public void SetIndex(LogIndex index) => BlockingRead.SetIndex(_request, index);
+    public void SetIndex(LogIndex index) => BlockingQuery.SetIndex(_request, index);
 
     /// <summary>Authorizes and returns the client. Throws if it lacks permission or the request is for another region.</summary>
     /// <param name="isAllowed">Authorizes a client that has a valid token or no token. May be called twice.</param>
@@ -143,9 +143,9 @@ public sealed class ApiCall
 
         // Counted before the token check, because a follower may have to contact the leader for that check.
         ConnectionLimiter.BeginQueries(Context);
-        (ulong after, TimeSpan wait) = BlockingRead.ParseWait(_request.Query);
-        using CancellationTokenSource? waitEnd = after == 0 ? null : BlockingRead.LinkCancellation(Context);
-        waitEnd?.CancelAfter(wait);
+        (ulong minIndex, TimeSpan wait) = BlockingQuery.ParseWait(_request.Query);
+        using CancellationTokenSource? waitCancel = minIndex == 0 ? null : BlockingQuery.LinkCancellation(Context);
+        waitCancel?.CancelAfter(wait);
         LogIndex? first = null;
         while (true)
         {
@@ -154,10 +154,10 @@ public sealed class ApiCall
 
             // The index decreases only after a snapshot restore, which the client must also see.
             first ??= index;
-            if (waitEnd is null || index.Value > after || index < first || waitEnd.IsCancellationRequested)
+            if (waitCancel is null || index.Value > minIndex || index < first || waitCancel.IsCancellationRequested)
             {
                 SetIndex(LogIndex.Max(index, new(1)));
-                await BlockingRead.SetLeaderAsync(_request, _isStale).ConfigureAwait(false);
+                await BlockingQuery.SetLeaderAsync(_request, _isStale).ConfigureAwait(false);
                 return reply;
             }
 
@@ -168,16 +168,16 @@ public sealed class ApiCall
                 return reply;
             }
 
-            await WaitForChangeAsync(isRelevant, waitEnd.Token).ConfigureAwait(false);
+            await WaitForChangeAsync(isRelevant, waitCancel.Token).ConfigureAwait(false);
         }
     }
 
-    private async Task WaitForChangeAsync(Func<ReadOnlyMemory<byte>, bool> isRelevant, CancellationToken waitEnd)
+    private async Task WaitForChangeAsync(Func<ReadOnlyMemory<byte>, bool> isRelevant, CancellationToken waitCancel)
     {
         try
         {
-            await new RaftClient(_request.Server) { WatchesStale = _isStale }.WatchAsync(_queriedIndex, waitEnd)
-                .AnyAsync(batch => batch.Events.Any(isRelevant), waitEnd).ConfigureAwait(false);
+            await new RaftClient(_request.Server) { AllowsStaleWatch = _isStale }.WatchAsync(_queriedIndex, waitCancel)
+                .AnyAsync(batch => batch.Events.Any(isRelevant), waitCancel).ConfigureAwait(false);
         }
         catch (RaftRequestException e) when (e.Error != RaftRequestError.EventsLost)
         {

@@ -23,7 +23,7 @@ public sealed class RequestFields
     internal RequestFields(ReadOnlyMemory<byte> json, string type)
     {
         _type = type;
-        _json = GoJsonWalk.KindOf(json.Span) switch
+        _json = GoJsonReader.KindOf(json.Span) switch
         {
             "object" => json,
             "null" => "{}"u8.ToArray(),
@@ -32,10 +32,10 @@ public sealed class RequestFields
     }
 
     /// <summary>Returns the kind of a member's value: null, string, number, bool, array or object.</summary>
-    internal string KindOf(string name) => GoJsonWalk.KindOf(ValueOf(name).Span);
+    internal string KindOf(string name) => GoJsonReader.KindOf(ValueOf(name).Span);
 
     /// <summary>Returns a string.</summary>
-    public string Text(string name) => TextOf(ValueOf(name).Span, name);
+    public string Text(string name) => StringOf(ValueOf(name).Span, name);
 
     /// <summary>Returns a number as it was written.</summary>
     public string Number(string name) => Find(name, "number", "float64") is { } json ? Encoding.UTF8.GetString(json.Span) : "0";
@@ -69,11 +69,11 @@ public sealed class RequestFields
 
         Dictionary<string, string> map = new(StringComparer.Ordinal);
         long keyBytes = 0;
-        for (GoJsonWalk members = new(json.Span); keyBytes <= keyBytesMax && members.MoveNext();)
+        for (GoJsonReader members = new(json.Span); keyBytes <= keyBytesMax && members.MoveNext();)
         {
             string key = WellFormed(members.Name);
             keyBytes += map.ContainsKey(key) ? 0 : Encoding.UTF8.GetByteCount(key);
-            map[key] = WellFormed(TextOf(members.Value, name));
+            map[key] = WellFormed(StringOf(members.Value, name));
         }
 
         return map;
@@ -83,7 +83,7 @@ public sealed class RequestFields
     public RequestFields? Fields(string name) => Find(name, "object", $"structs.{name}") is { } json ? new(json, name) : null;
 
     /// <summary>Returns a list of strings.</summary>
-    public string[] Texts(string name) => [.. Elements(name, "[]string").Select(json => TextOf(json, name))];
+    public string[] Texts(string name) => [.. Elements(name, "[]string").Select(json => StringOf(json, name))];
 
     /// <summary>Returns the elements of a list as JSON.</summary>
     internal List<byte[]> Elements(string name, string goType)
@@ -115,21 +115,21 @@ public sealed class RequestFields
     private ReadOnlyMemory<byte> ValueOf(string name)
     {
         ReadOnlyMemory<byte> value = default;
-        for (GoJsonWalk members = new(_json.Span); members.MoveNext();)
+        for (GoJsonReader members = new(_json.Span); members.MoveNext();)
         {
-            value = members.IsNamed(name) ? Body.SliceOf(_json, members.Value) : value;
+            value = members.NameEquals(name) ? Body.SliceOf(_json, members.Value) : value;
         }
 
         return value;
     }
 
-    private string TextOf(ReadOnlySpan<byte> json, string name) =>
-        IsPresent(json, name, "string", "string") ? GoJsonWalk.Unquote(json) : "";
+    private string StringOf(ReadOnlySpan<byte> json, string name) =>
+        IsPresent(json, name, "string", "string") ? GoJsonReader.Unquote(json) : "";
 
     private ReadOnlyMemory<byte>? Find(string name, string kind, string goType) =>
         ValueOf(name) is var json && IsPresent(json.Span, name, kind, goType) ? json : default(ReadOnlyMemory<byte>?);
 
-    private bool IsPresent(ReadOnlySpan<byte> json, string name, string kind, string goType) => GoJsonWalk.KindOf(json) switch
+    private bool IsPresent(ReadOnlySpan<byte> json, string name, string kind, string goType) => GoJsonReader.KindOf(json) switch
     {
         "null" => false,
         var found => string.Equals(found, kind, StringComparison.Ordinal) ? true : throw TypeMismatch(found, name, goType),

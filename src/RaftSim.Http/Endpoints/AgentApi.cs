@@ -39,11 +39,11 @@ internal sealed class AgentApi(ApiPipeline api)
     private Task StatusPeersAsync(HttpContext context) => GetAsync(context, request => ReadAsync<RaftConfigurationReply>(
         request,
         stale => new GetRaftConfigurationRequest(stale),
-        reply => List(request, reply.Servers.Select(server => server.Address.ToString()))));
+        reply => JsonList(request, reply.Servers.Select(server => server.Address.ToString()))));
 
     /// <summary><c>GET /v1/regions</c>: returns the only region.</summary>
     private Task RegionsAsync(HttpContext context) => GetAsync(context, request =>
-        ReadInAnyRegionAsync(request, _ => List(request, [request.Server.Region])));
+        ReadInAnyRegionAsync(request, _ => JsonList(request, [request.Server.Region])));
 
     /// <summary><c>GET /v1/nodes</c>: returns an empty list, because there are no Nomad client nodes here.</summary>
     private Task NodesAsync(HttpContext context) => GetAsync(context, async request =>
@@ -54,7 +54,7 @@ internal sealed class AgentApi(ApiPipeline api)
         }
 
         ApiResult response = await CallAsync(
-            request, new GetRaftConfigurationRequest(isStale), (RaftConfigurationReply _) => List(request, []))
+            request, new GetRaftConfigurationRequest(isStale), (RaftConfigurationReply _) => JsonList(request, []))
             .ConfigureAwait(false);
         if (response.Status != StatusCodes.Status200OK)
         {
@@ -62,15 +62,15 @@ internal sealed class AgentApi(ApiPipeline api)
         }
 
         // The list never changes. Block anyway, or a client that watches it would busy-loop.
-        if (BlockingRead.ParseWait(request.Query) is ( > 0, var wait))
+        if (BlockingQuery.ParseWait(request.Query) is ( > 0, var wait))
         {
-            using CancellationTokenSource end = BlockingRead.LinkCancellation(context);
+            using CancellationTokenSource linked = BlockingQuery.LinkCancellation(context);
             TimeProvider time = context.RequestServices.GetService<TimeProvider>() ?? TimeProvider.System;
-            await Task.Delay(wait, time, end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(wait, time, linked.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        BlockingRead.SetIndex(request, new LogIndex(1));
-        await BlockingRead.SetLeaderAsync(request, isStale).ConfigureAwait(false);
+        BlockingQuery.SetIndex(request, new LogIndex(1));
+        await BlockingQuery.SetLeaderAsync(request, isStale).ConfigureAwait(false);
         return response;
     });
 
@@ -79,7 +79,7 @@ internal sealed class AgentApi(ApiPipeline api)
         ReadInAnyRegionAsync(request, reply => ApiResult.Json(AgentBody.Members(reply, request))));
 
     /// <summary><c>GET /v1/agent/servers</c>: returns the Raft addresses of the live servers.</summary>
-    private Task ServersAsync(HttpContext context) => GetAsync(context, request => QueryAgentAsync(request, reply => List(
+    private Task ServersAsync(HttpContext context) => GetAsync(context, request => QueryAgentAsync(request, reply => JsonList(
         request, reply.Members.Where(member => member.Status == NodeStatus.Alive).Select(member => member.Address.ToString()))));
 
     /// <summary><c>GET /v1/agent/self</c>: returns the queried server itself, with current metrics.</summary>
@@ -135,6 +135,6 @@ internal sealed class AgentApi(ApiPipeline api)
     private static string LeaderOf(RaftConfigurationReply reply) =>
         reply.Servers.FirstOrDefault(static server => server.IsLeader)?.Address.ToString() ?? "";
 
-    private static ApiResult List(ApiRequest request, IEnumerable<string> values) =>
+    private static ApiResult JsonList(ApiRequest request, IEnumerable<string> values) =>
         Json(request, json => json.Array(values, json.Text));
 }

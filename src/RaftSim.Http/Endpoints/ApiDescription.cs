@@ -9,7 +9,7 @@ internal sealed class ApiDescription(ApiPipeline api)
 {
     private const string FileName = "openapi.json";
 
-    private readonly Lazy<byte[]> _text = new(static () =>
+    private readonly Lazy<byte[]> _document = new(static () =>
     {
         using Stream file = typeof(ApiDescription).Assembly.GetManifestResourceStream(FileName)!;
         using MemoryStream text = new();
@@ -23,6 +23,6 @@ internal sealed class ApiDescription(ApiPipeline api)
 
     /// <summary>Handles a request.</summary>
     private Task ReadAsync(HttpContext context) => api.ServeAsync(context, request => Task.FromResult(request.Method is "GET"
-        ? ApiResult.Json(_text.Value)
+        ? ApiResult.Json(_document.Value)
         : ApiPipeline.WrongMethod));
 }

@@ -11,7 +11,7 @@ namespace RaftSim.Http;
 internal sealed class MembershipApi(ApiPipeline api)
 {
     // Nomad's warning: it lets servers join without a token, but discourages it.
-    private const string AnonymousJoin =
+    private const string AnonymousJoinWarning =
         "anonymous server join is deprecated and will be removed in a future version of Nomad";
 
     /// <summary>Maps the routes and their required permissions.</summary>
@@ -44,7 +44,8 @@ internal sealed class MembershipApi(ApiPipeline api)
         JoinRequest join = new([.. addresses.Select(static address => new ServerAddress(address))]);
         return CallAsync(request, join, (JoinReply reply) => JoinResponse(
             request,
-                request.Has(AclPermissions.AgentWrite) ? reply : reply with { Warning = Append(reply.Warning, AnonymousJoin) }));
+                request.Has(
+                    AclPermissions.AgentWrite) ? reply : reply with { Warning = Append(reply.Warning, AnonymousJoinWarning) }));
     });
 
     /// <summary>
@@ -69,11 +70,11 @@ internal sealed class MembershipApi(ApiPipeline api)
         ApiResult response = await CallAsync(request, new GetRaftConfigurationRequest(false), (RaftConfigurationReply reply) =>
         {
             // A replaced server stays in the list of removed servers, so a name resolves to the current member first.
-            ServerSelector choice = new(node, NamedPeer.LabelsOf(reply.Servers, request.Server.Region));
-            choice = choice.IsUnknown ? new(node, NamedPeer.LabelsOf(reply.Absent, request.Server.Region)) : choice;
-            found = choice.Server;
-            return found is null && !choice.IsUnknown
-                ? ApiResult.Error(StatusCodes.Status400BadRequest, choice.Problem)
+            ServerSelector selector = new(node, PeerResolver.LabelsOf(reply.Servers, request.Server.Region));
+            selector = selector.IsUnknown ? new(node, PeerResolver.LabelsOf(reply.Absent, request.Server.Region)) : selector;
+            found = selector.Server;
+            return found is null && !selector.IsUnknown
+                ? ApiResult.Error(StatusCodes.Status400BadRequest, selector.Error)
                 : ApiResult.Empty(StatusCodes.Status200OK);
         }).ConfigureAwait(false);
         return found is null ? response : await CallAsync(

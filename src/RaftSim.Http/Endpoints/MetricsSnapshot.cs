@@ -10,10 +10,10 @@ namespace RaftSim.Http;
 internal sealed record MetricsSnapshot(IReadOnlyList<KeyValuePair<string, double>> Gauges, LeaderStats? Leader)
 {
     /// <summary>The name of the counter of committed entries.</summary>
-    public const string AppliedName = "nomad.raft.apply";
+    public const string ApplyCounterName = "nomad.raft.apply";
 
     /// <summary>The name of the last-contact summary.</summary>
-    public const string ContactsName = "nomad.raft.leader.lastContact";
+    public const string LastContactName = "nomad.raft.leader.lastContact";
 
     /// <summary>Gets the metrics from a server. Only a leader has an autopilot.</summary>
     public static async Task<MetricsSnapshot> CollectAsync(ApiRequest request)

@@ -58,15 +58,15 @@ internal sealed class OperatorApi(ApiPipeline api, BodyReader bodies)
     /// <summary><c>DELETE /v1/operator/raft/peer</c>.</summary>
     private Task RaftPeerAsync(HttpContext context) => api.ServeAsync(context, request => request.Method switch
     {
-        "DELETE" => NamedPeer.ServeAsync(request, toRemove: true, id => RemoveAsync(request, id, null), RemovePeerAsync),
+        "DELETE" => PeerResolver.ServeAsync(request, isRemoval: true, id => RemoveAsync(request, id, null), RemovePeerAsync),
         _ => Task.FromResult(NotFound),
     });
 
     /// <summary><c>PUT</c> or <c>POST /v1/operator/raft/transfer-leadership</c>.</summary>
     private Task TransferLeadershipAsync(HttpContext context) => api.ServeAsync(context, request => request.Method switch
     {
-        "PUT" or "POST" => NamedPeer.ServeAsync(
-            request, toRemove: false, id => TransferAsync(request, new(id, null)), TransferAsync),
+        "PUT" or "POST" => PeerResolver.ServeAsync(
+            request, isRemoval: false, id => TransferAsync(request, new(id, null)), TransferAsync),
         _ => Task.FromResult(WrongMethod),
     });
 
@@ -188,7 +188,7 @@ internal sealed class OperatorApi(ApiPipeline api, BodyReader bodies)
             return (AutopilotConfig.Default, body.Failure);
         }
 
-        bool isRead = AutopilotConfigurationPayload.TryDecode(body.Bytes.Span, out AutopilotConfig config, out string error);
-        return (config, isRead ? null : body.DecodingFailed(error));
+        bool isDecoded = AutopilotConfigurationPayload.TryDecode(body.Bytes.Span, out AutopilotConfig config, out string error);
+        return (config, isDecoded ? null : body.DecodingFailed(error));
     }
 }

@@ -24,7 +24,7 @@ internal sealed class PrometheusText : IDisposable
     private static readonly TimeSpan _gaugeTtl = TimeSpan.FromSeconds(5);
 
     private readonly CollectorRegistry _registry = Metrics.NewCustomRegistry();
-    private readonly SemaphoreSlim _writing = new(1, 1);
+    private readonly SemaphoreSlim _writeLock = new(1, 1);
     private readonly MetricFactory _metrics;
     private readonly List<Gauge> _published = [];
     private readonly ConcurrentDictionary<string, string> _typeLines = new(StringComparer.Ordinal);
@@ -35,7 +35,7 @@ internal sealed class PrometheusText : IDisposable
     public PrometheusText()
     {
         _metrics = Metrics.WithCustomRegistry(_registry);
-        DeclareCounter(NameOf(MetricsSnapshot.AppliedName));
+        DeclareCounter(NameOf(MetricsSnapshot.ApplyCounterName));
         DotNetStats.Register(_registry);
         _counters = Listen(_counterTtl, static instrument => !instrument.IsObservable);
         _gauges = Listen(_gaugeTtl, static instrument => instrument.IsObservable);
@@ -44,7 +44,7 @@ internal sealed class PrometheusText : IDisposable
     /// <summary>Writes all metrics, including the given ones.</summary>
     public async Task<ApiResult> WriteAsync(MetricsSnapshot stats, CancellationToken cancellation)
     {
-        await _writing.WaitAsync(cancellation).ConfigureAwait(false);
+        await _writeLock.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
             // A former leader must not keep publishing its last autopilot metrics.
@@ -57,7 +57,8 @@ internal sealed class PrometheusText : IDisposable
 
             if (stats.Leader is { } leader)
             {
-                Publish(MetricsSnapshot.AppliedName, "Entries that this server has committed as the leader.", leader.Entries);
+                Publish(
+                    MetricsSnapshot.ApplyCounterName, "Entries that this server has committed as the leader.", leader.Entries);
             }
 
             MemoryStream text = new();
@@ -65,12 +66,12 @@ internal sealed class PrometheusText : IDisposable
             {
                 await _registry.CollectAndExportAsTextAsync(text, cancellation).ConfigureAwait(false);
                 text.Write(Encoding.UTF8.GetBytes(stats.Leader is { } measured ? ContactSummary(measured) : ""));
-                return new ApiResult(StatusCodes.Status200OK, ContentType, Corrected(text));
+                return new ApiResult(StatusCodes.Status200OK, ContentType, PostProcess(text));
             }
         }
         finally
         {
-            _writing.Release();
+            _writeLock.Release();
         }
     }
 
@@ -79,13 +80,13 @@ internal sealed class PrometheusText : IDisposable
     {
         _counters.Dispose();
         _gauges.Dispose();
-        _writing.Dispose();
+        _writeLock.Dispose();
     }
 
     // The library's summary would only see the values at each scrape.
     private static string ContactSummary(LeaderStats stats)
     {
-        string name = NameOf(MetricsSnapshot.ContactsName);
+        string name = NameOf(MetricsSnapshot.LastContactName);
         long[] sorted = [.. stats.RecentContacts.Order()];
         return string.Create(
             CultureInfo.InvariantCulture,
@@ -133,7 +134,7 @@ internal sealed class PrometheusText : IDisposable
 
     // The library declares the counters of .NET as gauges, and its own counters cannot return to 0 when a server restarts in
     // this process. In labels, it leaves all control characters but the newline as they are.
-    private byte[] Corrected(MemoryStream text) => Encoding.UTF8.GetBytes(string.Join('\n', Encoding.UTF8
+    private byte[] PostProcess(MemoryStream text) => Encoding.UTF8.GetBytes(string.Join('\n', Encoding.UTF8
         .GetString(text.GetBuffer(), 0, (int)text.Length)
         .Split('\n')
         .Select(line => _typeLines.GetValueOrDefault(line) ?? Escaped(line))));

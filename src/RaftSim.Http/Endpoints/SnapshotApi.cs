@@ -47,8 +47,8 @@ internal sealed class SnapshotApi(ApiPipeline api)
         CancellationToken aborted = request.Context.RequestAborted;
         if (AcceptsFrames(request))
         {
-            return InFrames(async frames => await OperatorSnapshot
-                .CopyAsync(request.Server, isStale, part => frames.WriteAsync(part, aborted), aborted)
+            return FramedResponse(async frames => await OperatorSnapshot
+                .ExportAsync(request.Server, isStale, part => frames.WriteAsync(part, aborted), aborted)
                 .ConfigureAwait(false) is { } error ? Failed(ErrorText.Of(error)) : null);
         }
 
@@ -87,13 +87,13 @@ internal sealed class SnapshotApi(ApiPipeline api)
         context.Response.OnCompleted(() => Task.FromResult(Interlocked.Decrement(ref _restores)));
         if (Interlocked.Increment(ref _restores) > RestoresMax)
         {
-            return NotRestored($"{RestoresMax} other archives are being restored through this server");
+            return RestoreFailed($"{RestoresMax} other archives are being restored through this server");
         }
 
         // The web server's own limit is meant for requests that are kept in memory.
-        if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } bound)
+        if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } sizeLimit)
         {
-            bound.MaxRequestBodySize = null;
+            sizeLimit.MaxRequestBodySize = null;
         }
 
         Stream archive = TemporaryFile.Open(request.Server);
@@ -107,20 +107,20 @@ internal sealed class SnapshotApi(ApiPipeline api)
         CancellationToken aborted = context.RequestAborted;
         if (!AcceptsFrames(request))
         {
-            return await ReplaceAsync(request, meta, archive, null).ConfigureAwait(false)
+            return await RestoreStateAsync(request, meta, archive, null).ConfigureAwait(false)
                 ?? ApiResult.Empty(StatusCodes.Status200OK);
         }
 
-        return InFrames(async frames =>
+        return FramedResponse(async frames =>
         {
-            ApiResult? refused = await ReplaceAsync(
+            ApiResult? rejected = await RestoreStateAsync(
                 request, meta, archive, sent => frames.WriteProgressAsync(sent, meta.Size, aborted)).ConfigureAwait(false);
-            if (refused is null)
+            if (rejected is null)
             {
                 await frames.WriteAsync(FrameKind.End, default, aborted).ConfigureAwait(false);
             }
 
-            return refused;
+            return rejected;
         });
     }
 
@@ -144,7 +144,7 @@ internal sealed class SnapshotApi(ApiPipeline api)
             string digest = hash is null ? "" : DigestPrefix + Convert.ToBase64String(hash.GetHashAndReset());
             return string.Equals(sent, digest, StringComparison.Ordinal)
                 ? (meta, default)
-                : (null, NotRestored($"the digest of the archive is {digest}, not {sent}"));
+                : (null, RestoreFailed($"the digest of the archive is {digest}, not {sent}"));
         }
         catch (Exception e) when (e is InvalidDataException or IOException)
         {
@@ -152,27 +152,28 @@ internal sealed class SnapshotApi(ApiPipeline api)
             await archive.DisposeAsync().ConfigureAwait(false);
             return (null, body.Failure is { } readError
                 ? ApiResult.Error(StatusCodes.Status400BadRequest, "failed to read stream: " + readError.Message)
-                : NotRestored(e.Message) with { DrainsRequestBody = true });
+                : RestoreFailed(e.Message) with { DrainsRequestBody = true });
         }
     }
 
     // Returns null for success.
-    private static async Task<ApiResult?> ReplaceAsync(
-        ApiRequest request, ArchiveMeta meta, Stream archive, Func<long, Task>? report)
+    private static async Task<ApiResult?> RestoreStateAsync(
+        ApiRequest request, ArchiveMeta meta, Stream archive, Func<long, Task>? onProgress)
     {
         try
         {
             return await OperatorSnapshot
-                .RestoreAsync(request.Server, meta, archive, request.Context.RequestAborted, report).ConfigureAwait(false) switch
+                .RestoreAsync(request.Server, meta, archive, request.Context.RequestAborted, onProgress)
+                    .ConfigureAwait(false) switch
             {
                 null => null,
-                { Kind: ServerErrorKind.Refused or ServerErrorKind.NotFound } problem => NotRestored(problem.Text),
+                { Kind: ServerErrorKind.Refused or ServerErrorKind.NotFound } problem => RestoreFailed(problem.Text),
                 var problem => Failed(ErrorText.Of(problem)),
             };
         }
         catch (Exception e) when (e is InvalidDataException or IOException)
         {
-            return NotRestored(e.Message);
+            return RestoreFailed(e.Message);
         }
     }
 
@@ -180,7 +181,7 @@ internal sealed class SnapshotApi(ApiPipeline api)
         request.Context.Request.Headers.Accept.ToString().Contains(SnapshotFrames.MediaType, StringComparison.Ordinal);
 
     // A failure before the first frame is sent as an ordinary error response.
-    private static ApiResult InFrames(Func<SnapshotFrames, Task<ApiResult?>> write) =>
+    private static ApiResult FramedResponse(Func<SnapshotFrames, Task<ApiResult?>> write) =>
         ApiResult.Stream(SnapshotFrames.MediaType, async (response, aborted) =>
         {
             SnapshotFrames frames = new(response.Body);
@@ -194,5 +195,5 @@ internal sealed class SnapshotApi(ApiPipeline api)
 
     private static ApiResult Failed(string text) => ApiResult.Error(StatusCodes.Status500InternalServerError, text);
 
-    private static ApiResult NotRestored(string reason) => Failed("failed to restore from snapshot: " + reason);
+    private static ApiResult RestoreFailed(string reason) => Failed("failed to restore from snapshot: " + reason);
 }

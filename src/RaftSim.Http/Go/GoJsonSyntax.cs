@@ -90,7 +90,7 @@ internal ref struct GoJsonSyntax
             case (byte)'[':
                 return Begin(isObject: false);
             case (byte)'"':
-                Text();
+                StringLiteral();
                 break;
             case (byte)'t':
                 Literal("true"u8);
@@ -138,7 +138,7 @@ internal ref struct GoJsonSyntax
             case (byte)'}' when orEnd:
                 return End();
             case (byte)'"':
-                Text();
+                StringLiteral();
                 break;
             default:
                 Invalid("looking for beginning of object key string");
@@ -183,7 +183,7 @@ internal ref struct GoJsonSyntax
         return isObject ? Expect.Name : Expect.Value;
     }
 
-    private void Text()
+    private void StringLiteral()
     {
         _position++;
         while (_error is null && _position < _data.Length)
@@ -287,7 +287,7 @@ internal ref struct GoJsonSyntax
         }
     }
 
-    private void Digits(string where)
+    private void Digits(string context)
     {
         int start = _position;
         while (_position < _data.Length && char.IsAsciiDigit((char)_data[_position]))
@@ -297,7 +297,7 @@ internal ref struct GoJsonSyntax
 
         if (_position == start)
         {
-            Invalid(where);
+            Invalid(context);
         }
     }
 
@@ -309,7 +309,7 @@ internal ref struct GoJsonSyntax
         }
     }
 
-    private void Invalid(string where) => _error = _position == _data.Length
+    private void Invalid(string context) => _error = _position == _data.Length
         ? UnexpectedEof
-        : $"invalid character {Strconv.QuoteByte(_data[_position])} {where}";
+        : $"invalid character {Strconv.QuoteByte(_data[_position])} {context}";
 }

@@ -23,7 +23,7 @@ public static class GoTime
         }
 
         (long seconds, long nanos) = Split(time);
-        return Text(nanos * 2 >= NanosPerSecond ? seconds + 1 : seconds, "");
+        return Format(nanos * 2 >= NanosPerSecond ? seconds + 1 : seconds, "");
     }
 
     /// <summary>
@@ -39,7 +39,7 @@ public static class GoTime
 
         (long seconds, long nanos) = Split(time);
         string fraction = nanos.ToString("D9", CultureInfo.InvariantCulture).TrimEnd('0');
-        return Text(seconds, fraction.Length == 0 ? "" : "." + fraction);
+        return Format(seconds, fraction.Length == 0 ? "" : "." + fraction);
     }
 
     private static (long Seconds, long Nanos) Split(WallTime time)
@@ -48,6 +48,6 @@ public static class GoTime
         return nanos < 0 ? (seconds - 1, nanos + NanosPerSecond) : (seconds, nanos);
     }
 
-    private static string Text(long seconds, string fraction) => DateTimeOffset.FromUnixTimeSeconds(seconds)
+    private static string Format(long seconds, string fraction) => DateTimeOffset.FromUnixTimeSeconds(seconds)
         .ToString("yyyy-MM-dd'T'HH:mm:ss", CultureInfo.InvariantCulture) + fraction + "Z";
 }

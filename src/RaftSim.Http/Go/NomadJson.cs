@@ -136,7 +136,7 @@ internal sealed class NomadJson
     }
 
     /// <summary>Writes a floating-point member.</summary>
-    public void Real(string name, double value)
+    public void Float(string name, double value)
     {
         Name(name);
         Put(Encoding.ASCII.GetBytes(value.ToString("R", CultureInfo.InvariantCulture)));

@@ -127,7 +127,7 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
             if (_open == slotsMax)
             {
                 evicted = _idle.First?.Value;
-                TimeSpan wait = _idleMin - (evicted is null ? TimeSpan.Zero : time.GetElapsedTime(evicted.Since));
+                TimeSpan wait = _idleMin - (evicted is null ? TimeSpan.Zero : time.GetElapsedTime(evicted.ActiveAt));
                 if (wait.TotalMilliseconds >= 1)
                 {
                     _slotFreed = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -135,7 +135,7 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
                 }
             }
 
-            (_slotFreed, slot.Since) = (null, time.GetTimestamp());
+            (_slotFreed, slot.ActiveAt) = (null, time.GetTimestamp());
             Release(evicted);
             _idle.AddLast(slot.Node);
             _open++;
@@ -178,7 +178,7 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
         {
             slot.Node.List?.Remove(slot.Node);
             hasCapacity = slot.Requests++ == 0 || ++_streams <= streamsMax;
-            (slot.Since, shouldClose) = (time.GetTimestamp(), _slotFreed is not null && !slot.IsPinned);
+            (slot.ActiveAt, shouldClose) = (time.GetTimestamp(), _slotFreed is not null && !slot.IsPinned);
         }
 
         // Fairness: while a new connection waits, close busy ones after their response, because they would never become idle.
@@ -227,7 +227,7 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
         }
         else
         {
-            slot.Since = time.GetTimestamp();
+            slot.ActiveAt = time.GetTimestamp();
             _idle.AddLast(slot.Node);
         }
     }
@@ -300,7 +300,7 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
         public LinkedListNode<Slot> Node { get; }
 
         // When it was admitted, or a request last began or ended.
-        public long Since { get; set; }
+        public long ActiveAt { get; set; }
 
         public int Requests { get; set; }
 

@@ -17,10 +17,10 @@ namespace RaftSim.Http;
 internal sealed class SecureConnections(TlsCertificates? certificates, ILogger logger)
 {
     // The same response as that of Go's web servers, and so of Nomad.
-    private static readonly byte[] _needsTls = Encoding.ASCII.GetBytes(
+    private static readonly byte[] _tlsRequiredResponse = Encoding.ASCII.GetBytes(
         "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n");
 
-    private readonly TcpRejectionLog _refusals = new(logger, TimeProvider.System);
+    private readonly TcpRejectionLog _rejections = new(logger, TimeProvider.System);
 
     /// <summary>Prepares an endpoint.</summary>
     /// <param name="listen">The endpoint.</param>
@@ -34,7 +34,7 @@ internal sealed class SecureConnections(TlsCertificates? certificates, ILogger l
             {
                 HandshakeTimeout = timeout,
                 OnConnection = context => ValueTask.FromResult(
-                    certificates.HttpsOptions(reason => Refuse(context.Connection, reason))),
+                    certificates.HttpsOptions(reason => Reject(context.Connection, reason))),
             });
         }
     }
@@ -47,8 +47,8 @@ internal sealed class SecureConnections(TlsCertificates? certificates, ILogger l
             isTls = await BeginsWithTlsAsync(connection.Transport.Input).ConfigureAwait(false);
             if (!isTls && certificates is not null)
             {
-                Refuse(connection, "it uses no TLS, which this port requires");
-                connection.Transport.Output.Write(_needsTls);
+                Reject(connection, "it uses no TLS, which this port requires");
+                connection.Transport.Output.Write(_tlsRequiredResponse);
                 await connection.Transport.Output.FlushAsync().ConfigureAwait(false);
                 return;
             }
@@ -61,7 +61,7 @@ internal sealed class SecureConnections(TlsCertificates? certificates, ILogger l
 
         if (isTls && certificates is null)
         {
-            Refuse(connection, "it uses TLS, and this port has no certificate");
+            Reject(connection, "it uses TLS, and this port has no certificate");
         }
 
         await next(connection).ConfigureAwait(false);
@@ -77,9 +77,9 @@ internal sealed class SecureConnections(TlsCertificates? certificates, ILogger l
         return isTls;
     }
 
-    private void Refuse(BaseConnectionContext connection, string reason)
+    private void Reject(BaseConnectionContext connection, string reason)
     {
-        _refusals.Flush();
-        _refusals.Add(TcpRejection.Certificate, connection.RemoteEndPoint?.ToString() ?? "", reason);
+        _rejections.Flush();
+        _rejections.Add(TcpRejection.Certificate, connection.RemoteEndPoint?.ToString() ?? "", reason);
     }
 }

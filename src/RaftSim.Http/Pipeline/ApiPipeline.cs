@@ -60,7 +60,7 @@ internal sealed class ApiPipeline(IOperator? fixedServer, OriginCheck origins, A
     public AccessControl Access => access;
 
     /// <summary>Whether requests need a token.</summary>
-    public bool NeedTokens => access.IsEnabled;
+    public bool RequiresToken => access.IsEnabled;
 
     /// <summary>Checks the parameters of a read, and queries the server.</summary>
     /// <typeparam name="TReply">The type of the server's reply if it succeeds.</typeparam>

@@ -6,13 +6,13 @@ namespace RaftSim.Http;
 /// <summary>The part of a request's body that was read.</summary>
 /// <param name="Bytes">The body, or its beginning if it is longer than the limit.</param>
 /// <param name="BytesMax">The limit. More bytes than this mean that the body was longer.</param>
-/// <param name="Fault">Status and reason if the body could not be read, or <see langword="null"/> if it could.</param>
-internal readonly record struct Body(ReadOnlyMemory<byte> Bytes, int BytesMax, (int Status, string Reason)? Fault)
+/// <param name="ReadError">Status and reason if the body could not be read, or <see langword="null"/> if it could.</param>
+internal readonly record struct Body(ReadOnlyMemory<byte> Bytes, int BytesMax, (int Status, string Reason)? ReadError)
 {
     /// <summary>
     /// The response if the body with an autopilot configuration could not be read, or <see langword="null"/> if it could.
     /// </summary>
-    public ApiResult? Failure => Fault is { } fault ? Error(fault.Status, fault.Reason) : null;
+    public ApiResult? Failure => ReadError is { } readError ? Error(readError.Status, readError.Reason) : null;
 
     /// <summary>Creates the result for a body that could not be read.</summary>
     public static Body Failed(int status, string reason) => new(default, 0, (status, reason));
@@ -27,9 +27,9 @@ internal readonly record struct Body(ReadOnlyMemory<byte> Bytes, int BytesMax, (
     public ApiResult? FindJson(out ReadOnlyMemory<byte> json, string errorPrefix = "")
     {
         json = default;
-        if (Fault is { } fault)
+        if (ReadError is { } readError)
         {
-            return ApiResult.Error(fault.Status, fault.Reason);
+            return ApiResult.Error(readError.Status, readError.Reason);
         }
 
         if (Bytes.Length > BytesMax)

@@ -33,10 +33,10 @@ internal sealed class BodyReader(HttpLimits limits, long largeBytesMax = 64 << 2
         {
             return decode(await FillAsync(bytes, context).ConfigureAwait(false));
         }
-        catch (BadHttpRequestException fault)
+        catch (BadHttpRequestException e)
         {
             // The chunks were malformed, the client was too slow, or the body exceeded the limit of the web server itself.
-            return decode(Body.Failed(fault.StatusCode, fault.Message));
+            return decode(Body.Failed(e.StatusCode, e.Message));
         }
         finally
         {
@@ -50,7 +50,7 @@ internal sealed class BodyReader(HttpLimits limits, long largeBytesMax = 64 << 2
         // and the web server still has to read the rest.
         PipeReader body = context.Request.BodyReader;
         using CancellationTokenSource deadline = new(limits.RequestTimeout.ToTimeSpan());
-        await using ConfiguredAsyncDisposable end = deadline.Token.Register(body.CancelPendingRead).ConfigureAwait(false);
+        await using ConfiguredAsyncDisposable onTimeout = deadline.Token.Register(body.CancelPendingRead).ConfigureAwait(false);
         bool isComplete = false;
         while (!isComplete && bytes.Length <= limits.BodyBytesMax)
         {
@@ -62,8 +62,8 @@ internal sealed class BodyReader(HttpLimits limits, long largeBytesMax = 64 << 2
                 bytes.Write(segment.Span);
             }
 
-            long more = Math.Max(0, bytes.Length - Math.Max(before, SmallBytesMax));
-            bool isOverBudget = more > 0 && Interlocked.Add(ref _largeBytes, more) > largeBytesMax;
+            long addedBytes = Math.Max(0, bytes.Length - Math.Max(before, SmallBytesMax));
+            bool isOverBudget = addedBytes > 0 && Interlocked.Add(ref _largeBytes, addedBytes) > largeBytesMax;
             body.AdvanceTo(read.Buffer.End);
             if (isOverBudget)
             {

@@ -12,7 +12,7 @@ namespace RaftSim.Http;
 internal static partial class FailureGuard
 {
     /// <summary>Wraps a handler, and sends an error response if it throws.</summary>
-    public static RequestDelegate Around(RequestDelegate handler) => async context =>
+    public static RequestDelegate Wrap(RequestDelegate handler) => async context =>
     {
         try
         {

@@ -26,7 +26,7 @@ internal static class Routes
             path[..(path.LastIndexOf('/') + 1)] + (isPrefix ? "{**name}" : "{name}"),
             defaults: null,
             parameterPolicies: new RouteValueDictionary { ["name"] = new ExactPath(path, isPrefix) });
-        group.Map(pattern, FailureGuard.Around(handler))
+        group.Map(pattern, FailureGuard.Wrap(handler))
             .WithDisplayName(isPrefix ? path + "*" : path).WithMetadata(new EndpointAccess(read, write ?? read));
     }
 }

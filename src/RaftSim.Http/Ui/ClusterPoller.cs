@@ -114,11 +114,11 @@ internal sealed class ClusterPoller(Lazy<IOperator> lazyServer, TimeProvider tim
         }
     }
 
-    private Task<Observation> NextAfterAsync(Observation known, CancellationToken cancellation)
+    private Task<Observation> NextAfterAsync(Observation last, CancellationToken cancellation)
     {
         lock (_gate)
         {
-            return _latest != known ? Task.FromResult(_latest!) : _next.Task.WaitAsync(cancellation);
+            return _latest != last ? Task.FromResult(_latest!) : _next.Task.WaitAsync(cancellation);
         }
     }
 
@@ -163,10 +163,10 @@ internal sealed class ClusterPoller(Lazy<IOperator> lazyServer, TimeProvider tim
     {
         Task<ServerReply> state = RequestAsync(new GetAutopilotHealthRequest(), stop);
         Task<ServerReply> explanation = RequestAsync(new GetAutopilotExplanationRequest(), stop);
-        if (await state.ConfigureAwait(false) is AutopilotHealthReply { State: { } known }
+        if (await state.ConfigureAwait(false) is AutopilotHealthReply { State: { } last }
             && await explanation.ConfigureAwait(false) is AutopilotExplanationReply { Explanation: { } details } explained)
         {
-            _leaderReport = new(Milliseconds(time.GetUtcNow()), known, details);
+            _leaderReport = new(Milliseconds(time.GetUtcNow()), last, details);
             _history.Merge(details.Events, _leaderReport.ClockOffset);
             return explained.Commits;
         }
@@ -187,7 +187,7 @@ internal sealed class ClusterPoller(Lazy<IOperator> lazyServer, TimeProvider tim
         }
         else if (_leader.LeaderlessSince is { } since)
         {
-            if (_leader.IsLost)
+            if (_leader.IsLeaderLost)
             {
                 _history.Add(new HistoryState(since, HistoryState.Leaderless));
             }
@@ -205,16 +205,17 @@ internal sealed class ClusterPoller(Lazy<IOperator> lazyServer, TimeProvider tim
     {
         byte[] history = _latest?.HistoryVersion == _history.Version
             ? _latest.History
-            : JsonSerializer.SerializeToUtf8Bytes(new PastView(_history.States, _history.Events), UiJsonContext.Default.PastView);
+            : JsonSerializer.SerializeToUtf8Bytes(
+                new HistoryView(_history.States, _history.Events), UiJsonContext.Default.HistoryView);
         byte[] now = JsonSerializer.SerializeToUtf8Bytes(view, UiJsonContext.Default.ClusterView);
         Observation observation = new(view.Time, now, history, _history.Version);
-        TaskCompletionSource<Observation> waiting;
+        TaskCompletionSource<Observation> completion;
         lock (_gate)
         {
-            (waiting, _next, _latest) = (_next, NewCompletion(), observation);
+            (completion, _next, _latest) = (_next, NewCompletion(), observation);
         }
 
-        waiting.SetResult(observation);
+        completion.SetResult(observation);
     }
 
     // A stopped server rejects the request immediately. The timeout keeps a slow one from blocking the UI.

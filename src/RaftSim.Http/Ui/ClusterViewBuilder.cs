@@ -49,9 +49,10 @@ internal static class ClusterViewBuilder
     /// <summary>Returns the commit statistics, unless their window is too short to compute a rate.</summary>
     public static CommitsView? CommitsOf(CommitStats? commits) => commits switch
     {
-        null or { Span.Nanos: < 1_000_000_000 } => null,
-        { Count: <= 0 } => new(commits.Span.Nanos / 1e6, 0, null, null),
-        _ => new(commits.Span.Nanos / 1e6, commits.Count, commits.Total.Nanos / 1e6 / commits.Count, commits.Longest.Nanos / 1e6),
+        null or { Window.Nanos: < 1_000_000_000 } => null,
+        { Count: <= 0 } => new(commits.Window.Nanos / 1e6, 0, null, null),
+        _ => new(commits.Window.Nanos / 1e6, commits.Count, commits.TotalLatency.Nanos / 1e6 / commits.Count,
+            commits.MaxLatency.Nanos / 1e6),
     };
 
     private static ServerView ServerOf(

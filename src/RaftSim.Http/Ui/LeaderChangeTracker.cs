@@ -10,15 +10,15 @@ internal sealed class LeaderChangeTracker
 
     private const string Kind = "leader";
 
-    private ServerId _lastHeardBy;
-    private bool _wasHeard;
+    private ServerId _observerId;
+    private bool _hasSeenLeader;
     private string? _reportedLeader;
 
     /// <summary>The start of the current leaderless period; <see langword="null"/> if there is a leader.</summary>
     public long? LeaderlessSince { get; private set; }
 
     /// <summary>Whether the cluster has lost its leader, as opposed to the polled server not having discovered it yet.</summary>
-    public bool IsLost { get; private set; }
+    public bool IsLeaderLost { get; private set; }
 
     /// <summary>Compares the polled server's reply with the previous one, and records any change.</summary>
     /// <param name="agent">The reply.</param>
@@ -30,7 +30,7 @@ internal sealed class LeaderChangeTracker
         ServerId leader = agent.Status.Leader;
         if (!leader.IsNone)
         {
-            (LeaderlessSince, IsLost, _lastHeardBy, _wasHeard) = (null, false, agent.Status.Self, true);
+            (LeaderlessSince, IsLeaderLost, _observerId, _hasSeenLeader) = (null, false, agent.Status.Self, true);
             RecordIfChanged(history, new HistoryEvent(now, Kind, leader.ToString(), $"{NameOf(leader, agent)} is the leader"));
         }
         else
@@ -38,8 +38,8 @@ internal sealed class LeaderChangeTracker
             // The period starts at the last leader contact or at the previous poll, whichever is later.
             long lastContact = agent.LeaderContact is { } age ? now - (age.Nanos / 1_000_000) : 0;
             LeaderlessSince ??= Math.Min(now, Math.Max(lastContact, lastPollAt ?? now));
-            IsLost = (_wasHeard && _lastHeardBy == agent.Status.Self) || now - LeaderlessSince >= StartupGraceMs;
-            if (IsLost)
+            IsLeaderLost = (_hasSeenLeader && _observerId == agent.Status.Self) || now - LeaderlessSince >= StartupGraceMs;
+            if (IsLeaderLost)
             {
                 string name = NameOf(agent.Status.Self, agent);
                 RecordIfChanged(

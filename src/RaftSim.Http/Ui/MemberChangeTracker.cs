@@ -20,7 +20,7 @@ internal sealed class MemberChangeTracker
     public void Observe(IReadOnlyList<ServerView> members, ClusterHistory history, long now)
     {
         // Neither cluster formation nor the membership at the first poll counts as a change.
-        IReadOnlyList<ServerView> before = _members is { Count: > 0 } known ? known : members;
+        IReadOnlyList<ServerView> before = _members is { Count: > 0 } previous ? previous : members;
         foreach (ServerView left in Except(before, members))
         {
             _removed.Add(new RemovedServerView(left.Id, left.Name, now));

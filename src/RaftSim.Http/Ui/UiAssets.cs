@@ -6,7 +6,7 @@ namespace RaftSim.Http.Ui;
 /// Serves the web UI's static files, which are embedded in this assembly. They contain no cluster data, so they need no
 /// authentication.
 /// </summary>
-internal sealed class UiAssets(ApiPipeline calls)
+internal sealed class UiAssets(ApiPipeline api)
 {
     // Guards against XSS, for example through a server name: only these files may run, and no other origin is contacted.
     private const string ContentSecurityPolicy =
@@ -26,7 +26,7 @@ internal sealed class UiAssets(ApiPipeline calls)
     private readonly Lazy<Dictionary<string, byte[]>> _files = new(ReadAll);
 
     /// <summary>Serves a file; <c>/ui</c> redirects to <c>/ui/</c>.</summary>
-    public Task FileAsync(HttpContext context) => calls.ServeFileAsync(context, request =>
+    public Task FileAsync(HttpContext context) => api.ServeFileAsync(context, request =>
     {
         if (request.Method is not "GET")
         {

@@ -1,5 +1,5 @@
 using System.Text.Json.Serialization;
-using RaftSim.Http.Lab;
+using RaftSim.Http.Control;
 
 namespace RaftSim.Http.Ui;
 
@@ -7,16 +7,16 @@ namespace RaftSim.Http.Ui;
 internal sealed record AccessView(bool NeedsToken, bool MayConfigure, bool MayManage, bool HasLab, string Variables);
 
 /// <summary>Whether the user may create any variable, and the user's permissions on the requested one.</summary>
-internal sealed record RightsView(bool MayCreate, bool MayRead, bool MayWrite, bool MayDestroy);
+internal sealed record PermissionsView(bool MayCreate, bool MayRead, bool MayWrite, bool MayDestroy);
 
 /// <summary>The history of the last hour.</summary>
-internal sealed record PastView(IReadOnlyList<HistoryState> States, IReadOnlyList<HistoryEvent> Events);
+internal sealed record HistoryView(IReadOnlyList<HistoryState> States, IReadOnlyList<HistoryEvent> Events);
 
 /// <summary>Source-generated JSON serialization for the web UI.</summary>
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 [JsonSerializable(typeof(AccessView))]
 [JsonSerializable(typeof(ClusterView))]
-[JsonSerializable(typeof(PastView))]
-[JsonSerializable(typeof(RightsView))]
-[JsonSerializable(typeof(LabBody))]
+[JsonSerializable(typeof(HistoryView))]
+[JsonSerializable(typeof(PermissionsView))]
+[JsonSerializable(typeof(ControlBody))]
 internal sealed partial class UiJsonContext : JsonSerializerContext;

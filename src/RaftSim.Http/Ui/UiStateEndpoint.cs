@@ -11,15 +11,15 @@ namespace RaftSim.Http.Ui;
 /// The handler of <c>GET /ui/state</c>: returns the web UI's data once, or streams it as server-sent events while the page is
 /// open.
 /// </summary>
-/// <param name="calls">The request handling shared by all endpoints.</param>
+/// <param name="api">The request handling shared by all endpoints.</param>
 /// <param name="poller">Polls the cluster.</param>
 /// <param name="stopping">Cancelled when the web server stops, so that open streams do not delay its shutdown.</param>
-internal sealed class UiStateEndpoint(ApiPipeline calls, ClusterPoller poller, CancellationToken stopping)
+internal sealed class UiStateEndpoint(ApiPipeline api, ClusterPoller poller, CancellationToken stopping)
 {
     private const string EventStream = "text/event-stream";
 
     /// <summary>Handles a request.</summary>
-    public Task StateAsync(HttpContext context) => calls.ServeAsync(context, async request =>
+    public Task StateAsync(HttpContext context) => api.ServeAsync(context, async request =>
     {
         if (request.Method is not "GET")
         {
@@ -33,7 +33,7 @@ internal sealed class UiStateEndpoint(ApiPipeline calls, ClusterPoller poller, C
 
         if (context.Request.Headers.Accept.ToString().Contains(EventStream, StringComparison.Ordinal))
         {
-            return ConnectionLimiter.AdmitBlockingQuery(context, calls.Access.Identify(context))
+            return ConnectionLimiter.AdmitBlockingQuery(context, api.Access.Identify(context))
                 ?? ApiResult.Stream(EventStream, (response, aborted) => StreamAsync(request, response, aborted));
         }
 
@@ -57,7 +57,7 @@ internal sealed class UiStateEndpoint(ApiPipeline calls, ClusterPoller poller, C
         {
             await foreach (Observation observation in poller.SubscribeAsync(linked.Token).ConfigureAwait(false))
             {
-                request = await calls.RequestOfAsync(request.Context, request.Server).ConfigureAwait(false);
+                request = await api.RequestOfAsync(request.Context, request.Server).ConfigureAwait(false);
                 if (request.Denial is not null)
                 {
                     return;
@@ -95,7 +95,7 @@ internal sealed class UiStateEndpoint(ApiPipeline calls, ClusterPoller poller, C
 
     private byte[] AccessOf(ApiRequest request) => JsonSerializer.SerializeToUtf8Bytes(
         new AccessView(
-            calls.NeedTokens,
+            api.RequiresToken,
             MayConfigure: request.Has(AclPermissions.OperatorWrite),
             MayManage: request.Has(AclPermissions.Management),
             HasLab: request.Context.RequestServices.GetService<EndpointDataSource>()?.Endpoints

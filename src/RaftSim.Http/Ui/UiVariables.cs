@@ -7,10 +7,10 @@ using RaftSim.Http.Access;
 namespace RaftSim.Http.Ui;
 
 /// <summary>Gives the web UI the location of the variables API and its token's permissions on variables.</summary>
-internal sealed class UiVariables(ApiPipeline calls)
+internal sealed class UiVariables(ApiPipeline api)
 {
     /// <summary>The prefix under which the control API also serves variables, through any running server.</summary>
-    public const string LabPrefix = "/ui/lab";
+    public const string ControlPrefix = "/ui/lab";
 
     /// <summary>
     /// Returns the root of the variables API, relative to the web UI; empty if the UI's route group does not map it.
@@ -20,7 +20,7 @@ internal sealed class UiVariables(ApiPipeline calls)
     {
         string pattern = PatternOf(context.GetEndpoint());
         string group = pattern[..Math.Max(0, pattern.LastIndexOf("/ui/", StringComparison.Ordinal))];
-        if (IsMappedUnder(LabPrefix))
+        if (IsMappedUnder(ControlPrefix))
         {
             return "lab/v1/";
         }
@@ -35,7 +35,7 @@ internal sealed class UiVariables(ApiPipeline calls)
     }
 
     /// <summary><c>GET /ui/rights?path=PATH</c>.</summary>
-    public Task PermissionsAsync(HttpContext context) => calls.ServeAsync(context, async request =>
+    public Task PermissionsAsync(HttpContext context) => api.ServeAsync(context, async request =>
     {
         if ((request.Method is "GET" ? request.Denial : ApiPipeline.WrongMethod) is { } rejection)
         {
@@ -43,14 +43,15 @@ internal sealed class UiVariables(ApiPipeline calls)
         }
 
         ClientIdentity client =
-            await calls.Access.IdentifyAsync(context, request.Server, null, isWrite: false).ConfigureAwait(false);
-        RightsView permissions = new(
+            await api.Access.IdentifyAsync(context, request.Server, null, isWrite: false).ConfigureAwait(false);
+        PermissionsView permissions = new(
             MayCreate: client.Has(AclPermissions.Management) || client.Paths.Any(static rule => rule.AllowsWriting),
-            May(PathCapabilities.Read),
-            May(PathCapabilities.Write),
-            May(PathCapabilities.Destroy));
-        return ApiResult.Json(JsonSerializer.SerializeToUtf8Bytes(permissions, UiJsonContext.Default.RightsView));
+            IsAllowed(PathCapabilities.Read),
+            IsAllowed(PathCapabilities.Write),
+            IsAllowed(PathCapabilities.Destroy));
+        return ApiResult.Json(JsonSerializer.SerializeToUtf8Bytes(permissions, UiJsonContext.Default.PermissionsView));
 
-        bool May(PathCapabilities needed) => new ApiCaller(client).May(needed, "default", request.Query.First("path") ?? "");
+        bool IsAllowed(PathCapabilities needed) =>
+            new ApiCaller(client).May(needed, "default", request.Query.First("path") ?? "");
     });
 }

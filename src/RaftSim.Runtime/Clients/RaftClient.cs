@@ -23,7 +23,7 @@ public sealed class RaftClient(IOperator server)
     internal CancellationToken Stopping { get; init; }
 
     /// <summary>Whether a watch continues on a server that has no leader.</summary>
-    internal bool WatchesStale { get; init; }
+    internal bool AllowsStaleWatch { get; init; }
 
     /// <summary>
     /// Replicates and applies a command. Returns the result of <see cref="IStateMachine.Apply"/> once the command is durable on a
@@ -147,7 +147,7 @@ public sealed class RaftClient(IOperator server)
             WatchReply reply;
             try
             {
-                WatchRequest request = new(after) { NeedsLeader = !WatchesStale };
+                WatchRequest request = new(after) { NeedsLeader = !AllowsStaleWatch };
                 reply = await WaitAsync(request, linked.Token).ConfigureAwait(false);
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)

@@ -61,7 +61,7 @@ public sealed class DataFolder : IDisposable
     internal LogReading ReadPaged(Action<LogProgress> progress)
     {
         LogReading reading = Read(new LogReader(_disk, _paging, visit: null), progress);
-        reading.ReadAgain = visit => Read(new LogReader(_disk, _paging, visit), progress);
+        reading.Rescan = visit => Read(new LogReader(_disk, _paging, visit), progress);
         return reading;
     }
 

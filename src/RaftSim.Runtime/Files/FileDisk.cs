@@ -49,7 +49,7 @@ public sealed class FileDisk : IDisk, IDisposable
     internal Action? OnCompletionsReported { private get; set; }
 
     /// <summary>The number of queued operations.</summary>
-    internal int Depth => _queue.Count;
+    internal int QueueDepth => _queue.Count;
 
     /// <inheritdoc/>
     long? IDisk.FreeBytes => DiskSpace.FreeBytes(_directory);
@@ -132,7 +132,7 @@ public sealed class FileDisk : IDisk, IDisposable
     private static bool IsWouldBlock(int errno) => OperatingSystem.IsLinux() ? errno == 11 : errno == 35;
 
     // ENOSPC is 28 everywhere; EDQUOT 122 on Linux, 69 elsewhere.
-    private static bool IsFull(int code) => code is 28 or DiskFullOnWindows
+    private static bool IsDiskFull(int code) => code is 28 or DiskFullOnWindows
         || (OperatingSystem.IsLinux() ? code == 122 : !OperatingSystem.IsWindows() && code == 69);
 
     private void Run()
@@ -141,9 +141,9 @@ public sealed class FileDisk : IDisk, IDisposable
         while (_queue.TryTake(out DiskOp op))
         {
             DiskCompletion completion = ExecuteWithRetries(op);
-            if (deferredWrite is { } before)
+            if (deferredWrite is { } deferred)
             {
-                _completed(before);
+                _completed(deferred);
                 deferredWrite = null;
             }
 
@@ -196,7 +196,7 @@ public sealed class FileDisk : IDisk, IDisposable
     /// the server cannot wait for free space.
     /// </summary>
     internal static DiskStatus StatusOf(DiskOpKind kind, Exception failure) =>
-        IsFull(failure.HResult) && !IsSync(kind) ? DiskStatus.Full : DiskStatus.Failed;
+        IsDiskFull(failure.HResult) && !IsSync(kind) ? DiskStatus.Full : DiskStatus.Failed;
 
     private static bool IsSync(DiskOpKind kind) => kind is DiskOpKind.Sync or DiskOpKind.SyncDirectory;
 

@@ -27,7 +27,7 @@ internal static partial class FileMove
         {
             File.Move(from, to, overwrite: true);
         }
-        else if (!MoveFile(ToExtendedPath(from), ToExtendedPath(to), ReplaceExisting | WriteThrough))
+        else if (!MoveFileEx(ToExtendedPath(from), ToExtendedPath(to), ReplaceExisting | WriteThrough))
         {
             int error = Marshal.GetLastPInvokeError();
             throw new IOException($"{new Win32Exception(error).Message} {to}", HResultOfWindows | error);
@@ -52,5 +52,5 @@ internal static partial class FileMove
 
     [LibraryImport("kernel32", EntryPoint = "MoveFileExW", SetLastError = true, StringMarshalling = StringMarshalling.Utf16)]
     [return: MarshalAs(UnmanagedType.Bool)]
-    private static partial bool MoveFile(string from, string to, int flags);
+    private static partial bool MoveFileEx(string from, string to, int flags);
 }

@@ -11,7 +11,7 @@ namespace RaftSim.Runtime;
 internal static partial class FileSync
 {
     private const int InterruptedErrno = 4;
-    private const int FullSyncCommand = 51; // macOS: F_FULLFSYNC; its fsync leaves the data in the drive's cache.
+    private const int FullFsyncCommand = 51; // macOS: F_FULLFSYNC; its fsync leaves the data in the drive's cache.
     private const int LinuxCloseOnExec = 0x80000;
     private const int MacCloseOnExec = 0x1000000;
 
@@ -26,11 +26,11 @@ internal static partial class FileSync
         }
         else if (OperatingSystem.IsLinux())
         {
-            SyncWithFallback(path, isDirectory: false, () => ErrnoOf(DataSync(file)));
+            SyncWithFallback(path, isDirectory: false, () => ErrnoOf(Fdatasync(file)));
         }
         else
         {
-            FullSyncOrThrow(file, path, isDirectory: false);
+            FsyncOrThrow(file, path, isDirectory: false);
         }
     }
 
@@ -44,7 +44,7 @@ internal static partial class FileSync
             return;
         }
 
-        int descriptor = OpenFile(directory, CloseOnExec);
+        int descriptor = Open(directory, CloseOnExec);
         if (descriptor < 0)
         {
             int errno = Marshal.GetLastPInvokeError();
@@ -52,7 +52,7 @@ internal static partial class FileSync
         }
 
         using SafeFileHandle handle = new(descriptor, ownsHandle: true);
-        FullSyncOrThrow(handle, directory, isDirectory: true);
+        FsyncOrThrow(handle, directory, isDirectory: true);
     }
 
     /// <summary>
@@ -99,16 +99,16 @@ internal static partial class FileSync
     /// <summary>Formats an errno with its message.</summary>
     internal static string DescribeErrno(int errno) => $"{Marshal.GetPInvokeErrorMessage(errno)} (errno {errno})";
 
-    private static void FullSyncOrThrow(SafeFileHandle file, string path, bool isDirectory)
+    private static void FsyncOrThrow(SafeFileHandle file, string path, bool isDirectory)
     {
         if (OperatingSystem.IsMacOS())
         {
             // Network file systems and some drives do not support F_FULLFSYNC.
-            SyncWithFallback(path, isDirectory, () => ErrnoOf(Control(file, FullSyncCommand)), () => ErrnoOf(FullSync(file)));
+            SyncWithFallback(path, isDirectory, () => ErrnoOf(Fcntl(file, FullFsyncCommand)), () => ErrnoOf(Fsync(file)));
         }
         else
         {
-            SyncWithFallback(path, isDirectory, () => ErrnoOf(FullSync(file)));
+            SyncWithFallback(path, isDirectory, () => ErrnoOf(Fsync(file)));
         }
     }
 
@@ -131,14 +131,14 @@ internal static partial class FileSync
     }
 
     [LibraryImport("libc", EntryPoint = "fdatasync", SetLastError = true)]
-    private static partial int DataSync(SafeFileHandle file);
+    private static partial int Fdatasync(SafeFileHandle file);
 
     [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
-    private static partial int FullSync(SafeFileHandle file);
+    private static partial int Fsync(SafeFileHandle file);
 
     [LibraryImport("libc", EntryPoint = "fcntl", SetLastError = true)]
-    private static partial int Control(SafeFileHandle file, int command);
+    private static partial int Fcntl(SafeFileHandle file, int command);
 
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int OpenFile(string path, int flags);
+    private static partial int Open(string path, int flags);
 }

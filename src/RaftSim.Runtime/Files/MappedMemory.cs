@@ -5,7 +5,7 @@ namespace RaftSim.Runtime;
 /// <summary>Keeps memory-mapped files from counting toward this process's resident set.</summary>
 internal static partial class MappedMemory
 {
-    private const int DontNeed = 4;
+    private const int MadvDontNeed = 4;
 
     /// <summary>
     /// On Linux, releases a whole mapping to the page cache (<c>MADV_DONTNEED</c>). Its content is preserved, including dirty
@@ -17,11 +17,11 @@ internal static partial class MappedMemory
         {
             fixed (byte* start = mapping)
             {
-                _ = Advise(start, (nuint)mapping.Length, DontNeed);
+                _ = Madvise(start, (nuint)mapping.Length, MadvDontNeed);
             }
         }
     }
 
     [LibraryImport("libc", EntryPoint = "madvise")]
-    private static unsafe partial int Advise(byte* start, nuint length, int advice);
+    private static unsafe partial int Madvise(byte* start, nuint length, int advice);
 }

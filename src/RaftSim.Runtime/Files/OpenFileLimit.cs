@@ -16,7 +16,7 @@ internal static partial class OpenFileLimit
     /// <summary>Returns the connection limit of one port in this process, at most the requested value.</summary>
     public static int ConnectionsMax(int requested)
     {
-        if (OperatingSystem.IsWindows() || LimitOf(OperatingSystem.IsMacOS() ? 8 : 7, out Limits limits) != 0)
+        if (OperatingSystem.IsWindows() || GetRLimit(OperatingSystem.IsMacOS() ? 8 : 7, out RLimit limits) != 0)
         {
             return requested;
         }
@@ -33,10 +33,10 @@ internal static partial class OpenFileLimit
 
     // The resource is RLIMIT_NOFILE.
     [LibraryImport("libc", EntryPoint = "getrlimit")]
-    private static partial int LimitOf(int resource, out Limits limits);
+    private static partial int GetRLimit(int resource, out RLimit limits);
 
     [StructLayout(LayoutKind.Sequential)]
-    private readonly struct Limits
+    private readonly struct RLimit
     {
         public readonly ulong Current;
         public readonly ulong Maximum;

@@ -58,10 +58,10 @@ internal sealed partial class Preallocator
         long start = RandomAccess.GetLength(file);
         if (OperatingSystem.IsLinux() && Environment.Is64BitProcess && start < length)
         {
-            _ = Allocate(file, 0, start, length - start);
+            _ = Fallocate(file, 0, start, length - start);
         }
     }
 
     [LibraryImport("libc", EntryPoint = "fallocate")]
-    private static partial int Allocate(SafeFileHandle file, int mode, long offset, long length);
+    private static partial int Fallocate(SafeFileHandle file, int mode, long offset, long length);
 }

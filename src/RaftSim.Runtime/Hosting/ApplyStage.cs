@@ -21,7 +21,7 @@ internal sealed class ApplyStage : IApplyStage
     // the release of the same snapshot waits for it. Lock order: _readLock, then _sourcesLock.
     private readonly Lock _readLock = new();
     private readonly Lock _sourcesLock = new();
-    private ulong _beingRead;
+    private ulong _readingSnapshot;
     private readonly Thread _thread;
     private volatile bool _isStopping;
     private volatile ChecksumReport _checksums = ChecksumReport.Empty;
@@ -76,7 +76,7 @@ internal sealed class ApplyStage : IApplyStage
     public bool IsStateMachineThread => Thread.CurrentThread == _thread || _queries.IsQueryThread;
 
     /// <summary>The number of queued jobs.</summary>
-    public int Depth => _queue.Count;
+    public int QueueDepth => _queue.Count;
 
     /// <summary>The number of open client sessions, as far as this server has applied the log.</summary>
     public int SessionCount => _machine.SessionCount;
@@ -256,9 +256,9 @@ internal sealed class ApplyStage : IApplyStage
         {
             RunConcurrently(id, request, continuation!);
         }
-        else if (DeferMax is { } limit && _queue.TryPeek(out Job next) && next.QueryId is not null)
+        else if (DeferMax is { } maxDelay && _queue.TryPeek(out Job next) && next.QueryId is not null)
         {
-            _inbox.TryDefer(ServerInput.Queried(id, queryResult), limit);
+            _inbox.TryDefer(ServerInput.Queried(id, queryResult), maxDelay);
         }
         else
         {
@@ -294,7 +294,7 @@ internal sealed class ApplyStage : IApplyStage
     {
         lock (_sourcesLock)
         {
-            if (op.Number != _beingRead)
+            if (op.Number != _readingSnapshot)
             {
                 return _runner.CarryOut(op);
             }
@@ -314,13 +314,13 @@ internal sealed class ApplyStage : IApplyStage
             ISnapshotSource? source;
             lock (_sourcesLock)
             {
-                (source, _beingRead) = (_runner.SourceOf(op.Number), op.Number);
+                (source, _readingSnapshot) = (_runner.SourceOf(op.Number), op.Number);
             }
 
             result = _runner.Read(source, op);
             lock (_sourcesLock)
             {
-                _beingRead = 0;
+                _readingSnapshot = 0;
             }
         }
 

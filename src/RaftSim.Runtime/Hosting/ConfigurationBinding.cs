@@ -28,7 +28,7 @@ internal sealed class ConfigurationBinding(IConfigurationRoot? root)
         [typeof(Duration)] = (new DurationConverter(), null),
         [typeof(ServerId)] = (new ServerIdConverter(), null),
         [typeof(ServerAddress)] = (new ServerAddressConverter(), null),
-        [typeof(ListedPeer)] = (new ListedPeerConverter(), null),
+        [typeof(ListedPeer)] = (new InitialPeerConverter(), null),
         [typeof(IPEndPoint)] = (new IPEndPointConverter(), null),
     };
 

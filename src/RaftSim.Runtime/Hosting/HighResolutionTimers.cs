@@ -13,13 +13,13 @@ internal sealed partial class HighResolutionTimers : IDisposable
     private readonly bool _hasBegun = OperatingSystem.IsWindows() && TryBegin();
 
     /// <inheritdoc/>
-    public void Dispose() => _ = _hasBegun ? EndPeriod(Milliseconds) : 0;
+    public void Dispose() => _ = _hasBegun ? TimeEndPeriod(Milliseconds) : 0;
 
     private static bool TryBegin()
     {
         try
         {
-            return BeginPeriod(Milliseconds) == 0;
+            return TimeBeginPeriod(Milliseconds) == 0;
         }
         catch (DllNotFoundException)
         {
@@ -30,9 +30,9 @@ internal sealed partial class HighResolutionTimers : IDisposable
 
     [LibraryImport("winmm", EntryPoint = "timeBeginPeriod")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.System32)]
-    private static partial uint BeginPeriod(uint milliseconds);
+    private static partial uint TimeBeginPeriod(uint milliseconds);
 
     [LibraryImport("winmm", EntryPoint = "timeEndPeriod")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.System32)]
-    private static partial uint EndPeriod(uint milliseconds);
+    private static partial uint TimeEndPeriod(uint milliseconds);
 }

@@ -73,7 +73,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
     /// Buffers a request until <see cref="ReleaseBatch"/> or the next posted request, but at most for the timeout. Returns false
     /// if the server has stopped.
     /// </summary>
-    public bool TryAddToBatch(ulong id, ServerRequest request, Duration limit)
+    public bool TryAddToBatch(ulong id, ServerRequest request, Duration timeout)
     {
         lock (_gate)
         {
@@ -87,7 +87,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
                 return true;
             }
 
-            _inputs.SetBatchDeadline(clock.Now, limit);
+            _inputs.SetBatchDeadline(clock.Now, timeout);
             if (_sleepsUntil <= _inputs.BatchDeadline)
             {
                 return true;
@@ -102,7 +102,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
     /// Posts an input that can wait for the next round, for <see cref="EndDeferral"/>, or for the timeout, whichever comes first.
     /// Returns false when the server has stopped.
     /// </summary>
-    public bool TryDefer(in ServerInput input, Duration limit)
+    public bool TryDefer(in ServerInput input, Duration timeout)
     {
         lock (_gate)
         {
@@ -111,7 +111,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
                 return false;
             }
 
-            if (!_inputs.Defer(input) || !_inputs.SetDeferralDeadline(clock.Now, limit))
+            if (!_inputs.Defer(input) || !_inputs.SetDeferralDeadline(clock.Now, timeout))
             {
                 return true;
             }
@@ -152,7 +152,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
             lock (_gate)
             {
                 MonoTime now = clock.Now;
-                MonoTime limit = _inputs.Expire(now);
+                MonoTime timeout = _inputs.Expire(now);
                 _isAsleep = _isBorrowed || (!_inputs.IsRoundDue && !_isClosed && now < _deadline);
                 if (!_isAsleep)
                 {
@@ -162,7 +162,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
 
                 // The thread that has borrowed the inputs wakes this one when it returns them.
                 _isSignaled &= _isBorrowed;
-                _sleepsUntil = _isBorrowed ? limit : MonoTime.Min(_deadline, limit);
+                _sleepsUntil = _isBorrowed ? timeout : MonoTime.Min(_deadline, timeout);
             }
 
             clock.Wait(_signal, _sleepsUntil);

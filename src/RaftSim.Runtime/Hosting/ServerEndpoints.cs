@@ -15,7 +15,7 @@ internal readonly record struct ServerEndpoints(IPEndPoint Listen, ServerAddress
     public static ServerEndpoints Of(RaftServerOptions options)
     {
         ServerEndpoints configured = new(options.Bind, options.Address);
-        ListedPeer entry = options.Peers.FirstOrDefault(peer => IsNamed(peer, options.Name));
+        ListedPeer entry = options.Peers.FirstOrDefault(peer => HasName(peer, options.Name));
         if (!UsesTcp(options) || TcpAddress.Parse(entry.Address) is not { } peerAddress)
         {
             return configured;
@@ -45,7 +45,7 @@ internal readonly record struct ServerEndpoints(IPEndPoint Listen, ServerAddress
     {
         bool isMissing = UsesTcp(options) && options.Bind.Equals(_unset)
             && options is { Address.IsNone: true, Name.Length: > 0, Peers.Count: > 0 }
-            && !options.Peers.Any(peer => IsNamed(peer, options.Name));
+            && !options.Peers.Any(peer => HasName(peer, options.Name));
         IEnumerable<string> peers = options.Peers.Select(
             peer => string.IsNullOrEmpty(peer.Name) ? peer.Address.ToString() : $"{peer.Name}={peer.Address}");
         return isMissing
@@ -53,7 +53,7 @@ internal readonly record struct ServerEndpoints(IPEndPoint Listen, ServerAddress
             : null;
     }
 
-    private static bool IsNamed(ListedPeer peer, string name) =>
+    private static bool HasName(ListedPeer peer, string name) =>
         !string.IsNullOrEmpty(name) && string.Equals(peer.Name, name, StringComparison.Ordinal);
 
     private static bool UsesTcp(RaftServerOptions options) => options is { Transport: null, Bind: not null };

@@ -174,7 +174,7 @@ public sealed partial class ServerHost
             || last.LastIndex != now.LastIndex || last.Applied != now.Applied || last.Cluster != _node.Cluster
             || last.LogStart != now.LogStart || last.Snapshot != now.Snapshot || last.Divergence != _node.Divergence
             || last.ConfigurationIndex != now.ConfigurationIndex || last.IsStarted != _node.IsStarted
-            || last.IsBehind != raft.HasApplyBacklog)
+            || last.HasApplyBacklog != raft.HasApplyBacklog)
         {
             Volatile.Write(ref _status, new ServerStatus
             {
@@ -191,7 +191,7 @@ public sealed partial class ServerHost
                 Commit = now.Commit,
                 Applied = now.Applied,
                 RecordsIndex = _node.State.RecordsIndex,
-                IsBehind = raft.HasApplyBacklog,
+                HasApplyBacklog = raft.HasApplyBacklog,
                 Divergence = _node.Divergence,
                 ConfigurationIndex = now.ConfigurationIndex,
                 Configuration = now.Configuration,
@@ -222,7 +222,7 @@ public sealed partial class ServerHost
     {
         foreach (ServerEvent serverEvent in _events)
         {
-            _metrics.Raised(serverEvent.Kind);
+            _metrics.RecordEvent(serverEvent.Kind);
             if (serverEvent.Kind == ServerEventKind.Fatal)
             {
                 Fail(new ServerFailedException(serverEvent.Text));

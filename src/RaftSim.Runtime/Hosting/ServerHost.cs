@@ -32,7 +32,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     private readonly ILogger _logger;
     private readonly ILogger _eventLogger;
     private readonly TimeProvider _time;
-    private readonly ServerResources _parts;
+    private readonly ServerResources _resources;
     private readonly MonotonicClock _clock;
     private readonly Inbox _inbox;
     private readonly ServerMetrics _metrics;
@@ -76,7 +76,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         TimeProvider? time,
         ILoggerFactory? loggers,
         IMeterFactory? meters,
-        ServerResources parts)
+        ServerResources resources)
     {
         ArgumentNullException.ThrowIfNull(options);
         _options = options;
@@ -85,7 +85,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         _loggers = QueuedLoggerFactory.Of(loggers);
         _logger = _loggers.CreateLogger<ServerHost>();
         _eventLogger = _loggers.CreateLogger(EventLogCategory);
-        _parts = parts;
+        _resources = resources;
         _clock = new MonotonicClock(_time, isSystem: _time == options.SystemTime);
         _inbox = new Inbox(_clock, ReceivedMax);
         _traces = new ServerTraces(options.Name, _time);
@@ -188,7 +188,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     internal Task PauseAsync()
     {
         Task paused = _pause.Pause();
-        _parts.Link?.Interrupt(dropsMessages: false);
+        _resources.Link?.Interrupt(dropsMessages: false);
 
         // Wakes the loop, which otherwise sleeps until its next deadline.
         _inbox.TryPost(default);
@@ -198,7 +198,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     /// <summary>Ends a pause.</summary>
     internal void Resume()
     {
-        _parts.Link?.Restore();
+        _resources.Link?.Restore();
         _pause.Resume();
     }
 
@@ -243,8 +243,8 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             throw new ServerFailedException(problem);
         }
 
-        (_transport, Address) = _parts.OpenTransport(HandleReceived);
-        _disk = _parts.OpenDisk(completion =>
+        (_transport, Address) = _resources.OpenTransport(HandleReceived);
+        _disk = _resources.OpenDisk(completion =>
             _inbox.TryPost(ServerInput.DiskCompleted(completion), wakes: !(_allowsInline && _disk is FileDisk)));
         _engine = _options.Engine?.Open(ServicesFor(_options.Engine));
         (_disk as FileDisk)?.SetMetrics(_metrics);
@@ -254,7 +254,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             Observer = _options.ApplyObserver,
             IsLeaderInTerm = term => Status is { Role: Raft.RaftRole.Leader } status && status.Term == term,
             SkipSetting = _options.SkipSetting,
-            StateDirectory = _stateMachine is IDiskStateMachine ? _parts.CreateStateDirectory() : "",
+            StateDirectory = _stateMachine is IDiskStateMachine ? _resources.CreateStateDirectory() : "",
             OnPosted = _options.Engine is null ? HandleInline : null,
             DeferMax = MayBatch ? BatchDelayMax : null,
         };
@@ -291,7 +291,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     {
         Name = Name,
         Address = Address,
-        Folder = Path.Combine(_parts.EngineDirectory(), engine.Name),
+        Folder = Path.Combine(_resources.EngineDirectory(), engine.Name),
         Transport = StreamsOf(_transport)
             ?? throw new ServerFailedException($"Transport: the engine {engine.Name} needs an {nameof(IStreamTransport)}"),
         Clock = () => _clock.Now,
@@ -301,18 +301,18 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     };
 
     private IStreamTransport? StreamsOf(ITransport? transport) =>
-        transport is IStreamTransport streams && _parts.Link is { } link ? link.Wrap(streams) : transport as IStreamTransport;
+        transport is IStreamTransport streams && _resources.Link is { } link ? link.Wrap(streams) : transport as IStreamTransport;
 
     private void HandleReceived(Envelope envelope)
     {
-        if (_parts.Link is not { IsPartitioned: true })
+        if (_resources.Link is not { IsPartitioned: true })
         {
             if (envelope.Message.Kind == ServerMessageKind.Forward && ServerTraces.IsEnabled)
             {
-                _traces.Received((ForwardedRequest)envelope.Message.Body!);
+                _traces.RecordReceived((ForwardedRequest)envelope.Message.Body!);
             }
 
-            _metrics.Received(envelope.Message, _inbox.TryPostReceived(
+            _metrics.RecordReceived(envelope.Message, _inbox.TryPostReceived(
                 envelope, wakes: !(_allowsInline && _transport is TcpTransport)));
         }
     }
@@ -328,7 +328,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     private async Task CloseAsync()
     {
         FailPendingCalls();
-        _parts.Link?.Close();
+        _resources.Link?.Close();
         await DisposeAsync(_transport, "the transport").ConfigureAwait(false);
         await DisposeAsync(_engine, "the engine").ConfigureAwait(false);
         if (_apply is not null)
@@ -338,7 +338,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         }
 
         await DisposeAsync(_disk, "the data folder").ConfigureAwait(false);
-        _parts.Release();
+        _resources.Release();
         _metrics.Dispose();
         if (_failure is null)
         {
@@ -406,11 +406,11 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         {
             if (envelope.Message.Kind == ServerMessageKind.ForwardReply && ServerTraces.IsEnabled)
             {
-                host._traces.Replied((ForwardedReply)envelope.Message.Body!);
+                host._traces.RecordReply((ForwardedReply)envelope.Message.Body!);
             }
 
-            bool isQueued = !host._isKilled && (host._parts.Link is { IsPartitioned: true } || transport.TrySend(envelope));
-            host._metrics.Sent(envelope.Message, isQueued);
+            bool isQueued = !host._isKilled && (host._resources.Link is { IsPartitioned: true } || transport.TrySend(envelope));
+            host._metrics.RecordSent(envelope.Message, isQueued);
             return isQueued;
         }
 

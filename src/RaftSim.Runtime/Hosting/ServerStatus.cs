@@ -52,7 +52,7 @@ public sealed record ServerStatus
     internal LogIndex RecordsIndex { get; init; }
 
     /// <summary>Whether it defers committed entries, including record changes, for example behind a slow state machine.</summary>
-    internal bool IsBehind { get; init; }
+    internal bool HasApplyBacklog { get; init; }
 
     /// <summary>Whether its state has diverged from that of the other servers.</summary>
     internal Divergence Divergence { get; init; }

@@ -22,7 +22,7 @@ internal sealed partial class Signal(bool mayUseFutex = true)
     private readonly int[] _state = GC.AllocateArray<int>(1, pinned: true);
 
     // The futex syscall number; 0 if unavailable.
-    private readonly int _futex = (mayUseFutex && OperatingSystem.IsLinux(), RuntimeInformation.ProcessArchitecture) switch
+    private readonly int _futexSyscall = (mayUseFutex && OperatingSystem.IsLinux(), RuntimeInformation.ProcessArchitecture) switch
     {
         (true, Architecture.X64) => 202,
         (true, Architecture.Arm64) => 98,
@@ -37,9 +37,9 @@ internal sealed partial class Signal(bool mayUseFutex = true)
             return;
         }
 
-        if (_futex != 0)
+        if (_futexSyscall != 0)
         {
-            _ = Call(_futex, ref _state[0], FutexWake, 1, null);
+            _ = Syscall(_futexSyscall, ref _state[0], FutexWake, 1, null);
             return;
         }
 
@@ -62,10 +62,11 @@ internal sealed partial class Signal(bool mayUseFutex = true)
 
     private unsafe void Sleep(int milliseconds)
     {
-        if (_futex != 0)
+        if (_futexSyscall != 0)
         {
             long* secondsAndNanos = stackalloc long[] { milliseconds / 1_000, milliseconds % 1_000 * 1_000_000L };
-            _ = Call(_futex, ref _state[0], FutexWait, Awaited, milliseconds == Timeout.Infinite ? null : secondsAndNanos);
+            _ = Syscall(
+                _futexSyscall, ref _state[0], FutexWait, Awaited, milliseconds == Timeout.Infinite ? null : secondsAndNanos);
             return;
         }
 
@@ -79,5 +80,5 @@ internal sealed partial class Signal(bool mayUseFutex = true)
     }
 
     [LibraryImport("libc", EntryPoint = "syscall")]
-    private static unsafe partial long Call(long number, ref int word, long operation, long value, long* timeout);
+    private static unsafe partial long Syscall(long number, ref int word, long operation, long value, long* timeout);
 }

@@ -49,13 +49,13 @@ internal sealed partial class LeaderJobRunner(
 
         // If the inbox is closed, the server has stopped, and the stopping token is about to be cancelled.
         inbox.TryPost(ServerInput.TenureWanted(holder));
-        await Task.WhenAny(holder.Begun, ended).ConfigureAwait(false);
+        await Task.WhenAny(holder.Started, ended).ConfigureAwait(false);
         if (!holder.IsCurrent())
         {
             return null;
         }
 
-        Tenure session = new(holder, await holder.Begun.ConfigureAwait(false), server);
+        Tenure session = new(holder, await holder.Started.ConfigureAwait(false), server);
         Began(logger, server.Name, session.FencingNumber);
         long beganAt = time.GetTimestamp();
         Task<bool> run = Task.Run(() => TryRunAsync(job, session, holder.Token), CancellationToken.None);

@@ -12,13 +12,13 @@ internal sealed class LeadershipSessionHolder : ILeadershipSessionHolder, IAsync
     private static readonly Duration _timerMax = Duration.Seconds(86_400 * 49);
 
     private readonly Lock _gate = new();
-    private readonly TaskCompletionSource<ulong> _begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<ulong> _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _ended = new();
     private readonly MonotonicClock _clock;
     private readonly ITimer _timer;
     private readonly Action<Exception> _callbackFailed;
     private MonoTime _expiresAt;
-    private volatile Task? _callbacks;
+    private volatile Task? _cancelTask;
 
     /// <summary>Creates a holder whose session has not begun yet.</summary>
     /// <param name="clock">The server's clock.</param>
@@ -33,13 +33,13 @@ internal sealed class LeadershipSessionHolder : ILeadershipSessionHolder, IAsync
     }
 
     /// <summary>Completes with the fencing token when the session begins.</summary>
-    public Task<ulong> Begun => _begun.Task;
+    public Task<ulong> Started => _started.Task;
 
     /// <summary>Cancelled when the session ends.</summary>
     public CancellationToken Token { get; }
 
     /// <inheritdoc/>
-    public bool IsActive => _callbacks is null;
+    public bool IsActive => _cancelTask is null;
 
     /// <summary>Returns whether the session is still valid, and ends it if it has expired.</summary>
     public bool IsCurrent()
@@ -56,21 +56,21 @@ internal sealed class LeadershipSessionHolder : ILeadershipSessionHolder, IAsync
     }
 
     /// <inheritdoc/>
-    public void Begin(ulong fencingToken, MonoTime until)
+    public void Begin(ulong fencingToken, MonoTime expiresAt)
     {
-        Extend(until);
-        _begun.SetResult(fencingToken);
+        Extend(expiresAt);
+        _started.SetResult(fencingToken);
     }
 
     /// <inheritdoc/>
-    public void Extend(MonoTime until)
+    public void Extend(MonoTime expiresAt)
     {
         lock (_gate)
         {
             if (IsActive)
             {
-                _expiresAt = until;
-                Duration remaining = new(Math.Clamp((until - _clock.Now).Nanos, 0, _timerMax.Nanos));
+                _expiresAt = expiresAt;
+                Duration remaining = new(Math.Clamp((expiresAt - _clock.Now).Nanos, 0, _timerMax.Nanos));
                 _timer.Change(remaining.ToTimeSpan(), Timeout.InfiniteTimeSpan);
             }
         }
@@ -81,7 +81,7 @@ internal sealed class LeadershipSessionHolder : ILeadershipSessionHolder, IAsync
     {
         lock (_gate)
         {
-            _callbacks ??= _ended.CancelAsync();
+            _cancelTask ??= _ended.CancelAsync();
         }
     }
 
@@ -92,7 +92,7 @@ internal sealed class LeadershipSessionHolder : ILeadershipSessionHolder, IAsync
         await _timer.DisposeAsync().ConfigureAwait(false);
         try
         {
-            await _callbacks!.ConfigureAwait(false);
+            await _cancelTask!.ConfigureAwait(false);
         }
         catch (Exception e)
         {

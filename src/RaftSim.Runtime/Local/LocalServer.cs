@@ -12,8 +12,8 @@ public sealed partial class LocalServer : IOperator
     private readonly LocalClusterOptions _cluster;
     private readonly Action<LocalServer, ServerEvent> _onEvent;
     private readonly Action _onFailureChanged;
-    private volatile ServerHost? _started;
-    private readonly MemoryDisk _memory = new();
+    private volatile ServerHost? _lastStartedHost;
+    private readonly MemoryDisk _memoryDisk = new();
     private readonly ScratchDirectory _scratch = new();
     private ListeningTransport? _listener;
     private ServerHost? _host;
@@ -59,7 +59,7 @@ public sealed partial class LocalServer : IOperator
     internal ServerHost? Host => _host;
 
     /// <summary>The failure of the latest incarnation that started successfully, if any.</summary>
-    internal ServerFailedException? Failure => _started?.Completion.Exception?.InnerException as ServerFailedException;
+    internal ServerFailedException? Failure => _lastStartedHost?.Completion.Exception?.InnerException as ServerFailedException;
 
     /// <inheritdoc/>
     public Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default) =>
@@ -91,7 +91,7 @@ public sealed partial class LocalServer : IOperator
             null,
             new ServerResources(
                 listener.Attach,
-                completed => ServerResources.OpenDiskOf(Options, _memory, completed),
+                completed => ServerResources.OpenDiskOf(Options, _memoryDisk, completed),
                 () => Options.DataFolder ?? _scratch.Path)
             {
                 Link = link,
@@ -103,7 +103,7 @@ public sealed partial class LocalServer : IOperator
         }
 
         await host.StartAsync(cancellationToken).ConfigureAwait(false);
-        _started = host;
+        _lastStartedHost = host;
         _onFailureChanged();
         _ = WatchAsync(host);
         _job = _cluster.LeaderJob is { } job ? RunAfterAsync(_job, host, job) : _job;

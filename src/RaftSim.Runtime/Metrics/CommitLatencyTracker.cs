@@ -25,8 +25,8 @@ internal sealed class CommitLatencyTracker
             return false;
         }
 
-        bool isNew = _term != status.Term;
-        if (isNew)
+        bool isNewLeader = _term != status.Term;
+        if (isNewLeader)
         {
             // The acceptance times of entries from earlier leaders are unknown.
             _accepted.Clear();
@@ -41,7 +41,7 @@ internal sealed class CommitLatencyTracker
             _accepted.Enqueue((_lastRecorded, startedAt));
         }
 
-        return isNew;
+        return isNewLeader;
     }
 
     /// <summary>Whether there is a committed entry to report.</summary>

@@ -43,7 +43,7 @@ internal sealed class LeaderTelemetry
         [
             .. status.Configuration.Servers.ToArray()
                 .Where(server => isLeader && server.Suffrage == Suffrage.Voter && server.Id != self)
-                .Select(server => followers.FirstOrDefault(one => one.Server == server.Id).LastContact ?? _leaderSince)
+                .Select(server => followers.FirstOrDefault(item => item.Server == server.Id).LastContact ?? _leaderSince)
                 .Select(lastContact => Math.Max(0, (now - lastContact).Nanos / 1_000_000)),
         ];
         lock (_gate)
@@ -63,8 +63,8 @@ internal sealed class LeaderTelemetry
             Expire(now);
             long entries = Interlocked.Read(ref _entries);
             return new(
-                entries, entries - _sampledEntries + _recent.Sum(static one => one.Entries),
-                [.. _recent.SelectMany(static one => one.Contacts)], _contacts.Count, _contacts.Sum);
+                entries, entries - _sampledEntries + _recent.Sum(static item => item.Entries),
+                [.. _recent.SelectMany(static item => item.Contacts)], _contacts.Count, _contacts.Sum);
         }
     }
 

@@ -9,7 +9,7 @@ namespace RaftSim.Runtime;
 /// <param name="Status">The latest status of the server.</param>
 /// <param name="Now">The server's clock.</param>
 /// <param name="InboxDepth">The number of inputs queued for the loop.</param>
-/// <param name="Waiting">The number of requests waiting for a reply.</param>
+/// <param name="PendingRequests">The number of requests waiting for a reply.</param>
 /// <param name="Disk">The disk, if it has a queue.</param>
 /// <param name="Apply">The apply stage, once it exists.</param>
 /// <param name="Transport">The transport, if its queues are visible.</param>
@@ -17,7 +17,7 @@ internal sealed record GaugeSources(
     Func<ServerStatus> Status,
     Func<MonoTime> Now,
     Func<int> InboxDepth,
-    Func<int> Waiting,
+    Func<int> PendingRequests,
     Func<FileDisk?> Disk,
     Func<ApplyStage?> Apply,
     Func<TcpTransport?> Transport);
@@ -59,11 +59,11 @@ public sealed partial class ServerMetrics
     private void ObserveQueues()
     {
         Observe("raftsim.inbox.depth", "{input}", "Inputs waiting for the server's loop.", () => _sources.InboxDepth());
-        Observe("raftsim.requests.waiting", "{request}", "Requests waiting for a reply.", () => _sources.Waiting());
+        Observe("raftsim.requests.waiting", "{request}", "Requests waiting for a reply.", () => _sources.PendingRequests());
         Observe("raftsim.disk.queue.depth", "{operation}", "Operations waiting for the disk thread.",
-            () => _sources.Disk()?.Depth);
+            () => _sources.Disk()?.QueueDepth);
         Observe("raftsim.apply.queue.depth", "{batch}", "Batches and queries waiting for the state machine thread.",
-            () => _sources.Apply()?.Depth);
+            () => _sources.Apply()?.QueueDepth);
         Observe("raftsim.sessions", "{session}", "Open client sessions.", () => _sources.Apply()?.SessionCount);
         Observe("raftsim.certificate.remaining", "s", "Time until the first certificate in the chain expires.",
             () => (long?)_sources.Transport()?.Options.Certificates?.TimeLeft.TotalSeconds);
@@ -174,7 +174,7 @@ public sealed partial class ServerMetrics
             return [];
         }
 
-        return transport.Queues().Select(queue => new Measurement<int>(
+        return transport.QueueDepths().Select(queue => new Measurement<int>(
             queue.Messages, _server, new("peer.address", queue.Peer.Value), new("lane", queue.Lane.ToString())));
     }
 

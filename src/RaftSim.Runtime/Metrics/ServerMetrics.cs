@@ -88,7 +88,7 @@ public sealed partial class ServerMetrics : IDisposable
         }
     }
 
-    internal void Raised(ServerEventKind kind)
+    internal void RecordEvent(ServerEventKind kind)
     {
         if (_events.Enabled)
         {
@@ -96,7 +96,7 @@ public sealed partial class ServerMetrics : IDisposable
         }
     }
 
-    internal void Sent(ServerMessage message, bool isQueued)
+    internal void RecordSent(ServerMessage message, bool isQueued)
     {
         if (!_sent.Enabled && !_dropped.Enabled)
         {
@@ -114,7 +114,7 @@ public sealed partial class ServerMetrics : IDisposable
         }
     }
 
-    internal void Received(ServerMessage message, bool isQueued)
+    internal void RecordReceived(ServerMessage message, bool isQueued)
     {
         if (!_received.Enabled && !_dropped.Enabled)
         {

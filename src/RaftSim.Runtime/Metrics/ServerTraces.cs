@@ -41,7 +41,7 @@ internal sealed class ServerTraces(string server, TimeProvider time)
     }
 
     /// <summary>Records that another server has forwarded a request to this one.</summary>
-    public void Received(ForwardedRequest forwarded)
+    public void RecordReceived(ForwardedRequest forwarded)
     {
         if (forwarded.Request.TraceParent is null)
         {
@@ -61,7 +61,7 @@ internal sealed class ServerTraces(string server, TimeProvider time)
     }
 
     /// <summary>Emits the activity for a forwarded request when this server replies to it.</summary>
-    public void Replied(ForwardedReply forwarded)
+    public void RecordReply(ForwardedReply forwarded)
     {
         (ServerRequest Request, DateTimeOffset At) from;
         lock (_gate)

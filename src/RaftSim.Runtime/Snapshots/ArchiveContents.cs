@@ -33,10 +33,10 @@ internal sealed class StateValidator : IDisposable
     public long Length { get; private set; }
 
     /// <summary>The first <see cref="SnapshotArchive.HeaderBytes"/>; empty if there are fewer.</summary>
-    public ReadOnlySpan<byte> Head => _prefix.AsSpan(0, Length < SnapshotArchive.HeaderBytes ? 0 : SnapshotArchive.HeaderBytes);
+    public ReadOnlySpan<byte> Header => _prefix.AsSpan(0, Length < SnapshotArchive.HeaderBytes ? 0 : SnapshotArchive.HeaderBytes);
 
     /// <summary>
-    /// Consumes the next bytes. Errors are deferred to <see cref="End"/>, because a checksum mismatch may explain them
+    /// Consumes the next bytes. Errors are deferred to <see cref="Complete"/>, because a checksum mismatch may explain them
     /// better.
     /// </summary>
     public void Write(ReadOnlySpan<byte> bytes)
@@ -46,13 +46,13 @@ internal sealed class StateValidator : IDisposable
             bytes[..(int)Math.Min(bytes.Length, _prefix.Length - Length)].CopyTo(_prefix.AsSpan((int)Length));
         }
 
-        int head = (int)Math.Clamp(SnapshotArchive.HeaderBytes - Length, 0, bytes.Length);
+        int headerBytes = (int)Math.Clamp(SnapshotArchive.HeaderBytes - Length, 0, bytes.Length);
         Length += bytes.Length;
         try
         {
             if (_error is null)
             {
-                _restore.Write(bytes[head..]);
+                _restore.Write(bytes[headerBytes..]);
             }
         }
         catch (InvariantException e)
@@ -62,7 +62,7 @@ internal sealed class StateValidator : IDisposable
     }
 
     /// <summary>Returns the sizes of the parts. Throws <see cref="InvalidDataException"/> if the state cannot be read.</summary>
-    public ArchiveContents End()
+    public ArchiveContents Complete()
     {
         if (Length < _prefix.Length)
         {

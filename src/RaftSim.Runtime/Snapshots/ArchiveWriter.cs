@@ -24,7 +24,7 @@ internal sealed class ArchiveWriter(Stream archive, DateTimeOffset now) : IAsync
     private readonly long _start = archive.Position;
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
     private readonly Queue<(Task Written, MemoryStream Buffer)> _inFlight = new();
-    private Task _written = Task.CompletedTask;
+    private Task _lastWrite = Task.CompletedTask;
     private bool _isComplete;
 
     /// <summary>The bytes of <c>state.bin</c> so far.</summary>
@@ -39,7 +39,7 @@ internal sealed class ArchiveWriter(Stream archive, DateTimeOffset now) : IAsync
         ReadOnlyMemory<byte> content = part.Content;
         if (part.Part == 0)
         {
-            await _written.ConfigureAwait(false);
+            await _lastWrite.ConfigureAwait(false);
             archive.SetLength(_start);
             _hash.GetHashAndReset();
             content = (byte[])[.. SnapshotArchive.Header(), .. content.Span];
@@ -52,7 +52,7 @@ internal sealed class ArchiveWriter(Stream archive, DateTimeOffset now) : IAsync
             _hash.AppendData(content.Span);
             content = (byte[])[.. Preamble(part), .. content.Span, .. Trailer(part)];
             await CompressAsync(content, CompressionLevel.Fastest, cancellation).ConfigureAwait(false);
-            await _written.ConfigureAwait(false);
+            await _lastWrite.ConfigureAwait(false);
             _isComplete = true;
             return;
         }
@@ -67,10 +67,10 @@ internal sealed class ArchiveWriter(Stream archive, DateTimeOffset now) : IAsync
         if (part.IsLast)
         {
             await CompressAsync(Trailer(part), CompressionLevel.Fastest, cancellation).ConfigureAwait(false);
-            await _written.ConfigureAwait(false);
+            await _lastWrite.ConfigureAwait(false);
             archive.Position = _start;
             await CompressAsync(Preamble(part), CompressionLevel.NoCompression, cancellation).ConfigureAwait(false);
-            await _written.ConfigureAwait(false);
+            await _lastWrite.ConfigureAwait(false);
             archive.Position = archive.Length;
             _isComplete = true;
         }
@@ -79,7 +79,7 @@ internal sealed class ArchiveWriter(Stream archive, DateTimeOffset now) : IAsync
     /// <summary>Waits for pending writes, and truncates the archive if it is incomplete.</summary>
     public async ValueTask DisposeAsync()
     {
-        await _written.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _lastWrite.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _hash.Dispose();
         if (!_isComplete)
         {
@@ -114,11 +114,12 @@ internal sealed class ArchiveWriter(Stream archive, DateTimeOffset now) : IAsync
     // Compresses a gzip member in the background and writes it after all earlier ones. Waits only if too many are in flight.
     private async Task CompressAsync(ReadOnlyMemory<byte> content, CompressionLevel? level, CancellationToken cancellation)
     {
-        (Task free, MemoryStream buffer) = _inFlight.Count < _inFlightMax ? (Task.CompletedTask, new()) : _inFlight.Dequeue();
-        await free.ConfigureAwait(false);
-        Task previous = _written;
-        _written = Task.Run(WriteAsync, CancellationToken.None);
-        _inFlight.Enqueue((_written, buffer));
+        (Task bufferFree, MemoryStream buffer) =
+            _inFlight.Count < _inFlightMax ? (Task.CompletedTask, new()) : _inFlight.Dequeue();
+        await bufferFree.ConfigureAwait(false);
+        Task previous = _lastWrite;
+        _lastWrite = Task.Run(WriteAsync, CancellationToken.None);
+        _inFlight.Enqueue((_lastWrite, buffer));
 
         async Task WriteAsync()
         {

@@ -8,7 +8,7 @@ namespace RaftSim.Runtime;
 internal static class OperatorSnapshot
 {
     // When a leader is replaced, its snapshot export is lost, and so is an unfinished restore.
-    private const int Attempts = 3;
+    private const int AttemptsMax = 3;
 
     /// <summary>
     /// Writes an archive of the state to <paramref name="archive"/>. Returns the error, or <see langword="null"/> when
@@ -31,7 +31,7 @@ internal static class OperatorSnapshot
         {
             try
             {
-                return await CopyAsync(server, isStale, AddAsync, cancellation).ConfigureAwait(false);
+                return await ExportAsync(server, isStale, AddAsync, cancellation).ConfigureAwait(false);
             }
             finally
             {
@@ -50,7 +50,7 @@ internal static class OperatorSnapshot
     /// Passes the parts of the state to <paramref name="onPart"/>, while the next one is fetched. If the export is lost, the
     /// transfer restarts at part 0. Returns the error, or <see langword="null"/> after the last part.
     /// </summary>
-    public static async Task<ErrorReply?> CopyAsync(
+    public static async Task<ErrorReply?> ExportAsync(
         IOperator server, bool isStale, Func<SavedPartReply, Task> onPart, CancellationToken cancellation)
     {
         SaveThrottle throttle = SaveThrottle.Of(server);
@@ -72,7 +72,7 @@ internal static class OperatorSnapshot
                 return null;
             }
 
-            if (reply is not ErrorReply { Kind: ServerErrorKind.NotFound } || attempt == Attempts)
+            if (reply is not ErrorReply { Kind: ServerErrorKind.NotFound } || attempt == AttemptsMax)
             {
                 return (ErrorReply)reply;
             }
@@ -90,15 +90,15 @@ internal static class OperatorSnapshot
     /// <param name="cancellation">
     /// Cancels the restore. The state is then unchanged, unless the final step was in progress.
     /// </param>
-    /// <param name="report">Progress callback: the number of bytes of <c>state.bin</c> sent so far.</param>
+    /// <param name="onProgress">Progress callback: the number of bytes of <c>state.bin</c> sent so far.</param>
     public static async Task<ErrorReply?> RestoreAsync(
-        IOperator server, ArchiveMeta meta, Stream archive, CancellationToken cancellation, Func<long, Task>? report = null)
+        IOperator server, ArchiveMeta meta, Stream archive, CancellationToken cancellation, Func<long, Task>? onProgress = null)
     {
         for (int attempt = 1; ; attempt++)
         {
             Term? term = await TermAsync().ConfigureAwait(false);
-            ErrorReply? error = await RestoreOnceAsync(server, meta, archive, report, cancellation).ConfigureAwait(false);
-            if (error is not { Kind: ServerErrorKind.Refused } || attempt == Attempts
+            ErrorReply? error = await RestoreOnceAsync(server, meta, archive, onProgress, cancellation).ConfigureAwait(false);
+            if (error is not { Kind: ServerErrorKind.Refused } || attempt == AttemptsMax
                 || term == await TermAsync().ConfigureAwait(false))
             {
                 return error;
@@ -110,22 +110,22 @@ internal static class OperatorSnapshot
     }
 
     private static async Task<ErrorReply?> RestoreOnceAsync(
-        IOperator server, ArchiveMeta meta, Stream archive, Func<long, Task>? report, CancellationToken cancellation)
+        IOperator server, ArchiveMeta meta, Stream archive, Func<long, Task>? onProgress, CancellationToken cancellation)
     {
         RestoreSnapshotRequest begin =
             new(new(RestoreVerb.Begin) { Bytes = meta.Size }, Encoding.UTF8.GetBytes(meta.StateMachine));
         ServerReply begun = await server.RequestAsync(begin, cancellation).ConfigureAwait(false);
-        if (begun is not CommandReply { Index: var restore })
+        if (begun is not CommandReply { Index: var restoreId })
         {
-            return AsRefusal(begun);
+            return AsRejection(begun);
         }
 
         bool isComplete = false;
         try
         {
             RestoreWindow parts = new((number, part) => StepAsync(RestoreVerb.Write, number, part));
-            ErrorReply? error = AsRefusal(await WriteAsync(archive, parts, report, cancellation).ConfigureAwait(false));
-            error ??= AsRefusal(await StepAsync(RestoreVerb.Verify, parts.Count, default).ConfigureAwait(false));
+            ErrorReply? error = AsRejection(await WriteAsync(archive, parts, onProgress, cancellation).ConfigureAwait(false));
+            error ??= AsRejection(await StepAsync(RestoreVerb.Verify, parts.Count, default).ConfigureAwait(false));
             error ??= await StepAsync(RestoreVerb.Commit, parts.Count, default).ConfigureAwait(false) as ErrorReply;
             isComplete = error is null;
             return error;
@@ -136,22 +136,23 @@ internal static class OperatorSnapshot
             if (!isComplete)
             {
                 await server.RequestAsync(
-                    new RestoreSnapshotRequest(new(RestoreVerb.Abandon, restore)), CancellationToken.None).ConfigureAwait(false);
+                    new RestoreSnapshotRequest(new(RestoreVerb.Abandon, restoreId)), CancellationToken.None)
+                        .ConfigureAwait(false);
             }
         }
 
         Task<ServerReply> StepAsync(RestoreVerb verb, ulong number, ReadOnlyMemory<byte> payload) => server.RequestAsync(
-            new RestoreSnapshotRequest(new(verb, restore, number) { SavedIndex = new(meta.Index) }, payload), cancellation);
+            new RestoreSnapshotRequest(new(verb, restoreId, number) { SavedIndex = new(meta.Index) }, payload), cancellation);
     }
 
     // The state cannot change before the final step, so an unknown outcome of an earlier step is reported as a rejection.
-    private static ErrorReply? AsRefusal(ServerReply? reply) =>
+    private static ErrorReply? AsRejection(ServerReply? reply) =>
         reply is ErrorReply { Kind: ServerErrorKind.OutcomeUnknown } error
         ? error with { Kind = ServerErrorKind.Refused, Text = "the leader was lost; nothing was changed" }
         : reply as ErrorReply;
 
     private static async Task<ErrorReply?> WriteAsync(
-        Stream archive, RestoreWindow parts, Func<long, Task>? report, CancellationToken cancellation)
+        Stream archive, RestoreWindow parts, Func<long, Task>? onProgress, CancellationToken cancellation)
     {
         archive.Position = 0;
         GZipStream gzip = SnapshotArchive.Decompress(archive);
@@ -172,7 +173,7 @@ internal static class OperatorSnapshot
                 }
 
                 sent += part.Length;
-                await (report?.Invoke(sent) ?? Task.CompletedTask).ConfigureAwait(false);
+                await (onProgress?.Invoke(sent) ?? Task.CompletedTask).ConfigureAwait(false);
             }
 
             // The gzip trailer's checksum detects corruption since the archive was validated.

@@ -27,7 +27,8 @@ internal sealed class RestoreWindow(Func<ulong, ReadOnlyMemory<byte>, Task<Serve
     /// </summary>
     public Task<ErrorReply?> SendAsync(int length)
     {
-        _inFlight.Enqueue(new Part(Count, _buffer!, length, IsFirst: _inFlight.Count == 0, write(Count, Buffer[..length])));
+        _inFlight.Enqueue(
+            new Part(Count, _buffer!, length, IsFirstInWindow: _inFlight.Count == 0, write(Count, Buffer[..length])));
         _buffer = null;
         Count++;
         return WaitAsync(isEnd: false);
@@ -44,7 +45,7 @@ internal sealed class RestoreWindow(Func<ulong, ReadOnlyMemory<byte>, Task<Serve
             if (await part.Reply.ConfigureAwait(false) is ErrorReply error)
             {
                 _windowSize = 1;
-                if (part.IsFirst || error.Kind is not (ServerErrorKind.Refused or ServerErrorKind.Busy)
+                if (part.IsFirstInWindow || error.Kind is not (ServerErrorKind.Refused or ServerErrorKind.Busy)
                     || await write(part.Number, part.Bytes.AsMemory(0, part.Length)).ConfigureAwait(false) is ErrorReply)
                 {
                     return error;
@@ -57,5 +58,5 @@ internal sealed class RestoreWindow(Func<ulong, ReadOnlyMemory<byte>, Task<Serve
         return null;
     }
 
-    private readonly record struct Part(ulong Number, byte[] Bytes, int Length, bool IsFirst, Task<ServerReply> Reply);
+    private readonly record struct Part(ulong Number, byte[] Bytes, int Length, bool IsFirstInWindow, Task<ServerReply> Reply);
 }

@@ -44,10 +44,10 @@ internal static class SnapshotArchive
     /// <summary>The first bytes of <c>state.bin</c>.</summary>
     public static byte[] Header()
     {
-        byte[] head = new byte[HeaderBytes];
-        Magic.CopyTo(head);
-        BinaryPrimitives.WriteInt32LittleEndian(head.AsSpan(Magic.Length), StateVersion);
-        return head;
+        byte[] header = new byte[HeaderBytes];
+        Magic.CopyTo(header);
+        BinaryPrimitives.WriteInt32LittleEndian(header.AsSpan(Magic.Length), StateVersion);
+        return header;
     }
 
     /// <summary>Returns the JSON of <c>meta.json</c>.</summary>
@@ -97,7 +97,7 @@ internal static class SnapshotArchive
             throw new InvalidDataException("it is not an archive, or it is corrupt", e);
         }
 
-        return meta with { Contents = state.End() };
+        return meta with { Contents = state.Complete() };
     }
 
     /// <summary>Returns the decompressed tar stream of an archive. Disposing it leaves the archive open.</summary>
@@ -107,7 +107,7 @@ internal static class SnapshotArchive
     private static async Task<ArchiveMeta> ReadTarAsync(
         GZipStream gzip, StateValidator state, IOperator? server, CancellationToken cancellation)
     {
-        SortedDictionary<string, byte[]> small = new(StringComparer.Ordinal);
+        SortedDictionary<string, byte[]> smallFiles = new(StringComparer.Ordinal);
         SortedDictionary<string, byte[]> sums = new(StringComparer.Ordinal);
         TarFiles tar = new(gzip);
         while (await tar.NextAsync(cancellation).ConfigureAwait(false) is var (name, bytes))
@@ -122,8 +122,8 @@ internal static class SnapshotArchive
             else
             {
                 Require(bytes <= SmallFileBytesMax, $"{name} has {bytes} bytes: at most {SmallFileBytesMax} are allowed");
-                small.Add(name, new byte[bytes]);
-                sums.Add(name, SHA256.HashData((await tar.ReadAsync(small[name], cancellation).ConfigureAwait(false)).Span));
+                smallFiles.Add(name, new byte[bytes]);
+                sums.Add(name, SHA256.HashData((await tar.ReadAsync(smallFiles[name], cancellation).ConfigureAwait(false)).Span));
             }
         }
 
@@ -138,8 +138,9 @@ internal static class SnapshotArchive
         // Nomad writes the lines in either order.
         (string metaLine, string stateLine) = (ChecksumLine(sums[MetaName], MetaName), ChecksumLine(sums[StateName], StateName));
         string[] orders = [metaLine + stateLine, stateLine + metaLine];
-        Require(orders.Contains(Encoding.ASCII.GetString(small[SumsName]), StringComparer.Ordinal), "the checksums do not match");
-        return Check(small[MetaName], state);
+        Require(orders.Contains(Encoding.ASCII.GetString(smallFiles[SumsName]), StringComparer.Ordinal),
+            "the checksums do not match");
+        return Check(smallFiles[MetaName], state);
     }
 
     private static void RequireSpace(IOperator? server, long stateBytes)
@@ -192,11 +193,11 @@ internal static class SnapshotArchive
         ArchiveMeta meta = JsonSerializer.Deserialize(metaJson, ArchiveJson.Default.ArchiveMeta)
             ?? throw new FormatException("meta.json is empty");
         Require(
-            state.Head.StartsWith(Magic),
+            state.Header.StartsWith(Magic),
             meta is { ID: not null, StateMachine: null }
                 ? "it is a Nomad archive, which RaftSim cannot restore"
                 : "state.bin is not the state of a RaftSim cluster");
-        int stateVersion = BinaryPrimitives.ReadInt32LittleEndian(state.Head[Magic.Length..]);
+        int stateVersion = BinaryPrimitives.ReadInt32LittleEndian(state.Header[Magic.Length..]);
         Require(stateVersion == StateVersion, $"state.bin has format {stateVersion}, but this program supports {StateVersion}");
         Require(meta.Version == Version, $"it has version {meta.Version}, but this program supports {Version}");
         Require(meta.Format is >= 1 and <= Format, $"it has format {meta.Format}, but this program supports 1 to {Format}");

@@ -73,10 +73,10 @@ internal sealed class SnapshotFrames(Stream stream)
     /// truncated.
     /// </summary>
     /// <param name="onPart">Receives the parts of a saved state; <see langword="null"/> for a restore.</param>
-    /// <param name="report">Receives the progress of a restore.</param>
+    /// <param name="onProgress">Receives the progress of a restore.</param>
     /// <param name="cancellation">Cancels the read.</param>
     public async Task<string?> ReadAsync(
-        Func<SavedPartReply, Task>? onPart, Action<long, long>? report, CancellationToken cancellation)
+        Func<SavedPartReply, Task>? onPart, Action<long, long>? onProgress, CancellationToken cancellation)
     {
         SavedPartReply? next = null;
         while (true)
@@ -95,7 +95,7 @@ internal sealed class SnapshotFrames(Stream stream)
                     next = next with { Part = next.Part + 1 };
                     break;
                 case FrameKind.Progress when content.Length == PairBytes:
-                    report?.Invoke((long)NumberIn(content, 0), (long)NumberIn(content, 1));
+                    onProgress?.Invoke((long)NumberIn(content, 0), (long)NumberIn(content, 1));
                     break;
                 case FrameKind.End when onPart is null:
                     break;

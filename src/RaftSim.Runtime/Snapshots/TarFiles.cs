@@ -55,7 +55,7 @@ internal sealed class TarFiles(Stream tar)
         header[TypeOffset] = (byte)'0';
         "ustar\000"u8.CopyTo(header.AsSpan(257));
         header.AsSpan(_checksum).Fill((byte)' ');
-        WriteOctal(header.AsSpan(_checksum)[..^1], header.Sum(static one => one));
+        WriteOctal(header.AsSpan(_checksum)[..^1], header.Sum(static b => b));
         return header;
     }
 

@@ -63,7 +63,7 @@ internal sealed class TcpAcceptor : IDisposable
         {
             lock (_gate)
             {
-                _waiting.RemoveAll(one => one.Readable == readable);
+                _waiting.RemoveAll(waiter => waiter.Readable == readable);
             }
         }
     }
@@ -88,7 +88,7 @@ internal sealed class TcpAcceptor : IDisposable
             {
                 Socket.Select(ready, null, null, _selectTimeout);
             }
-            catch (Exception fault) when (fault is SocketException or ObjectDisposedException)
+            catch (Exception e) when (e is SocketException or ObjectDisposedException)
             {
                 // A connection was closed in the meantime.
                 CompleteClosed();
@@ -145,7 +145,7 @@ internal sealed class TcpAcceptor : IDisposable
                 if (IsClosed(socket))
                 {
                     // The owner detects the closed socket on its next read, and stops waiting.
-                    ThreadPool.UnsafeQueueUserWorkItem(static one => one.TrySetResult(), readable, preferLocal: false);
+                    ThreadPool.UnsafeQueueUserWorkItem(static waiter => waiter.TrySetResult(), readable, preferLocal: false);
                 }
             }
         }
@@ -172,9 +172,9 @@ internal sealed class TcpAcceptor : IDisposable
             socket = _listener.Accept();
             _accepted(socket);
         }
-        catch (SocketException fault) when (!_closing.IsSet)
+        catch (SocketException e) when (!_closing.IsSet)
         {
-            _closing.Wait(_failed(fault));
+            _closing.Wait(_failed(e));
         }
         catch (Exception)
         {
@@ -188,7 +188,7 @@ internal sealed class TcpAcceptor : IDisposable
         TaskCompletionSource? readable;
         lock (_gate)
         {
-            int at = _waiting.FindIndex(one => one.Socket == socket);
+            int at = _waiting.FindIndex(waiter => waiter.Socket == socket);
             readable = at < 0 ? null : _waiting[at].Readable;
         }
 

@@ -64,9 +64,9 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
             {
                 return await _tls.ReadAsync(buffer, cancellation).ConfigureAwait(false);
             }
-            catch (IOException fault)
+            catch (IOException e)
             {
-                throw ToSocketException(fault);
+                throw ToSocketException(e);
             }
         }
 
@@ -112,9 +112,9 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
         {
             await _tls.WriteAsync(bytes, cancellation).ConfigureAwait(false);
         }
-        catch (IOException fault)
+        catch (IOException e)
         {
-            throw ToSocketException(fault);
+            throw ToSocketException(e);
         }
     }
 
@@ -171,11 +171,11 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
             _tls.Write(data.Span);
             return _inner.Buffered;
         }
-        catch (Exception fault) when (fault is IOException or InvalidOperationException)
+        catch (Exception e) when (e is IOException or InvalidOperationException)
         {
             // The reader detects the closed connection and cleans up.
             Close();
-            throw new ObjectDisposedException("the connection has ended", fault);
+            throw new ObjectDisposedException("the connection has ended", e);
         }
     }
 
@@ -189,19 +189,19 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
             await authenticate(tls, rejection => reason = rejection).ConfigureAwait(false);
             (_inner, _tls) = (inner, tls);
         }
-        catch (Exception fault)
+        catch (Exception e)
         {
             // Releases the handshake's memory immediately, also after a timeout.
             await tls.DisposeAsync().ConfigureAwait(false);
-            if (fault is not (IOException or AuthenticationException or SocketException or CryptographicException))
+            if (e is not (IOException or AuthenticationException or SocketException or CryptographicException))
             {
                 throw;
             }
 
-            throw new TcpHandshakeException(reason ?? $"TLS failed: {fault.GetBaseException().Message}", fault)
+            throw new TcpHandshakeException(reason ?? $"TLS failed: {e.GetBaseException().Message}", e)
             {
                 Cause = TcpRejection.Certificate,
-                IsWithoutTls = !inner.HasReceived,
+                IsPlaintextPeer = !inner.HasReceived,
             };
         }
     }

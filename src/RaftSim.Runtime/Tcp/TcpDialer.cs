@@ -13,7 +13,7 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
     // them.
     private const int AddressesPerAttempt = 4;
 
-    private bool _isWithoutTls;
+    private bool _isPlaintext;
 
     /// <summary>
     /// Tries each resolved address until one completes the handshake. The remaining timeout is divided among them, so that
@@ -30,9 +30,9 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
         {
             return await TryAllAsync(purpose, linked.Token).ConfigureAwait(false);
         }
-        catch (OperationCanceledException fault) when (!closing.IsCancellationRequested)
+        catch (OperationCanceledException e) when (!closing.IsCancellationRequested)
         {
-            throw new IOException($"its name was not resolved within {Rounded(owner.Options.ConnectTimeout)}", fault);
+            throw new IOException($"its name was not resolved within {Rounded(owner.Options.ConnectTimeout)}", e);
         }
     }
 
@@ -62,10 +62,10 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
                 routes.Prefer(candidate);
                 return channel;
             }
-            catch (Exception fault)
+            catch (Exception e)
             {
-                string reason = fault is OperationCanceledException ? $"no response within {Rounded(budget)}" : fault.Message;
-                if (fault is SocketException { SocketErrorCode: SocketError.ConnectionRefused } refused)
+                string reason = e is OperationCanceledException ? $"no response within {Rounded(budget)}" : e.Message;
+                if (e is SocketException { SocketErrorCode: SocketError.ConnectionRefused } refused)
                 {
                     refusal = refused;
                     refusals++;
@@ -92,14 +92,14 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
         {
             TransportChannel channel =
                 await OpenAsync(candidate, purpose, owner.Certificates, linked.Token).ConfigureAwait(false);
-            RecordTlsUse(candidate, isMissing: false);
+            RecordTlsUse(candidate, isPlaintext: false);
             return channel;
         }
-        catch (TcpHandshakeException fault) when (fault.IsWithoutTls && owner.Certificates is { Options.RpcUpgradeMode: true })
+        catch (TcpHandshakeException e) when (e.IsPlaintextPeer && owner.Certificates is { Options.RpcUpgradeMode: true })
         {
             TransportChannel channel =
                 await OpenAsync(candidate, purpose, certificates: null, linked.Token).ConfigureAwait(false);
-            RecordTlsUse(candidate, isMissing: true);
+            RecordTlsUse(candidate, isPlaintext: true);
             return channel;
         }
     }
@@ -139,11 +139,11 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
     }
 
     // Upgrade mode must stay on while any server lacks TLS, so the operator needs to know which ones do. Logged only on change.
-    private void RecordTlsUse(IPEndPoint candidate, bool isMissing)
+    private void RecordTlsUse(IPEndPoint candidate, bool isPlaintext)
     {
-        if (Interlocked.Exchange(ref _isWithoutTls, isMissing) != isMissing)
+        if (Interlocked.Exchange(ref _isPlaintext, isPlaintext) != isPlaintext)
         {
-            TcpTransport.Log.WithoutTls(owner.Logger, candidate, isMissing ? "without" : "with");
+            TcpTransport.Log.WithoutTls(owner.Logger, candidate, isPlaintext ? "without" : "with");
         }
     }
 

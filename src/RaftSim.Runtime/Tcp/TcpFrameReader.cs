@@ -5,7 +5,7 @@ namespace RaftSim.Runtime;
 
 /// <summary>
 /// Splits the bytes that arrive on a connection into the bodies of frames. It performs no I/O: the caller fills
-/// <see cref="Space"/>. Each body has its own array, because log entries remain slices of it permanently.
+/// <see cref="ReceiveBuffer"/>. Each body has its own array, because log entries remain slices of it permanently.
 /// </summary>
 /// <remarks>
 /// The length in a header is untrusted, so the reader preallocates at most the size of the largest frame that this connection
@@ -17,7 +17,7 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Account memory)
 {
     private const int BufferBytesMin = 4 << 10;
     private const int BufferBytesMax = 64 << 10;
-    private const int Growth = 4;
+    private const int GrowthFactor = 4;
 
     private byte[] _buffer = GC.AllocateUninitializedArray<byte>(BufferBytesMin);
     private int _start;
@@ -31,7 +31,7 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Account memory)
     private byte[]? _body;
     private bool _hasReservation;
 
-    private int _longest = BufferBytesMin;
+    private int _largestFrame = BufferBytesMin;
 
     /// <summary>The error in the stream. After an error nothing can be read from it.</summary>
     public string? Error { get; private set; }
@@ -40,9 +40,9 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Account memory)
     public bool IsInFrame => _length > 0 || _end > _start;
 
     /// <summary>The buffer for the next receive; never empty after <see cref="TryTake"/> has returned false.</summary>
-    public Memory<byte> Space => _length == 0 ? _buffer.AsMemory(_end) : _body?.AsMemory(_filled) ?? BlockSpace();
+    public Memory<byte> ReceiveBuffer => _length == 0 ? _buffer.AsMemory(_end) : _body?.AsMemory(_filled) ?? BlockRemainder();
 
-    /// <summary>Reports the number of bytes that were written to <see cref="Space"/>.</summary>
+    /// <summary>Reports the number of bytes that were written to <see cref="ReceiveBuffer"/>.</summary>
     public void Advance(int count)
     {
         if (_length == 0)
@@ -66,7 +66,7 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Account memory)
             return false;
         }
 
-        body = _body ?? Gather();
+        body = _body ?? JoinBlocks();
         (_body, _length) = (null, 0);
         if (_hasReservation)
         {
@@ -76,7 +76,7 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Account memory)
 
         if (Crc32C.Compute(body) == _checksum)
         {
-            _longest = Math.Max(_longest, body.Length);
+            _largestFrame = Math.Max(_largestFrame, body.Length);
             return true;
         }
 
@@ -90,7 +90,7 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Account memory)
         int available = _end - _start;
         if (available < TcpFrameBuffer.HeaderBytes)
         {
-            MakeSpace(available);
+            CompactBuffer(available);
             return false;
         }
 
@@ -107,7 +107,7 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Account memory)
         _filled = 0;
         ReadOnlySpan<byte> buffered = _buffer.AsSpan(_start, Math.Min(_end - _start, _length));
         _start += buffered.Length;
-        if (buffered.Length < _length && _length > _longest)
+        if (buffered.Length < _length && _length > _largestFrame)
         {
             return TryStartBlocks(buffered);
         }
@@ -124,10 +124,10 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Account memory)
     }
 
     // Moves the remaining bytes to the front, so that there is always space after them. A full buffer grows.
-    private void MakeSpace(int available)
+    private void CompactBuffer(int available)
     {
         byte[] buffer = _end == _buffer.Length && _buffer.Length < BufferBytesMax
-            ? GC.AllocateUninitializedArray<byte>(_buffer.Length * Growth)
+            ? GC.AllocateUninitializedArray<byte>(_buffer.Length * GrowthFactor)
             : _buffer;
         _buffer.AsSpan(_start, available).CopyTo(buffer);
         (_buffer, _start, _end) = (buffer, 0, available);
@@ -166,13 +166,13 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Account memory)
     }
 
     // Returns the rest of the last block, but nothing after the end of the body.
-    private Memory<byte> BlockSpace()
+    private Memory<byte> BlockRemainder()
     {
         int at = _filled % TcpFrameMemory.BlockBytes;
         return memory.Blocks[^1].AsMemory(at, Math.Min(TcpFrameMemory.BlockBytes - at, _length - _filled));
     }
 
-    private byte[] Gather()
+    private byte[] JoinBlocks()
     {
         byte[] body = GC.AllocateUninitializedArray<byte>(_length);
         int at = 0;

@@ -163,7 +163,7 @@ internal sealed class TcpHandshakeException : Exception
     public bool IsPrematureStream { get; init; }
 
     /// <summary>Whether TLS was offered, and the peer closed the connection without sending anything.</summary>
-    public bool IsWithoutTls { get; init; }
+    public bool IsPlaintextPeer { get; init; }
 
     /// <summary>The category under which the rejection log counts it.</summary>
     public TcpRejection Cause { get; init; } = TcpRejection.UnknownProtocol;

@@ -76,22 +76,22 @@ internal sealed class TcpIncomingConnection
         {
             Reject(TcpRejection.Timeout, "it sent no data");
         }
-        catch (TcpHandshakeException fault) when (fault.IsPrematureStream)
+        catch (TcpHandshakeException failure) when (failure.IsPrematureStream)
         {
-            TcpTransport.Log.Gone(_owner.Logger, Remote, fault.Message);
+            TcpTransport.Log.Gone(_owner.Logger, Remote, failure.Message);
         }
-        catch (TcpHandshakeException fault)
+        catch (TcpHandshakeException failure)
         {
-            Reject(fault.Cause, fault.Message);
+            Reject(failure.Cause, failure.Message);
         }
-        catch (Exception fault) when (fault is SocketException or ObjectDisposedException)
+        catch (Exception failure) when (failure is SocketException or ObjectDisposedException)
         {
             // The peer has disconnected. It will reconnect when it has something to send.
-            TcpTransport.Log.Gone(_owner.Logger, Remote, fault.Message);
+            TcpTransport.Log.Gone(_owner.Logger, Remote, failure.Message);
         }
-        catch (Exception fault)
+        catch (Exception failure)
         {
-            TcpTransport.Log.ReceiverFailed(_owner.Logger, Remote, fault);
+            TcpTransport.Log.ReceiverFailed(_owner.Logger, Remote, failure);
         }
         finally
         {
@@ -155,8 +155,8 @@ internal sealed class TcpIncomingConnection
         Lane? lane = await HandshakeAsync().ConfigureAwait(false);
         while (lane is not null && !IsEstablished)
         {
-            _progress.Waiting(_reader.IsInFrame);
-            int count = await _channel.ReceiveAsync(_reader.Space, _owner.Closing).ConfigureAwait(false);
+            _progress.OnWaiting(_reader.IsInFrame);
+            int count = await _channel.ReceiveAsync(_reader.ReceiveBuffer, _owner.Closing).ConfigureAwait(false);
 
             // Leaves the acceptor's thread, because the message callback may be slow.
             await Task.Yield();
@@ -214,8 +214,8 @@ internal sealed class TcpIncomingConnection
         {
             while (true)
             {
-                _progress.Waiting(_reader.IsInFrame);
-                int count = tcp.Receive(_reader.Space);
+                _progress.OnWaiting(_reader.IsInFrame);
+                int count = tcp.Receive(_reader.ReceiveBuffer);
                 if (count == 0 || !TryConsume(count))
                 {
                     break;
@@ -224,9 +224,9 @@ internal sealed class TcpIncomingConnection
 
             ended.SetResult();
         }
-        catch (Exception fault)
+        catch (Exception failure)
         {
-            ended.SetException(fault);
+            ended.SetException(failure);
         }
     }
 
@@ -234,8 +234,8 @@ internal sealed class TcpIncomingConnection
     {
         while (true)
         {
-            _progress.Waiting(_reader.IsInFrame);
-            int count = await _channel.ReceiveAsync(_reader.Space).ConfigureAwait(false);
+            _progress.OnWaiting(_reader.IsInFrame);
+            int count = await _channel.ReceiveAsync(_reader.ReceiveBuffer).ConfigureAwait(false);
             if (count == 0 || !TryConsume(count))
             {
                 return;
@@ -246,7 +246,7 @@ internal sealed class TcpIncomingConnection
     // Returns false when the rest of the stream cannot be trusted.
     private bool TryConsume(int count)
     {
-        _progress.Arrived(count);
+        _progress.OnBytesReceived(count);
         _reader.Advance(count);
         bool isIntact = TryDeliver();
         _owner.Delivered?.Invoke();
@@ -262,7 +262,7 @@ internal sealed class TcpIncomingConnection
                 return false;
             }
 
-            _progress.FrameArrived();
+            _progress.OnFrameReceived();
             _memory.IsEstablished = true;
             if (_decoder.TryDecode(body, out Envelope envelope, out string error))
             {
@@ -277,9 +277,9 @@ internal sealed class TcpIncomingConnection
             }
         }
 
-        if (_reader.Error is { } fault)
+        if (_reader.Error is { } failure)
         {
-            Reject(TcpRejection.Frame, fault);
+            Reject(TcpRejection.Frame, failure);
             return false;
         }
 

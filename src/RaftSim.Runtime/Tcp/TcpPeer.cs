@@ -11,7 +11,7 @@ internal sealed class TcpPeer
     private readonly TcpRoutes _routes;
 
     // The distinct reasons for connect failures since the last successful connection.
-    private readonly SortedSet<string> _reasons = new(StringComparer.Ordinal);
+    private readonly SortedSet<string> _failureReasons = new(StringComparer.Ordinal);
     private ServerAddress _lastMisrouted;
     private int _isResolving;
 
@@ -41,14 +41,14 @@ internal sealed class TcpPeer
     public bool Reroute()
     {
         // Without a connection, the report is about one that has already ended.
-        if (_routes.HasSeveral && Array.Exists(_lanes, static lane => lane.IsConnected))
+        if (_routes.HasManyAddresses && Array.Exists(_lanes, static lane => lane.IsConnected))
         {
             _routes.PreferNext();
             Array.ForEach(_lanes, static lane => lane.Disconnect("trying another address of the host name"));
         }
 
         DropStaleConnections();
-        return _routes.HasSeveral;
+        return _routes.HasManyAddresses;
     }
 
     /// <summary>
@@ -58,7 +58,7 @@ internal sealed class TcpPeer
     public void RecordMisrouted(ServerAddress intended)
     {
         bool isNew;
-        lock (_reasons)
+        lock (_failureReasons)
         {
             (isNew, _lastMisrouted) = (_lastMisrouted != intended, intended);
         }
@@ -78,7 +78,7 @@ internal sealed class TcpPeer
     public long UsedAt => _lanes.Max(lane => lane.UsedAt);
 
     /// <summary>Returns the number of messages queued in each lane.</summary>
-    public IEnumerable<(ServerAddress Peer, Lane Lane, int Messages)> Queues() =>
+    public IEnumerable<(ServerAddress Peer, Lane Lane, int Messages)> QueueDepths() =>
         _lanes.Select(lane => (Name, lane.Lane, lane.Depth));
 
     /// <summary>Closes all connections permanently. Completes when all their work has ended.</summary>
@@ -88,10 +88,10 @@ internal sealed class TcpPeer
     public void OnConnected()
     {
         bool isNew;
-        lock (_reasons)
+        lock (_failureReasons)
         {
-            isNew = _reasons.Count > 0;
-            _reasons.Clear();
+            isNew = _failureReasons.Count > 0;
+            _failureReasons.Clear();
         }
 
         if (isNew)
@@ -104,9 +104,9 @@ internal sealed class TcpPeer
     public void OnConnectFailed(string reason)
     {
         bool isNew;
-        lock (_reasons)
+        lock (_failureReasons)
         {
-            isNew = _reasons.Add(reason);
+            isNew = _failureReasons.Add(reason);
         }
 
         if (isNew)

@@ -23,7 +23,7 @@ internal sealed partial class TcpPeerLane
     private bool _isConnecting;
     private bool _isClosed;
     private int _failures;
-    private long _brokenAt;
+    private long _failedAt;
     private TimeSpan _backoff;
     private long _connectedAt;
 
@@ -35,7 +35,7 @@ internal sealed partial class TcpPeerLane
 
     // While this is set, _sending belongs to the sender's thread, or to a pending asynchronous send.
     private bool _isScheduled;
-    private Task _finishing = Task.CompletedTask;
+    private Task _pendingWrite = Task.CompletedTask;
     private TcpFrameBuffer _sending = new();
 
     public TcpPeerLane(TcpTransport owner, TcpPeer peer, Lane lane)
@@ -135,7 +135,7 @@ internal sealed partial class TcpPeerLane
         }
         else
         {
-            _finishing = FinishAsync(channel, write);
+            _pendingWrite = CompleteWriteAsync(channel, write);
         }
     }
 
@@ -160,7 +160,7 @@ internal sealed partial class TcpPeerLane
         await _closing.CancelAsync().ConfigureAwait(false);
         await _connecting.ConfigureAwait(false);
         await _watching.ConfigureAwait(false);
-        await _finishing.ConfigureAwait(false);
+        await _pendingWrite.ConfigureAwait(false);
         _closing.Dispose();
     }
 
@@ -178,7 +178,7 @@ internal sealed partial class TcpPeerLane
 
         return _isConnecting
             ? _pending.Frames < _owner.Options.ConnectingMessagesMax && _pending.Length < _owner.Options.QueueBytesMax
-            : _backoff == TimeSpan.Zero || _owner.Time.GetElapsedTime(_brokenAt) >= _backoff;
+            : _backoff == TimeSpan.Zero || _owner.Time.GetElapsedTime(_failedAt) >= _backoff;
     }
 
     private bool TryQueue(in Envelope envelope)
@@ -213,7 +213,7 @@ internal sealed partial class TcpPeerLane
         }
     }
 
-    private async Task FinishAsync(TransportChannel channel, ValueTask write)
+    private async Task CompleteWriteAsync(TransportChannel channel, ValueTask write)
     {
         try
         {
@@ -270,7 +270,7 @@ internal sealed partial class TcpPeerLane
     private void StartBackoff(int failures)
     {
         _failures = failures;
-        _brokenAt = _owner.Time.GetTimestamp();
+        _failedAt = _owner.Time.GetTimestamp();
         _backoff = TimeSpan.Zero;
         if (failures > 0)
         {

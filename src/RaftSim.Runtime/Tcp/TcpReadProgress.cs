@@ -28,19 +28,19 @@ internal sealed class TcpReadProgress(long startedAt)
 
     /// <summary>Reports that the reader begins to wait for bytes.</summary>
     /// <param name="isInFrame">Whether a frame is partially received.</param>
-    public void Waiting(bool isInFrame) => Volatile.Write(ref _isExpecting, isInFrame || _frames == 0);
+    public void OnWaiting(bool isInFrame) => Volatile.Write(ref _isExpecting, isInFrame || _frames == 0);
 
     /// <summary>
     /// Reports that the reader has received bytes. Until it waits again, any delay is not attributed to the peer.
     /// </summary>
-    public void Arrived(int bytes)
+    public void OnBytesReceived(int bytes)
     {
         Volatile.Write(ref _isExpecting, false);
         Volatile.Write(ref _bytes, _bytes + bytes);
     }
 
     /// <summary>Reports that the reader has received a complete frame.</summary>
-    public void FrameArrived() => Volatile.Write(ref _frames, _frames + 1);
+    public void OnFrameReceived() => Volatile.Write(ref _frames, _frames + 1);
 
     /// <summary>Whether expected data has not arrived within the timeout. Called periodically, never concurrently.</summary>
     public bool HasTimedOut(TimeProvider time, TimeSpan timeout)

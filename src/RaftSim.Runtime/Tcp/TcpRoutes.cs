@@ -21,9 +21,10 @@ internal sealed class TcpRoutes(TcpAddress address, Func<string, Task<IPAddress[
     /// Resolves the name. If DNS fails or is slow, it returns the cached result, if there is one. A lookup that takes longer
     /// than the caller waits continues, and the next caller gets its result.
     /// </summary>
-    /// <param name="slow">Cancelled when the cached result should be used instead of waiting.</param>
+    /// <param name="useCache">Cancelled when the cached result should be used instead of waiting.</param>
     /// <param name="cancellation">Cancels the wait.</param>
-    public async Task<(IPEndPoint[] Addresses, bool IsCached)> FindAsync(CancellationToken slow, CancellationToken cancellation)
+    public async Task<(IPEndPoint[] Addresses, bool IsCached)> FindAsync(
+        CancellationToken useCache, CancellationToken cancellation)
     {
         if (IPAddress.TryParse(address.Host, out IPAddress? ip))
         {
@@ -31,7 +32,7 @@ internal sealed class TcpRoutes(TcpAddress address, Func<string, Task<IPAddress[
         }
 
         IPAddress[] found = Volatile.Read(ref _resolved);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(found.Length > 0 ? slow : default, cancellation);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(found.Length > 0 ? useCache : default, cancellation);
         bool isCached = false;
         try
         {
@@ -79,7 +80,7 @@ internal sealed class TcpRoutes(TcpAddress address, Func<string, Task<IPAddress[
     public void Prefer(IPEndPoint endpoint) => Volatile.Write(ref _preferred, endpoint.Address);
 
     /// <summary>Whether the name had several addresses at its last lookup.</summary>
-    public bool HasSeveral => Volatile.Read(ref _resolved).Length > 1;
+    public bool HasManyAddresses => Volatile.Read(ref _resolved).Length > 1;
 
     /// <summary>Makes the address after the one that worked last the first one to try.</summary>
     public void PreferNext()

@@ -9,7 +9,7 @@ public sealed partial class TcpTransport
     private static readonly TimeSpan AcceptBackoff = TimeSpan.FromMilliseconds(100);
 
     private readonly ConcurrentDictionary<TcpIncomingConnection, Task> _incoming = new();
-    private readonly Lock _checking = new();
+    private readonly Lock _checkGate = new();
     private readonly int _incomingMax;
     private long _accepted;
     private int _readerThreads;
@@ -109,7 +109,7 @@ public sealed partial class TcpTransport
     private void CheckIncoming()
     {
         // The timer can call this again before the last call has ended.
-        if (_checking.TryEnter())
+        if (_checkGate.TryEnter())
         {
             try
             {
@@ -123,7 +123,7 @@ public sealed partial class TcpTransport
             }
             finally
             {
-                _checking.Exit();
+                _checkGate.Exit();
             }
         }
     }

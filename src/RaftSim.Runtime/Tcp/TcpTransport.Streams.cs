@@ -3,27 +3,27 @@ namespace RaftSim.Runtime;
 /// <summary>Streams for engines with their own protocol, over connections that carry no frames.</summary>
 public sealed partial class TcpTransport
 {
-    private Action<Stream>? _opened;
+    private Action<Stream>? _onStreamOpened;
 
     /// <summary>Whether this server accepts streams from others.</summary>
-    internal bool AcceptsStreams => Volatile.Read(ref _opened) is not null;
+    internal bool AcceptsStreams => Volatile.Read(ref _onStreamOpened) is not null;
 
     /// <inheritdoc/>
-    public void TakeStreams(Action<Stream>? opened) => Volatile.Write(ref _opened, opened);
+    public void TakeStreams(Action<Stream>? opened) => Volatile.Write(ref _onStreamOpened, opened);
 
     /// <inheritdoc/>
     public async Task<Stream> OpenStreamAsync(ServerAddress address, CancellationToken cancellationToken = default)
     {
         TcpPeer peer = PeerAt(address) ?? throw new IOException($"{address} cannot be reached by this transport");
-        using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Closing);
-        TransportChannel channel = await peer.Dialer.ConnectAsync(TcpHandshake.Stream, either.Token).ConfigureAwait(false);
+        using CancellationTokenSource linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Closing);
+        TransportChannel channel = await peer.Dialer.ConnectAsync(TcpHandshake.Stream, linked.Token).ConfigureAwait(false);
         return channel.ToStream();
     }
 
     /// <summary>Passes an incoming connection on as a stream; false when streams are no longer accepted.</summary>
     internal bool TryDeliverStream(Stream stream)
     {
-        Action<Stream>? opened = Volatile.Read(ref _opened);
+        Action<Stream>? opened = Volatile.Read(ref _onStreamOpened);
         opened?.Invoke(stream);
         return opened is not null;
     }

@@ -26,10 +26,10 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
     private readonly Prng _prng;
     private Socket? _listener;
     private IPEndPoint? _bound;
-    private TcpTransportSender? _urgent;
-    private TcpTransportSender? _bulk;
-    private ITimer? _sweep;
-    private ITimer? _check;
+    private TcpTransportSender? _urgentSender;
+    private TcpTransportSender? _bulkSender;
+    private ITimer? _sweepTimer;
+    private ITimer? _checkTimer;
     private TcpAcceptor? _acceptor;
     private bool _isClosed;
 
@@ -150,7 +150,7 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
 
         await _closing.CancelAsync().ConfigureAwait(false);
         _acceptor?.Dispose();
-        foreach (ITimer? timer in (ITimer?[])[_sweep, _check])
+        foreach (ITimer? timer in (ITimer?[])[_sweepTimer, _checkTimer])
         {
             if (timer is not null)
             {
@@ -159,8 +159,8 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
         }
 
         // The threads that could still start a send end first, and the connections after them.
-        _urgent?.Close();
-        _bulk?.Close();
+        _urgentSender?.Close();
+        _bulkSender?.Close();
         await Task.WhenAll(_peers.Values.Select(peer => peer.CloseAsync())).ConfigureAwait(false);
         await CloseIncomingAsync().ConfigureAwait(false);
         OwnedCertificates?.Dispose();
@@ -168,8 +168,8 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
     }
 
     /// <summary>Returns the number of queued messages for each connection that was ever made or tried.</summary>
-    internal IEnumerable<(ServerAddress Peer, Lane Lane, int Messages)> Queues() =>
-        _peers.Values.SelectMany(peer => peer.Queues());
+    internal IEnumerable<(ServerAddress Peer, Lane Lane, int Messages)> QueueDepths() =>
+        _peers.Values.SelectMany(peer => peer.QueueDepths());
 
     /// <summary>
     /// Buffers messages until <see cref="Flush"/>, which sends them on the calling thread. This saves a thread wake-up per
@@ -216,7 +216,7 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
         }
     }
 
-    internal TcpTransportSender SenderOf(Lane lane) => lane == Lane.Bulk ? _bulk! : _urgent!;
+    internal TcpTransportSender SenderOf(Lane lane) => lane == Lane.Bulk ? _bulkSender! : _urgentSender!;
 
     /// <summary>Certificates that are disposed with the transport.</summary>
     internal IDisposable? OwnedCertificates { get; init; }
@@ -252,11 +252,11 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
     // The OS truncates thread names to 15 characters.
     private void StartSendersAndTimers(string threadName)
     {
-        _urgent = new($"{threadName} urg");
-        _bulk = new($"{threadName} blk");
-        _sweep = Time.CreateTimer(_ => Sweep(), null, Options.IdleTimeout, Options.IdleTimeout);
+        _urgentSender = new($"{threadName} urg");
+        _bulkSender = new($"{threadName} blk");
+        _sweepTimer = Time.CreateTimer(_ => Sweep(), null, Options.IdleTimeout, Options.IdleTimeout);
         TimeSpan interval = Options.FrameTimeout / 4;
-        _check = Time.CreateTimer(_ => CheckIncoming(), null, interval, interval);
+        _checkTimer = Time.CreateTimer(_ => CheckIncoming(), null, interval, interval);
     }
 
     private TcpPeer? PeerAt(ServerAddress name)
@@ -266,7 +266,7 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
             return peer;
         }
 
-        if (_bulk is null || TcpAddress.Parse(name) is not { } address)
+        if (_bulkSender is null || TcpAddress.Parse(name) is not { } address)
         {
             return null;
         }

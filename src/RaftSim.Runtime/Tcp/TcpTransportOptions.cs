@@ -103,14 +103,14 @@ public sealed record TcpTransportOptions
     /// <summary>
     /// Throws <see cref="ArgumentException"/> with the value and the rule when a setting is out of range.
     /// </summary>
-    public void Validate() => Check().Throw();
+    public void Validate() => Check().ThrowIfAny();
 
     /// <summary>Returns the validation errors, one line each with the value and the rule.</summary>
-    public IReadOnlyList<string> Problems() => Check().Lines;
+    public IReadOnlyList<string> Problems() => Check().Messages;
 
-    private SettingProblems Check()
+    private SettingErrors Check()
     {
-        SettingProblems problems = new();
+        SettingErrors problems = new();
         problems.Check(Listen is not null, nameof(Listen), null, "must be given");
         problems.Check(QueueMessagesMax > 0, nameof(QueueMessagesMax), QueueMessagesMax, "must be positive");
         problems.Check(QueueBytesMax > 0, nameof(QueueBytesMax), QueueBytesMax, "must be positive");

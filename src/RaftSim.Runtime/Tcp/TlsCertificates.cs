@@ -21,10 +21,10 @@ public sealed partial class TlsCertificates : IDisposable
 
     private readonly ILogger _logger;
     private readonly TimeProvider _time;
-    private readonly Lock _checking = new();
+    private readonly Lock _checkGate = new();
     private readonly ITimer _timer;
-    private string _loaded;
-    private string _latest;
+    private string _loadedContent;
+    private string _latestContent;
 
     // New files that are not valid yet, and from when they are.
     private (string Content, DateTimeOffset From) _notYetValid = ("", default);
@@ -37,9 +37,9 @@ public sealed partial class TlsCertificates : IDisposable
         Region = region;
         _logger = logger;
         _time = time;
-        _latest = _loaded = TlsFiles.ContentOf(options);
+        _latestContent = _loadedContent = TlsFiles.ContentOf(options);
         _inUse = files;
-        Warn();
+        WarnIfExpiring();
         _timer = time.CreateTimer(_ => Watch(), null, _checkInterval, _checkInterval);
     }
 
@@ -50,7 +50,7 @@ public sealed partial class TlsCertificates : IDisposable
     public string Region { get; }
 
     /// <summary>The earliest expiry in the certificate's chain, including its CA.</summary>
-    public DateTimeOffset ExpiresAt => _inUse.Chain.FirstToExpire.To;
+    public DateTimeOffset ExpiresAt => _inUse.Chain.FirstToExpire.NotAfter;
 
     /// <summary>The time until <see cref="ExpiresAt"/>; negative after it.</summary>
     internal TimeSpan TimeLeft => ExpiresAt - _time.GetUtcNow();
@@ -84,7 +84,7 @@ public sealed partial class TlsCertificates : IDisposable
     /// <summary>Reloads the files immediately. Returns whether they are now in use; if not, the reason is logged.</summary>
     internal bool Reload()
     {
-        lock (_checking)
+        lock (_checkGate)
         {
             return Load(TlsFiles.ContentOf(Options), _time.GetUtcNow());
         }
@@ -154,16 +154,16 @@ public sealed partial class TlsCertificates : IDisposable
     // Called by the timer, which can begin again before the last call has ended.
     private void Watch()
     {
-        if (_checking.TryEnter())
+        if (_checkGate.TryEnter())
         {
             try
             {
                 ReloadIfChanged();
-                Warn();
+                WarnIfExpiring();
             }
             finally
             {
-                _checking.Exit();
+                _checkGate.Exit();
             }
         }
     }
@@ -173,11 +173,11 @@ public sealed partial class TlsCertificates : IDisposable
         string content = TlsFiles.ContentOf(Options);
 
         // The files are replaced one after the other, so they are loaded only once they are unchanged between two checks.
-        bool isStable = string.Equals(content, _latest, StringComparison.Ordinal);
-        _latest = content;
+        bool isStable = string.Equals(content, _latestContent, StringComparison.Ordinal);
+        _latestContent = content;
         DateTimeOffset now = _time.GetUtcNow();
         bool isTooEarly = now < _notYetValid.From && string.Equals(content, _notYetValid.Content, StringComparison.Ordinal);
-        if (isStable && !isTooEarly && !string.Equals(content, _loaded, StringComparison.Ordinal))
+        if (isStable && !isTooEarly && !string.Equals(content, _loadedContent, StringComparison.Ordinal))
         {
             _ = Load(content, now);
         }
@@ -193,10 +193,10 @@ public sealed partial class TlsCertificates : IDisposable
             return false;
         }
 
-        _loaded = content;
+        _loadedContent = content;
         string? problem = files.Problems.Count > 0 ? files.Problems[0] : null;
-        problem ??= files.Chain.FirstToExpire.To < now && TimeLeft > TimeSpan.Zero
-            ? $"the new one expired at {FormatTime(files.Chain.FirstToExpire.To)}"
+        problem ??= files.Chain.FirstToExpire.NotAfter < now && TimeLeft > TimeSpan.Zero
+            ? $"the new one expired at {FormatTime(files.Chain.FirstToExpire.NotAfter)}"
             : null;
         if (problem is not null)
         {
@@ -212,12 +212,12 @@ public sealed partial class TlsCertificates : IDisposable
 
     // Warns once a day, and on the last day and afterwards once an hour. The first warning comes 30 days before expiry, or in
     // the last quarter of the lifetime if that is shorter.
-    private void Warn()
+    private void WarnIfExpiring()
     {
         TlsCertInfo validity = _inUse.Chain.FirstToExpire;
         DateTimeOffset now = _time.GetUtcNow();
-        TimeSpan left = validity.To - now;
-        TimeSpan quarter = (validity.To - validity.From) / 4;
+        TimeSpan left = validity.NotAfter - now;
+        TimeSpan quarter = (validity.NotAfter - validity.NotBefore) / 4;
         TimeSpan interval = left < TimeSpan.FromDays(1) ? TimeSpan.FromHours(1) : TimeSpan.FromDays(1);
         if (left > (quarter < _warningWindow ? quarter : _warningWindow) || now - _warnedAt < interval)
         {
@@ -227,11 +227,11 @@ public sealed partial class TlsCertificates : IDisposable
         _warnedAt = now;
         if (left > TimeSpan.Zero)
         {
-            Log.Expires(_logger, Options.CertFile, FormatTime(validity.To), validity.Subject);
+            Log.Expires(_logger, Options.CertFile, FormatTime(validity.NotAfter), validity.Subject);
         }
         else
         {
-            Log.Expired(_logger, Options.CertFile, validity.Subject, FormatTime(validity.To));
+            Log.Expired(_logger, Options.CertFile, validity.Subject, FormatTime(validity.NotAfter));
         }
     }
 

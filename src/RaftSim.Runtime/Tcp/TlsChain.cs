@@ -10,12 +10,12 @@ namespace RaftSim.Client.Tls;
 
 /// <summary>A certificate of a chain, reduced to the fields that validation needs.</summary>
 /// <param name="Subject">Its subject.</param>
-/// <param name="From">The start of its validity period (NotBefore).</param>
-/// <param name="To">The end of its validity period (NotAfter).</param>
+/// <param name="NotBefore">The start of its validity period (NotBefore).</param>
+/// <param name="NotAfter">The end of its validity period (NotAfter).</param>
 /// <param name="Usages">Its extended key usages; empty if it allows all.</param>
 /// <param name="Errors">The chain errors that the platform reports, except for the validity period.</param>
 internal sealed record TlsCertInfo(
-    string Subject, DateTimeOffset From, DateTimeOffset To, IReadOnlyList<string> Usages, X509ChainStatusFlags Errors)
+    string Subject, DateTimeOffset NotBefore, DateTimeOffset NotAfter, IReadOnlyList<string> Usages, X509ChainStatusFlags Errors)
 {
     private const string AnyUsage = "2.5.29.37.0";
 
@@ -46,10 +46,10 @@ internal sealed class TlsChain(IReadOnlyList<TlsCertInfo> links)
         | X509ChainStatusFlags.HasNotPermittedNameConstraint | X509ChainStatusFlags.InvalidNameConstraints;
 
     /// <summary>The certificate that expires first.</summary>
-    public TlsCertInfo FirstToExpire => links.MinBy(static link => link.To)!;
+    public TlsCertInfo FirstToExpire => links.MinBy(static link => link.NotAfter)!;
 
     /// <summary>From when all certificates are valid.</summary>
-    public DateTimeOffset ValidFrom => links.Max(static link => link.From);
+    public DateTimeOffset ValidFrom => links.Max(static link => link.NotBefore);
 
     /// <summary>Whether a signature is invalid, meaning that the CA merely has the same name as the real issuer.</summary>
     public bool HasBadSignature => links.Any(static link => link.Errors.HasFlag(X509ChainStatusFlags.NotSignatureValid));
@@ -77,8 +77,8 @@ internal sealed class TlsChain(IReadOnlyList<TlsCertInfo> links)
 
     /// <summary>Checks that all certificates are valid at a time.</summary>
     public string? ValidityError(DateTimeOffset now) =>
-        First(link => link.To < now ? $"expired at {FormatTime(link.To)}" : null)
-        ?? First(link => link.From > now ? $"is valid only from {FormatTime(link.From)}" : null);
+        First(link => link.NotAfter < now ? $"expired at {FormatTime(link.NotAfter)}" : null)
+        ?? First(link => link.NotBefore > now ? $"is valid only from {FormatTime(link.NotBefore)}" : null);
 
     private string? First(Func<TlsCertInfo, string?> check) => links
         .Select((link, position) => check(link) is { } text

@@ -7,12 +7,12 @@ namespace RaftSim.Runtime;
 /// <summary>The loaded and validated content of the files that <see cref="TlsOptions"/> names.</summary>
 internal sealed class TlsFiles
 {
-    private readonly SettingProblems _problems;
+    private readonly SettingErrors _problems;
 
     private TlsFiles(TlsOptions options) => _problems = options.Check();
 
     /// <summary>The validation errors, one line each. If there are any, the content is not complete.</summary>
-    public IReadOnlyList<string> Problems => _problems.Lines;
+    public IReadOnlyList<string> Problems => _problems.Messages;
 
     /// <summary>The certificate with its key and the intermediate certificates, as connections use them.</summary>
     public SslStreamCertificateContext? Context { get; private set; }
@@ -104,7 +104,7 @@ internal sealed class TlsFiles
         X509Certificate2 certificate = local.TargetCertificate;
         TlsChain? trusted = Trust.ChainsOf(certificate, [.. local.IntermediateCertificates])
             .OrderBy(static chain => (chain.ChainError() ?? MutualUsageError(chain)) is not null)
-            .ThenByDescending(static chain => chain.FirstToExpire.To)
+            .ThenByDescending(static chain => chain.FirstToExpire.NotAfter)
             .FirstOrDefault();
         Chain =
             trusted ?? new([.. local.IntermediateCertificates.Prepend(certificate).Select(static one => TlsCertInfo.Of(one))]);

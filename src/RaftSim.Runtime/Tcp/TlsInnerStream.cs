@@ -49,13 +49,13 @@ internal sealed class TlsInnerStream(Socket socket) : Stream
     public override bool CanSeek => false;
 
     /// <inheritdoc/>
-    public override long Length => throw NoPosition();
+    public override long Length => throw NotSeekable();
 
     /// <inheritdoc/>
     public override long Position
     {
-        get => throw NoPosition();
-        set => throw NoPosition();
+        get => throw NotSeekable();
+        set => throw NotSeekable();
     }
 
     /// <summary>Empties the buffer, and redirects all further writes to it.</summary>
@@ -159,12 +159,12 @@ internal sealed class TlsInnerStream(Socket socket) : Stream
     }
 
     /// <inheritdoc/>
-    public override long Seek(long offset, SeekOrigin origin) => throw NoPosition();
+    public override long Seek(long offset, SeekOrigin origin) => throw NotSeekable();
 
     /// <inheritdoc/>
-    public override void SetLength(long value) => throw NoPosition();
+    public override void SetLength(long value) => throw NotSeekable();
 
-    private static InvalidOperationException NoPosition() => new("a connection has no length and no position");
+    private static InvalidOperationException NotSeekable() => new("a connection has no length and no position");
 
     /// <inheritdoc/>
     protected override void Dispose(bool disposing)

@@ -58,9 +58,9 @@ public sealed class TlsOptions
     public IReadOnlyList<string> Problems(string region = "global") => TlsFiles.Read(this, region).Problems;
 
     /// <summary>Returns the validation errors that do not depend on the content of the files.</summary>
-    internal SettingProblems Check()
+    internal SettingErrors Check()
     {
-        SettingProblems problems = new();
+        SettingErrors problems = new();
         bool needsCa = IsEnabled && (Rpc || VerifyHttpsClient);
         problems.Check(IsEnabled || CaFile.Length + KeyFile.Length == 0, nameof(CertFile), CertFile,
             "must be given with the other files");

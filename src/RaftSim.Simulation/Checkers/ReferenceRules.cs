@@ -12,9 +12,9 @@ namespace RaftSim.Simulation.Checkers;
 /// </summary>
 internal static class ReferenceRules
 {
-    private const string Zone = "ap_zone";
-    private const string CustomVersion = "ap_version";
-    private const string Replica = "nonvoter";
+    private const string ZoneTag = "ap_zone";
+    private const string VersionTag = "ap_version";
+    private const string ReadReplicaTag = "nonvoter";
     private const int CustomNumbersMax = 3;
 
     /// <summary>Whether a log that ends at the given position is at least as up-to-date as a server's log (§3.6.1).</summary>
@@ -22,10 +22,10 @@ internal static class ReferenceRules
         || (last.Term == now.LastTerm && last.Index >= now.LastIndex);
 
     /// <summary>Returns the smallest number of votes that is a majority of a configuration's voters.</summary>
-    public static int Majority(Configuration configuration) => Majority(Voters(configuration));
+    public static int Majority(Configuration configuration) => Majority(VoterCount(configuration));
 
     /// <summary>Counts the voters of a configuration.</summary>
-    public static int Voters(Configuration configuration)
+    public static int VoterCount(Configuration configuration)
     {
         int voters = 0;
         foreach (ConfiguredServer server in configuration.Servers)
@@ -53,24 +53,24 @@ internal static class ReferenceRules
     /// <summary>
     /// Returns whether an operator's request identifies a server: by its id if one is given, otherwise by its address.
     /// </summary>
-    public static bool IsNamed(in ConfiguredServer server, string? id, string? address) =>
+    public static bool IsIdentifiedBy(in ConfiguredServer server, string? id, string? address) =>
         id is null ? server.Address.IsSameAs(new ServerAddress(address ?? "")) : server.Id == new ServerId(id);
 
     /// <summary>Returns whether a server has a vote, as its autopilot sees it: leaders and voters do.</summary>
-    public static bool Votes(AutopilotServerState server) => server.State is RaftState.Leader or RaftState.Voter;
+    public static bool IsVoter(AutopilotServerState server) => server.State is RaftState.Leader or RaftState.Voter;
 
     /// <summary>Returns whether a server's tags make it a read replica.</summary>
-    public static bool IsReplica(IReadOnlyDictionary<string, string> tags) => TagOf(tags, Replica) is "1";
+    public static bool IsReadReplica(IReadOnlyDictionary<string, string> tags) => TagOf(tags, ReadReplicaTag) is "1";
 
     /// <summary>Returns whether a server's tags name a redundancy zone, even if zones are off.</summary>
-    public static bool HasZone(IReadOnlyDictionary<string, string> tags) => TagOf(tags, Zone) is not null;
+    public static bool HasZone(IReadOnlyDictionary<string, string> tags) => TagOf(tags, ZoneTag) is not null;
 
     /// <summary>Returns the redundancy zone of a server; empty if it has none, or if zones are off.</summary>
     public static string ZoneOf(IReadOnlyDictionary<string, string> tags, AutopilotConfig config) =>
-        config.EnableRedundancyZones ? TagOf(tags, Zone) ?? "" : "";
+        config.EnableRedundancyZones ? TagOf(tags, ZoneTag) ?? "" : "";
 
     /// <summary>Returns the version tag of a server, valid or not; <see langword="null"/> if it has none.</summary>
-    public static string? CustomVersionOf(IReadOnlyDictionary<string, string> tags) => TagOf(tags, CustomVersion);
+    public static string? CustomVersionOf(IReadOnlyDictionary<string, string> tags) => TagOf(tags, VersionTag);
 
     /// <summary>
     /// Returns the version that decides upgrades: with custom upgrades a tag of one to three numbers, otherwise the
@@ -116,14 +116,14 @@ internal static class ReferenceRules
 
     private static bool IsCustom(string text) =>
         text.Split('.') is { Length: <= CustomNumbersMax } parts
-            && Array.TrueForAll(parts, static part => Number(part) is not null);
+            && Array.TrueForAll(parts, static part => ParseNumber(part) is not null);
 
     // Returns the numbers and the pre-release labels of a version; no numbers if the version is invalid.
     private static (ulong[] Numbers, string[] Labels) Parse(string version)
     {
         string plain = (version.StartsWith('v') ? version[1..] : version).Split('+')[0];
         string[] halves = plain.Split('-', 2);
-        ulong?[] numbers = [.. halves[0].Split('.').Select(Number)];
+        ulong?[] numbers = [.. halves[0].Split('.').Select(ParseNumber)];
         string[] labels = halves.Length == 1 ? [] : halves[1].Split('.');
         return numbers.Contains(null) || labels.Contains("") ? ([], []) : ([.. numbers.OfType<ulong>()], labels);
     }
@@ -139,7 +139,7 @@ internal static class ReferenceRules
     }
 
     // Compares numbers by value, and sorts them before alphanumeric labels.
-    private static int CompareLabels(string left, string right) => (Number(left), Number(right)) switch
+    private static int CompareLabels(string left, string right) => (ParseNumber(left), ParseNumber(right)) switch
     {
         ({ } one, { } other) => one.CompareTo(other),
         ({ }, null) => -1,
@@ -147,6 +147,6 @@ internal static class ReferenceRules
         _ => string.CompareOrdinal(left, right),
     };
 
-    private static ulong? Number(string text) =>
+    private static ulong? ParseNumber(string text) =>
         ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number) ? number : null;
 }

@@ -12,7 +12,7 @@ internal sealed class WorldCheckers(SimWorld world)
     private readonly LastObservedIndex _lastObserved = new();
     private readonly List<IChecker> _all = [];
     private Listeners _listeners = null!;
-    private Listeners _copyListeners = null!;
+    private Listeners _cloneListeners = null!;
 
     /// <summary>All checkers, in the order in which they see each step.</summary>
     public IReadOnlyList<IChecker> All => _all;
@@ -66,7 +66,7 @@ internal sealed class WorldCheckers(SimWorld world)
             () => Array.TrueForAll(world.Servers, one => one.Options.ClockDriftPpmMax >= world.Options.DriftPpmMax));
         Results = world.HasUserMachine ? new ResultDeterminism(world) : null;
         _all.AddRange(world.Has(
-            Profile.Checked) ? [new ServerRegistry(world.Membership.GroundTruthOf), new SingleVotePerTerm(world.IsCopy)] : []);
+            Profile.Checked) ? [new ServerRegistry(world.Membership.GroundTruthOf), new SingleVotePerTerm(world.IsClone)] : []);
         _all.AddRange(world.Has(Profile.RecordOnly) ? [History, Elections, Times] : []);
         _all.AddRange(world.Has(Profile.Checked) ? LogCheckers() : []);
         _all.AddRange(world.Has(Profile.Service) ? StateMachineCheckers() : []);
@@ -80,14 +80,14 @@ internal sealed class WorldCheckers(SimWorld world)
         _all.AddRange(
             world.Has(Profile.Service) ? [.. world.Options.Checkers.Select(custom => new UserCheckerGuard(custom)), States] : []);
         _all.AddRange(world.Options.CheckersOf(world));
-        (_listeners, _copyListeners) = (new(_all), new([.. _all.Where(SeesCopies)]));
+        (_listeners, _cloneListeners) = (new(_all), new([.. _all.Where(ObservesClones)]));
     }
 
     /// <summary>Returns the checker of a type; <see langword="null"/> if this world has none.</summary>
     /// <typeparam name="TChecker">The type.</typeparam>
     public TChecker? Find<TChecker>() => _all.OfType<TChecker>().FirstOrDefault();
 
-    public Listeners ListenersTo(SimServer server) => world.IsCopy(server.Number) ? _copyListeners : _listeners;
+    public Listeners ListenersTo(SimServer server) => world.IsClone(server.Number) ? _cloneListeners : _listeners;
 
     private IChecker[] LogCheckers() =>
     [
@@ -100,14 +100,14 @@ internal sealed class WorldCheckers(SimWorld world)
         new StateMachineSafety(History), new ExactlyOnce(), Order, new Checkers.Durability(History),
         new Linearizability(History, _lastObserved) { KnowsResults = !world.HasUserMachine },
         Watches = new(Order.ToLogIndex), Checksums = new(world), StatesOnDisk =
-            new(world), new FinalChecksums(world), .. StartJobs(),
+            new(world), new FinalChecksumCheck(world), .. StartJobs(),
     ];
 
     private IChecker[] AutopilotCheckers(SettingsHistory settings)
     {
         ServerRegistry registry = Find<ServerRegistry>()!;
         AutopilotModel model = new(settings, Contacts, registry);
-        AutopilotLiveness liveness = new(model, Contacts, AutopilotRoundOf);
+        AutopilotLiveness liveness = new(model, Contacts, ReconcileIntervalOf);
         Health = new(settings, Contacts) { OnValidated = current => liveness.Check(current, model.Describe(current)) };
         return
         [
@@ -119,7 +119,7 @@ internal sealed class WorldCheckers(SimWorld world)
 
     private IChecker[] StepCheckers() =>
     [
-        new PromisesKept(), new ElectedByMajority(), new Refinement { IsCopy = world.Copies.IsCopyAt },
+        new PromisesKept(), new ElectedByMajority(), new Refinement { IsClone = world.Clones.IsCloneAt },
         new LeasePromises(ClockOf, LeasePromiseOf), new CorruptionCheck(world),
         .. world.Options.OldRelease is { } old ? [new MixedVersionChecker(world, old.Level)] : Array.Empty<IChecker>(),
     ];
@@ -161,13 +161,13 @@ internal sealed class WorldCheckers(SimWorld world)
 
     // Returns whether a checker observes clones, too. Checkers that find servers by id or disk do not. So a clone's messages
     // never count toward a majority for them, and a leader that counts a clone is detected.
-    private static bool SeesCopies(IChecker checker) =>
+    private static bool ObservesClones(IChecker checker) =>
         checker is not (ServerRegistry or CommittedOnQuorum or ElectedByMajority or ElectionsBegin or StateCoverage
             or RunTimesRecorder
             or VoteLiveness or CommitLiveness or ResponseLiveness or Checkers.Reconnections);
 
     /// <summary>Returns the reconcile interval of a server's autopilot; null while it must not act.</summary>
-    private Duration? AutopilotRoundOf(int server) =>
+    private Duration? ReconcileIntervalOf(int server) =>
         world.At(server) is { Node.Autopilot.IsPassive: false, Options: { ReconciliationEnabled: true } options }
             ? options.AutopilotReconcileInterval
             : null;
@@ -177,7 +177,7 @@ internal sealed class WorldCheckers(SimWorld world)
     // Returns whether the disk is idle, the server has handled its completions, and no link refuses its messages. A server
     // retries a disk that was full only after a delay.
     private bool CouldReply(int server) =>
-        world.Servers[server] is { HiddenImpairments: 0, InboxCount: 0, Disk: { InFlight: 0, IsFull: false } } target
+        world.Servers[server] is { GrayFailures: 0, InboxCount: 0, Disk: { InFlight: 0, IsFull: false } } target
         && target.DisturbedAt + (target.Options.ElectionTimeout * 5).Nanos < world.Timeline.Now;
 
     // Returns whether a client request is overdue. Requests that wait for the state machine may take longer, and the last two
@@ -201,7 +201,8 @@ internal sealed class WorldCheckers(SimWorld world)
         new(number => ViewOf(world.At(number)), number => world.At(number).Node?.AutopilotStateAt(ClockOf(number)))
         {
             HasMoved = configured => world.Servers.Any(server =>
-                server.DiskId == configured.Disk && !world.IsCopy(server.Number) && server.Options.Address != configured.Address),
+                server.DiskId == configured.Disk && !world.IsClone(server.Number)
+                    && server.Options.Address != configured.Address),
         };
 
     private LiveServerState ViewOf(SimServer server)

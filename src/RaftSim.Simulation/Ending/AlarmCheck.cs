@@ -20,10 +20,10 @@ internal sealed class AlarmCheck(SimWorld world) : ServiceCheck(world)
         long allowed = World.At(leader).Options.ClockDriftPpmMax;
         Duration span = Duration.FromTimeSpan(TallyServices.LongAlarm);
         Duration bound = (span * (1_000_000 + allowed) / (1_000_000 - drift)) + _slack;
-        bool isWoken = Await(() => !Leads() || ServicesOf(leader).Alarm != alarm, bound);
+        bool hasFired = Await(() => !Leads() || ServicesOf(leader).Alarm != alarm, bound);
         if (Leads())
         {
-            Require(isWoken, $"the state machine of server {leader} is not woken within {bound.Rounded()} by a timer of {span}");
+            Require(hasFired, $"the state machine of server {leader} is not woken within {bound.Rounded()} by a timer of {span}");
         }
 
         bool Leads() => World.Leader == leader && World.Status(leader).Term == term;

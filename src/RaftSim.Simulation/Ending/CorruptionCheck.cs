@@ -12,7 +12,7 @@ internal sealed class CorruptionCheck(SimWorld world) : IChecker
     private const int Tries = 4;
 
     // File headers matter most, so half of the flipped bits are among the first bytes.
-    private const int HeadBytes = 128;
+    private const int HeaderBytes = 128;
 
     /// <inheritdoc/>
     public string Name => "damage-noticed";
@@ -53,31 +53,31 @@ internal sealed class CorruptionCheck(SimWorld world) : IChecker
                 return $"even the intact data folder is rejected: {error}";
             }
 
-            LogReading reading = corrupt.Inspect();
-            if (corrupt.Open(out error) is not var (after, kept))
+            LogReading inspection = corrupt.Inspect();
+            if (corrupt.Open(out error) is not var (after, loaded))
             {
                 if (error.Length == 0)
                 {
                     return "the server neither starts nor reports a reason";
                 }
 
-                return reading.Damage is null && reading.Id == intact.Inspect().Id
+                return inspection.Damage is null && inspection.Id == intact.Inspect().Id
                     ? $"the tool finds no corruption, but {error}"
                     : null;
             }
 
-            if (reading.Damage is { } found)
+            if (inspection.Damage is { } found)
             {
                 return $"the server starts, but the tool finds that {found}";
             }
 
             if (!Preserves(after, before)
-                || (kept.Count > 0 && !kept.SequenceEqual(snapshot) && !FallsBack(intact, corrupt, reading)))
+                || (loaded.Count > 0 && !loaded.SequenceEqual(snapshot) && !FallsBack(intact, corrupt, inspection)))
             {
                 return "the server starts without all that it had";
             }
 
-            return Preserves(reading.State, before) ? null : "the tool shows another log than the server has";
+            return Preserves(inspection.State, before) ? null : "the tool shows another log than the server has";
         }
         catch (Exception exception) when (exception is not OperationCanceledException)
         {
@@ -95,26 +95,26 @@ internal sealed class CorruptionCheck(SimWorld world) : IChecker
 
     // A directory has two snapshots until the previous one is deleted. That one suffices if the log reaches from it to the newer
     // one.
-    private static bool FallsBack(DataDirectoryCopy intact, DataDirectoryCopy corrupt, LogReading reading) =>
-        reading.Snapshot is { } previous && intact.Inspect().Snapshot is { } newer
+    private static bool FallsBack(DataDirectoryCopy intact, DataDirectoryCopy corrupt, LogReading inspection) =>
+        inspection.Snapshot is { } previous && intact.Inspect().Snapshot is { } newer
         && intact.Files.TryGetValue(previous.File, out byte[]? bytes) && bytes.SequenceEqual(corrupt.Files[previous.File])
-        && reading.State.Entries.Any(entry => new LogPosition(entry.Index, entry.Term) == newer.Snapshot.Last);
+        && inspection.State.Entries.Any(entry => new LogPosition(entry.Index, entry.Term) == newer.Snapshot.Last);
 
     // Returns the length of a segment up to the last frame, if that proves all batches to be synced.
-    private static int ProvenLength(ReadOnlySpan<byte> segment)
+    private static int SyncedLength(ReadOnlySpan<byte> segment)
     {
         _ = LogFormat.ReadSegmentHeader(segment, out SegmentHeader head);
         uint salt = LogFormat.SaltOf(head.Disk, head.Number);
-        (int at, int proven, ulong batch) = (LogFormat.SegmentHeaderBytes, LogFormat.SegmentHeaderBytes, 0);
+        (int at, int synced, ulong batch) = (LogFormat.SegmentHeaderBytes, LogFormat.SegmentHeaderBytes, 0);
         while (at + LogFormat.FrameHeaderBytes <= segment.Length
             && LogFormat.TryReadFrameHeader(segment[at..], salt, at, out FrameHeader frame) && frame.Kind != FrameKind.Continued)
         {
             batch = frame.Kind == FrameKind.Batch ? frame.Ordinal : batch;
-            proven = frame.SyncedThrough >= batch ? at : LogFormat.SegmentHeaderBytes;
+            synced = frame.SyncedThrough >= batch ? at : LogFormat.SegmentHeaderBytes;
             at += LogFormat.FrameBytes(frame.BodyLength);
         }
 
-        return proven;
+        return synced;
     }
 
     // Returns a description of the corruption; null for none. The tail of the last segment is left intact, because corruption
@@ -125,8 +125,8 @@ internal sealed class CorruptionCheck(SimWorld world) : IChecker
         FileId name = Pick(names, random);
         byte[] bytes = files[name];
         bool isLast = name == names.Last(static file => file.Name.StartsWith("log", StringComparison.Ordinal));
-        int exposed = isLast ? ProvenLength(bytes) : bytes.Length;
-        int span = Math.Min(random.Below(2) == 0 ? HeadBytes : exposed, bytes.Length);
+        int corruptible = isLast ? SyncedLength(bytes) : bytes.Length;
+        int span = Math.Min(random.Below(2) == 0 ? HeaderBytes : corruptible, bytes.Length);
         int at = (int)random.Below((ulong)span);
         switch (random.Below(5))
         {

@@ -70,7 +70,8 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
 
     private string? ReportError(int server)
     {
-        if (World.Leader is not int leader || World.Node(leader).AutopilotState?.Find(World.Status(server).Self) is not { } seen)
+        if (World.Leader is not int leader
+            || World.Node(leader).AutopilotState?.Find(World.Status(server).Self) is not { } observed)
         {
             return $"no leader has evaluated server {server}";
         }
@@ -80,14 +81,15 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
             .. Members.Where(one => World.Status(leader).Configuration.IsVoter(World.Status(one).Self))
                 .Select(one => ServicesOf(one).InjectedDivergence),
         ];
-        bool differs = !HasMajority(ServicesOf(server).InjectedDivergence);
+        bool diverges = !HasMajority(ServicesOf(server).InjectedDivergence);
         bool isTie = !Array.Exists(votes, HasMajority);
-        Divergence found = seen.Stats.Divergence;
-        return (found.At > LogIndex.Zero, found.IsTie, _reportingServers.Contains(server)) == (differs, isTie, differs)
-            && !(differs && seen.Health.Healthy)
+        Divergence reported = observed.Stats.Divergence;
+        return (reported.Index > LogIndex.Zero, reported.IsTie, _reportingServers.Contains(server)) == (diverges, isTie, diverges)
+            && !(diverges && observed.Health.Healthy)
                 ? null
-                : $"server {server} {(differs ? "diverges" : "is correct")} and {(isTie ? "no" : "a")} state has a majority, but "
-                    + $"its leader finds {found}, and it {(_reportingServers.Contains(server) ? "warns" : "does not warn")}";
+                : $"server {server} {(diverges ? "diverges" : "is correct")} and {(isTie ? "no" : "a")} state has a "
+                    + "majority, but "
+                    + $"its leader finds {reported}, and it {(_reportingServers.Contains(server) ? "warns" : "does not warn")}";
 
         bool HasMajority(ulong variant) => votes.Count(vote => vote == variant) >= ReferenceRules.Majority(votes.Length);
     }

@@ -18,9 +18,9 @@ internal sealed class EventBufferCheck(SimWorld world, bool isByBytes) : Service
         // Each of these commands fills one page.
         ReadOnlyMemory<byte> command = isByBytes ? TallyServices.LargeEventCommand : TallyServices.ManyEventsCommand;
         LogIndex[] indexes = [.. Enumerable.Range(0, isByBytes ? 16 : 64).Select(_ => Publish())];
-        WatchReply kept = Watch(indexes[0].Previous);
-        Require(kept.IsLost || kept.Through == indexes[0],
-            $"server {leader} returns the events up to index {kept.Through} in one reply, but {indexes[0]} fills a page");
+        WatchReply firstPage = Watch(indexes[0].Previous);
+        Require(firstPage.IsLost || firstPage.Through == indexes[0],
+            $"server {leader} returns the events up to index {firstPage.Through} in one reply, but {indexes[0]} fills a page");
 
         Publish();
         Require(Watch(indexes[0].Previous).IsLost, $"server {leader} keeps too much: the events of index {indexes[0]}");

@@ -71,7 +71,7 @@ internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
         Retry(
             contacted,
             () => new GetRaftConfigurationRequest(Stale: true),
-            reply => reply is RaftConfigurationReply shown && Array.TrueForAll(running, server => shown.Servers.Any(one =>
+            reply => reply is RaftConfigurationReply config && Array.TrueForAll(running, server => config.Servers.Any(one =>
                 (one.Id, one.Address, one.Node, one.RaftProtocol) == (server.Id, server.Address, server.Node, "3"))),
             "show the running servers in its configuration, with their names");
 
@@ -115,7 +115,7 @@ internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
                 ForceLeave(leader, voters, isAnotherRemoved: contacted == leader);
                 break;
             case 4 or 5 when voters.Length >= 2:
-                StopAndReturn(voters[0], contacted == voters[0] ? voters[1] : contacted);
+                StopAndRestart(voters[0], contacted == voters[0] ? voters[1] : contacted);
                 break;
             case var _ when voters.Length > 0:
                 Stop(leader);
@@ -141,11 +141,11 @@ internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
     }
 
     // Another server must detect that this one is down, and then that it is back.
-    private void StopAndReturn(int server, int contacted)
+    private void StopAndRestart(int server, int contacted)
     {
         ShutDown(server);
         RequireMembers(contacted);
-        bool isRemoved = TryRemoveAbsent(server, contacted);
+        bool isRemoved = TryRemovePruned(server, contacted);
         world.Restart(server);
         if (isRemoved)
         {
@@ -156,11 +156,11 @@ internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
     }
 
     // A server that autopilot has removed can still be removed permanently, by its id.
-    private bool TryRemoveAbsent(int server, int contacted)
+    private bool TryRemovePruned(int server, int contacted)
     {
         ServerId id = IdOf(server);
         world.RunFor(world.At(contacted).Options.AutopilotReconcileInterval);
-        if (world.Leader is not int leader || !world.Status(leader).Configuration.Absent.Any(absent => absent.Id == id))
+        if (world.Leader is not int leader || !world.Status(leader).Configuration.Absent.Any(pruned => pruned.Id == id))
         {
             return false;
         }

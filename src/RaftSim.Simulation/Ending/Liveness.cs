@@ -16,22 +16,22 @@ namespace RaftSim.Simulation.Ending;
 internal sealed class Liveness(SimWorld world)
 {
     // Ten times the longest election timeout, because votes may split repeatedly.
-    private readonly Duration _leaderBound = Duration.Seconds(20) * SlownessOf(world);
-    private readonly Duration _probeBound = Duration.Seconds(30) * SlownessOf(world);
+    private readonly Duration _leaderBound = Duration.Seconds(20) * SlowdownOf(world);
+    private readonly Duration _probeBound = Duration.Seconds(30) * SlowdownOf(world);
 
-    private readonly Duration _backlogBound = Duration.Seconds(300) * SlownessOf(world);
+    private readonly Duration _backlogBound = Duration.Seconds(300) * SlowdownOf(world);
 
     // Detecting a failure, removing a server's former identity, joining, stabilizing and promoting take several rounds
     // of autopilot each.
-    private readonly Duration _membershipBound = (Duration.Seconds(180) * SlownessOf(world)) + StabilizationOf(world);
+    private readonly Duration _membershipBound = (Duration.Seconds(180) * SlowdownOf(world)) + StabilizationOf(world);
 
     // The next announcement and the next health reports take a few seconds.
-    private readonly Duration _statusBound = Duration.Seconds(30) * SlownessOf(world);
-    private readonly Duration _catchUpBound = Duration.Seconds(60) * SlownessOf(world);
-    private readonly Duration _replyBound = Duration.Seconds(30) * SlownessOf(world);
+    private readonly Duration _statusBound = Duration.Seconds(30) * SlowdownOf(world);
+    private readonly Duration _catchUpBound = Duration.Seconds(60) * SlowdownOf(world);
+    private readonly Duration _replyBound = Duration.Seconds(30) * SlowdownOf(world);
 
     private readonly VoterPolicyCheck _policy = new(world);
-    private readonly FalseAlarms _alarms = new(world);
+    private readonly FalseAlarmCheck _alarms = new(world);
 
     private const int StabilityTries = 3;
 
@@ -84,10 +84,10 @@ internal sealed class Liveness(SimWorld world)
     private IEnumerable<int> Servers => Enumerable.Range(0, world.ServerCount).Where(world.IsPresent);
 
     // The bounds are for the default timeouts, and a scenario may set longer ones.
-    private static long SlownessOf(SimWorld world) => world.Runner.Stage?.Scenario.Cluster.Timing.SlowdownFactor ?? 1;
+    private static long SlowdownOf(SimWorld world) => world.Runner.Backend?.Scenario.Cluster.Timing.SlowdownFactor ?? 1;
 
     private static Duration StabilizationOf(SimWorld world) =>
-        world.Runner.Stage?.Scenario.Cluster.Settings?.ServerStabilizationTime ?? Duration.Zero;
+        world.Runner.Backend?.Scenario.Cluster.Settings?.ServerStabilizationTime ?? Duration.Zero;
 
     private void RequireVoters(string message)
     {
@@ -145,8 +145,8 @@ internal sealed class Liveness(SimWorld world)
         }
 
         TransferUnderLoad transfer = new(world);
-        while (!world.RunUntil(() => transfer.IsMoved() || (transfer.IsRefused && !VotersAreCorrect()), _leaderBound)
-            || !transfer.IsMoved())
+        while (!world.RunUntil(() => transfer.TryTransfer() || (transfer.IsRefused && !VotersAreCorrect()), _leaderBound)
+            || !transfer.TryTransfer())
         {
             if (VotersAreCorrect())
             {

@@ -22,7 +22,7 @@ internal abstract class ServiceCheck(SimWorld world) : IChecker
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; }
 
-    protected static Duration Step => Duration.Milliseconds(100);
+    protected static Duration PollInterval => Duration.Milliseconds(100);
 
     protected SimWorld World => world;
 
@@ -36,7 +36,7 @@ internal abstract class ServiceCheck(SimWorld world) : IChecker
         Members = [.. Enumerable.Range(0, world.ServerCount).Where(world.IsPresent)];
         if (Members.Length <= ServersMax
             && Array.TrueForAll(Members, server => world.At(server).PendingLoss == PendingDiskLoss.None)
-            && Await(IsStable, Step * 50))
+            && Await(IsStable, PollInterval * 50))
         {
             HasJudged = true;
             Run(world.Leader!.Value);
@@ -59,13 +59,13 @@ internal abstract class ServiceCheck(SimWorld world) : IChecker
 
     /// <summary>Sends a command through a server until it succeeds.</summary>
     protected CommandReply Write(int server, ReadOnlyMemory<byte>? command = null) => (CommandReply)Retry(
-        server, () => command is { } given ? new ProposeRequest(given) : NewCommand(), static reply => reply is CommandReply);
+        server, () => command is { } payload ? new ProposeRequest(payload) : NewCommand(), static reply => reply is CommandReply);
 
     /// <summary>Retries a request until the server returns the expected reply, and returns that reply.</summary>
     protected ServerReply Retry(int server, Func<ServerRequest> create, Func<ServerReply?, bool> isExpected)
     {
         SimRequest? sent = null;
-        for (Duration end = world.Now + _bound; world.Now < end; world.RunFor(Step))
+        for (Duration end = world.Now + _bound; world.Now < end; world.RunFor(PollInterval))
         {
             world.Addresses.RepairPeerLists();
             if (world.IsUp(server))
@@ -83,10 +83,10 @@ internal abstract class ServiceCheck(SimWorld world) : IChecker
         return null!;
     }
 
-    /// <summary>Polls a condition after every <see cref="Step"/>, and returns whether it became true in time.</summary>
+    /// <summary>Polls a condition after every <see cref="PollInterval"/>, and returns whether it became true in time.</summary>
     protected bool Await(Func<bool> condition, Duration bound)
     {
-        for (Duration end = world.Now + bound; !condition(); world.RunFor(Step))
+        for (Duration end = world.Now + bound; !condition(); world.RunFor(PollInterval))
         {
             if (world.Now >= end)
             {

@@ -10,8 +10,8 @@ namespace RaftSim.Simulation.Ending;
 /// </summary>
 internal sealed class SkipCheck(SimWorld world, Prng random) : ServiceCheck(world), IChecker
 {
-    private int? _absent;
-    private int? _warned;
+    private int? _downServer;
+    private int? _warningServer;
 
     /// <inheritdoc/>
     public override string Name => SkipConsistency.Name;
@@ -19,11 +19,11 @@ internal sealed class SkipCheck(SimWorld world, Prng random) : ServiceCheck(worl
     /// <inheritdoc/>
     public void Raised(int server, in ServerEvent raised)
     {
-        _warned = raised.Code is { Action: EventAction.Start, Phase: EventPhase.Refused } ? server : _warned;
-        if (raised.Code.Reason == ReasonCode.CommandSkipped && _absent is int absent
-            && World.Status(server).Configuration.Contains(World.Status(absent).Self))
+        _warningServer = raised.Code is { Action: EventAction.Start, Phase: EventPhase.Refused } ? server : _warningServer;
+        if (raised.Code.Reason == ReasonCode.CommandSkipped && _downServer is int stopped
+            && World.Status(server).Configuration.Contains(World.Status(stopped).Self))
         {
-            throw new ViolationException(Name, $"server {server} skips a command, although the member {absent} has not agreed");
+            throw new ViolationException(Name, $"server {server} skips a command, although the member {stopped} has not agreed");
         }
     }
 
@@ -34,17 +34,17 @@ internal sealed class SkipCheck(SimWorld world, Prng random) : ServiceCheck(worl
             StartWithBadSetting(RandomMember());
         }
 
-        ProposeRequest fatal = new(TallyServices.FatalCommand);
+        ProposeRequest poison = new(TallyServices.FatalCommand);
         SessionReply session = (SessionReply)Retry(
             RandomMember(), static () => new OpenSessionRequest(Duration.Seconds(3_600)), static reply => reply is SessionReply);
-        if (random.Chance(1, 2) && Await(IsStable, Step * 20))
+        if (random.Chance(1, 2) && Await(IsStable, PollInterval * 20))
         {
-            SendFatalWhileDown(RandomMember(), fatal);
+            SendPoisonWhileDown(RandomMember(), poison);
         }
 
         Retry(
             RandomMember(),
-            () => fatal with { Session = new SessionNumber(session.Session, 1, 1) },
+            () => poison with { Session = new SessionNumber(session.Session, 1, 1) },
             static reply => reply is ErrorReply { Kind: ServerErrorKind.Refused, Reason: ReasonCode.CommandSkipped });
         Array.ForEach(Members, server => Write(server));
 
@@ -52,7 +52,7 @@ internal sealed class SkipCheck(SimWorld world, Prng random) : ServiceCheck(worl
         World.Kill(restarted);
         World.Restart(restarted);
         Write(restarted);
-        Await(IsStable, Step * 100);
+        Await(IsStable, PollInterval * 100);
     }
 
     private int RandomMember() => Members[random.Below((ulong)Members.Length)];
@@ -62,33 +62,34 @@ internal sealed class SkipCheck(SimWorld world, Prng random) : ServiceCheck(worl
     {
         World.Kill(server);
         string setting = World.At(server).SkipCommands = random.Chance(1, 2) ? "1-00000000" : "999999999-00000000";
-        _warned = null;
+        _warningServer = null;
         World.Restart(server);
         Write(server);
-        Require(Await(() => _warned == server, Step * 20), $"server {server} does not warn that {setting} has no effect");
+        Require(Await(() => _warningServer == server, PollInterval * 20),
+            $"server {server} does not warn that {setting} has no effect");
     }
 
     // Queries arrive meanwhile, and must keep their position among the pending entries.
-    private void SendFatalWhileDown(int absent, ProposeRequest fatal)
+    private void SendPoisonWhileDown(int stopped, ProposeRequest poison)
     {
-        _absent = absent;
-        World.Kill(absent);
-        int[] others = [.. Members.Where(server => server != absent)];
+        _downServer = stopped;
+        World.Kill(stopped);
+        int[] others = [.. Members.Where(server => server != stopped)];
         foreach (int server in others.Take(1))
         {
-            World.Request(server, fatal);
+            World.Request(server, poison);
         }
 
         for (int round = 0; round < 6; round++)
         {
-            World.RunFor(World.At(absent).Options.ElectionTimeout);
+            World.RunFor(World.At(stopped).Options.ElectionTimeout);
             foreach (int server in others.Where(World.IsUp))
             {
                 World.Request(server, new QueryRequest(NewCommand().Payload, Stale: random.Chance(1, 2)));
             }
         }
 
-        _absent = null;
-        World.Restart(absent);
+        _downServer = null;
+        World.Restart(stopped);
     }
 }

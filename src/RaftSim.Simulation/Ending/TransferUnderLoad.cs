@@ -13,7 +13,7 @@ internal sealed class TransferUnderLoad(SimWorld world)
     private readonly SimRequest?[] _load = new SimRequest?[ClientsMax];
     private SimRequest? _transfer;
     private int _target;
-    private Term _next;
+    private Term _expectedTerm;
 
     /// <summary>The reply to the last attempt; <see langword="null"/> while it is pending.</summary>
     public ServerReply? Reply => _transfer?.Reply;
@@ -25,10 +25,11 @@ internal sealed class TransferUnderLoad(SimWorld world)
     /// Sends the next requests. Returns whether the target leads the term after that of the old leader and the transfer
     /// was acknowledged.
     /// </summary>
-    public bool IsMoved()
+    public bool TryTransfer()
     {
-        Load();
-        if (Reply is TransferLeadershipReply && world.Status(_target) is { Role: RaftRole.Leader } status && status.Term == _next)
+        AddLoad();
+        if (Reply is TransferLeadershipReply && world.Status(_target) is { Role: RaftRole.Leader } status
+            && status.Term == _expectedTerm)
         {
             return true;
         }
@@ -37,7 +38,7 @@ internal sealed class TransferUnderLoad(SimWorld world)
         if (isDue && world.Leader is int leader)
         {
             _target = Next(leader);
-            _next = world.Status(leader).Term.Next;
+            _expectedTerm = world.Status(leader).Term.Next;
             _transfer = world.Request(leader, new TransferLeadershipRequest(null, world.AddressOf(_target).Value));
         }
 
@@ -61,7 +62,7 @@ internal sealed class TransferUnderLoad(SimWorld world)
     }
 
     // Sends one more command if a client is idle, so that the leader almost always has pending requests.
-    private void Load()
+    private void AddLoad()
     {
         int free = Array.FindIndex(_load, request => request is not { IsOver: false });
         if (free >= 0 && world.Leader is int leader)

@@ -79,9 +79,9 @@ internal sealed class VoterPolicyCheck(SimWorld world)
 
         // Only MinQuorum can halt an upgrade between its first promotion and its last demotion.
         UpgradeStatus? status = world.Node(leader).AutopilotState?.Upgrade?.Status;
-        bool isMoving = status is UpgradeStatus.Promoting or UpgradeStatus.LeaderTransfer
+        bool isMigrating = status is UpgradeStatus.Promoting or UpgradeStatus.LeaderTransfer
             || (status is UpgradeStatus.Demoting && (ulong)configuration.VoterCount > config.MinQuorum);
-        return isMoving
+        return isMigrating
             && _last.Found.Reason.Length == 0 ? (ExpectedChange.Upgrade, $"the upgrade is still at {status}") : _last.Found;
     }
 
@@ -107,7 +107,7 @@ internal sealed class VoterPolicyCheck(SimWorld world)
             ],
             new($"s{leader}"),
             config,
-            world.Checkers.Find<AutopilotModel>()?.Census.Of(status, world.Servers[leader].Log)
+            world.Checkers.Find<AutopilotModel>()?.VoterTargets.Of(status, world.Servers[leader].Log)
                 ?? VoterBounds.Unknown);
         HasCheckedZones |= view.Zones.Length > 0 || view.Eligible.Length < view.Members.Length;
         return ExpectedChange.Find(view) is { } expected ? (expected.Checker, expected.Reason) : ("", "");

@@ -26,7 +26,7 @@ internal static class DiskFaults
     // Runs an action when the budget allows it. Often it allows nothing for the moment, so this retries for a while.
     private static void WhenAllowed(FaultContext context, Action action, int tries = 20)
     {
-        if (context.Budget.MayLose(context.Server))
+        if (context.Budget.CanLoseDisk(context.Server))
         {
             action();
         }
@@ -61,7 +61,7 @@ internal static class DiskFaults
         SimWorld world = context.World;
         int server = context.LeaderOrServer;
         world.FillDisk(server, isFull: true);
-        if (context.IsOverdue && context.Decision.Number > 1)
+        if (context.MustInject && context.Decision.Number > 1)
         {
             // A full disk still accepts data where space is already allocated, so write more than a segment of the log can hold.
             int commands = 1 + (int)(world.Servers[server].Options.SegmentBytes / CommandBytes);

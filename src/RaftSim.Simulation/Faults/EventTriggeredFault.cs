@@ -27,9 +27,9 @@ internal sealed class EventTriggeredFault(FaultContext fault) : IFaultTrigger
     private const int RemoveOrWipe = 5;
 
     // A fault that was requested by name must be injected, so it waits for appends, which happen in every world.
-    private readonly TriggerEvent _trigger = fault.IsOverdue ? TriggerEvent.Appends : DrawTrigger(fault.Draw);
+    private readonly TriggerEvent _trigger = fault.MustInject ? TriggerEvent.Appends : DrawTrigger(fault.Draw);
     private readonly int _action = fault.Draw.Below(EventFaultKey.FirstAction, ActionCount);
-    private readonly int? _second =
+    private readonly int? _secondAction =
         fault.Draw.PerMille(EventFaultKey.HasSecond, 300) ? fault.Draw.Below(EventFaultKey.Second, ActionCount) : null;
 
     private readonly Duration _delay = fault.Draw.Below(EventFaultKey.Delay, 5) switch
@@ -89,9 +89,9 @@ internal sealed class EventTriggeredFault(FaultContext fault) : IFaultTrigger
             // Targets the new leader and all servers that may have led before.
             for (int server = 0; server < fault.World.ServerCount; server++)
             {
-                int late = server;
+                int recipient = server;
                 int number = PartOf(LateResponses, ++_count);
-                fault.Later(DrawOf(number).Around(ActionKey.Delay, _delay), () => Inject(late, number));
+                fault.Later(DrawOf(number).Around(ActionKey.Delay, _delay), () => Inject(recipient, number));
             }
 
             return;
@@ -106,7 +106,7 @@ internal sealed class EventTriggeredFault(FaultContext fault) : IFaultTrigger
                 ? draw.Below(ActionKey.Anywhere, fault.World.ServerCount)
                 : subject;
             fault.Later(draw.Around(ActionKey.Delay, _delay), () => Inject(victim, part));
-            if (_second is not null && fault.World.ServerCount > 1)
+            if (_secondAction is not null && fault.World.ServerCount > 1)
             {
                 int other = (victim + 1 + draw.Below(ActionKey.Other, fault.World.ServerCount - 1)) % fault.World.ServerCount;
                 fault.Later(draw.Around(ActionKey.OtherDelay, _delay), () => Inject(other, part + 1));
@@ -136,7 +136,7 @@ internal sealed class EventTriggeredFault(FaultContext fault) : IFaultTrigger
         }
 
         Action onEffect = EffectCounter();
-        int action = part % 2 == 0 ? _action : _second ?? _action;
+        int action = part % 2 == 0 ? _action : _secondAction ?? _action;
         Duration span = draw.Around(ActionKey.Span, _span);
         switch (action)
         {
@@ -154,7 +154,7 @@ internal sealed class EventTriggeredFault(FaultContext fault) : IFaultTrigger
             case 3:
                 world.Processes.Pause(victim, span, onEffect);
                 break;
-            case 4 when fault.Budget.MayLose(victim):
+            case 4 when fault.Budget.CanLoseDisk(victim):
                 world.Wipe(victim);
                 onEffect();
                 fault.RestartLater(victim, span);
@@ -186,7 +186,7 @@ internal sealed class EventTriggeredFault(FaultContext fault) : IFaultTrigger
             case Restart:
                 fault.CrashAndRestart(victim, draw.Around(ProvokedKey.Down, Duration.Milliseconds(50)));
                 break;
-            case RemoveOrWipe when draw.PerMille(ProvokedKey.IsWiped, 500) && fault.Budget.MayLose(victim):
+            case RemoveOrWipe when draw.PerMille(ProvokedKey.IsWiped, 500) && fault.Budget.CanLoseDisk(victim):
                 world.Wipe(victim);
                 fault.RestartLater(victim, draw.Around(ProvokedKey.Down, Duration.Milliseconds(50)));
                 break;

@@ -27,16 +27,16 @@ internal sealed class FaultBudget(SimWorld world, bool ignoresSuspects)
     public void RecordRemoval(SimRequest request) => _removals.Add(request);
 
     /// <summary>Returns whether the disk of a server may be lost, now or at its next crash.</summary>
-    public bool MayLose(int server) => Allows([server], PendingRemovals()) && !HasLastLogOfPeers(server);
+    public bool CanLoseDisk(int server) => Allows([server], PendingRemovals()) && !IsLastPeerWithLog(server);
 
     /// <summary>Returns whether one more server may be removed now.</summary>
-    public bool MayRemove() => Allows([], PendingRemovals() + 1);
+    public bool CanRemove() => Allows([], PendingRemovals() + 1);
 
     /// <summary>
     /// Returns whether servers may return at new addresses while the others keep running. Their votes do not count
     /// until a leader has recorded the new addresses.
     /// </summary>
-    public bool MayMove(ReadOnlySpan<int> servers) => Allows(servers, PendingRemovals());
+    public bool CanMove(ReadOnlySpan<int> servers) => Allows(servers, PendingRemovals());
 
     /// <summary>
     /// Returns whether the servers that stay at their configured addresses are no quorum of any configuration.
@@ -45,15 +45,15 @@ internal sealed class FaultBudget(SimWorld world, bool ignoresSuspects)
     {
         foreach (SimServer server in world.Servers)
         {
-            int left = 0;
+            int remaining = 0;
             foreach (ConfiguredServer member in server.Status.Configuration.Servers)
             {
-                bool isLeft = OwnerOf(world, member.Disk) is { } owner && owner.Options.Address == member.Address
+                bool remains = OwnerOf(world, member.Disk) is { } owner && owner.Options.Address == member.Address
                     && !moved.Contains(owner.Number);
-                left += member.Suffrage == Suffrage.Voter && isLeft ? 1 : 0;
+                remaining += member.Suffrage == Suffrage.Voter && remains ? 1 : 0;
             }
 
-            if (server.Status.Configuration.VoterCount > 0 && left >= server.Status.Configuration.Quorum)
+            if (server.Status.Configuration.VoterCount > 0 && remaining >= server.Status.Configuration.Quorum)
             {
                 return false;
             }
@@ -65,7 +65,7 @@ internal sealed class FaultBudget(SimWorld world, bool ignoresSuspects)
     // Servers whose initial peers are only each other bootstrap a new cluster when all of them are empty. They cannot know of the
     // servers that joined later. A peer list names the first servers of the world, and a new disk comes with their current
     // addresses.
-    private bool HasLastLogOfPeers(int server)
+    private bool IsLastPeerWithLog(int server)
     {
         ServerOptions options = world.Servers[server].Options;
         return !options.WaitToJoin && options.Join.Count == 0
@@ -143,7 +143,7 @@ internal sealed class FaultBudget(SimWorld world, bool ignoresSuspects)
         server.Status.DurableIndex >= server.Status.ConfigurationIndex
         && server.Status.Configuration.TryFind(member.Id, out ConfiguredServer own) && own.AddedAt == member.AddedAt;
 
-    private (int Lost, int Doubtful) Count(Configuration configuration, ReadOnlySpan<int> losing)
+    private (int Lost, int Suspect) Count(Configuration configuration, ReadOnlySpan<int> losing)
     {
         int lost = 0;
         int suspect = 0;
@@ -194,8 +194,8 @@ internal sealed class FaultBudget(SimWorld world, bool ignoresSuspects)
         int pending = 0;
         foreach (SimRequest removal in _removals)
         {
-            bool isOpen = removal.Reply is null or ErrorReply { Kind: ServerErrorKind.OutcomeUnknown };
-            pending += isOpen && removal.AskedAt + _removalWindow > world.Now ? 1 : 0;
+            bool isPending = removal.Reply is null or ErrorReply { Kind: ServerErrorKind.OutcomeUnknown };
+            pending += isPending && removal.AskedAt + _removalWindow > world.Now ? 1 : 0;
         }
 
         return pending;

@@ -6,7 +6,7 @@ internal static class FaultCatalogue
     private static readonly Entry[] _entries = Order(
         [
             .. NetworkFaults.All, .. ProcessFaults.All, .. DiskFaults.All, .. OperatorFaults.All, .. LeadershipFaults.All,
-            .. PolicyFaults.All, .. AddressFaults.All, .. CopyFaults.All, .. LeaveFaults.All, .. RestoreFaults.All,
+            .. PolicyFaults.All, .. AddressFaults.All, .. CloneFaults.All, .. LeaveFaults.All, .. RestoreFaults.All,
             .. ReleaseFaults.All, .. RecoveryFaults.All, .. TokenFaults.All, .. SaveFaults.All, .. ForeignClusterFaults.All,
             .. RaceWindowFaults.All, .. Continuous,
         ]);
@@ -21,7 +21,7 @@ internal static class FaultCatalogue
     /// <summary>
     /// Returns the average time between two faults of a kind; 0 for those that affect messages or clocks.
     /// </summary>
-    public static Duration MeanGap(FaultKind kind) => Duration.Seconds(_entries[(int)kind].GapSeconds);
+    public static Duration MeanInterval(FaultKind kind) => Duration.Seconds(_entries[(int)kind].IntervalSeconds);
 
     /// <summary>
     /// Returns whether a kind is injected at discrete times, instead of affecting messages or clocks continuously.
@@ -61,7 +61,7 @@ internal static class FaultCatalogue
 
     /// <summary>A kind of fault.</summary>
     /// <param name="Kind">The kind.</param>
-    /// <param name="GapSeconds">
+    /// <param name="IntervalSeconds">
     /// The average number of seconds between two faults. Each world scales it by a factor from 1/4 to 2.
     /// </param>
     /// <param name="Inject">The action that injects the fault.</param>
@@ -69,5 +69,6 @@ internal static class FaultCatalogue
     /// The share of the worlds that have the kind, if it should not depend on a world's fault density. That suits the kinds that
     /// find the most defects, and operator procedures, which achieve little under heavy faults.
     /// </param>
-    internal sealed record Entry(FaultKind Kind, int GapSeconds = 0, Action<FaultContext>? Inject = null, int? PerMille = null);
+    internal sealed record Entry(
+        FaultKind Kind, int IntervalSeconds = 0, Action<FaultContext>? Inject = null, int? PerMille = null);
 }

@@ -8,7 +8,7 @@ internal sealed class FaultContext(
     SimWorld world, FaultInjector injector, FaultBudget budget, Decision decision, Draw draw)
 {
     private const int FloodBytes = 3 * sizeof(ulong);
-    private static readonly Duration _queryGap = Duration.Milliseconds(5);
+    private static readonly Duration _queryInterval = Duration.Milliseconds(5);
     private static readonly Duration _pollInterval = Duration.Milliseconds(100);
     private static readonly Duration _queryPeriodMax = Duration.Seconds(3);
 
@@ -35,10 +35,10 @@ internal sealed class FaultContext(
     /// <summary>
     /// How long the fault lasts: 3 s on average, in some worlds a tenth of that, in others many times as long.
     /// </summary>
-    public Duration Span => Draw.Around(InjectionKey.Span, injector.SpanMean);
+    public Duration Span => Draw.Around(InjectionKey.Span, injector.MeanDuration);
 
     /// <summary>Returns a random group of servers that contains at least one, but not all.</summary>
-    public int[] Side()
+    public int[] RandomSubset()
     {
         int size = 1 + Draw.Below(SideKey.Size, World.ServerCount - 1);
         return Shuffled()[..size];
@@ -67,13 +67,13 @@ internal sealed class FaultContext(
     public bool ReplayResponses(int server) => injector.Responses?.Replay(server) == true;
 
     /// <summary>Whether the kind of this fault was requested by name and has not been injected yet.</summary>
-    public bool IsOverdue => injector.IsOverdue(Decision.Fault);
+    public bool MustInject => injector.MustInject(Decision.Fault);
 
     /// <summary>
     /// Whether faults of zones, replicas and upgrades may be injected. A world that has none of these stays as it was before such
     /// faults existed, unless the faults were requested by name.
     /// </summary>
-    public bool AllowsPolicyFaults => World.Membership.IsHeterogeneous || injector.IsByName;
+    public bool AllowsPolicyFaults => World.Membership.IsHeterogeneous || injector.IsExplicit;
 
     /// <summary>Counts this injection when it first has an effect, and only once.</summary>
     public Action OnEffect { get; } = world.CountOnce(decision.Fault);
@@ -105,7 +105,7 @@ internal sealed class FaultContext(
             this.Send(server, new QueryRequest(query));
             if (World.Now < end)
             {
-                Later(draw.At(count).Around(FaultPartKey.QueryGap, _queryGap), Send);
+                Later(draw.At(count).Around(FaultPartKey.QueryGap, _queryInterval), Send);
             }
         }
     }
@@ -132,9 +132,9 @@ internal sealed class FaultContext(
     /// <summary>
     /// Runs an action as soon as a condition is true, unless that takes longer than a timeout or the fault phase ends first.
     /// </summary>
-    public void When(Func<bool> condition, Duration limit, Action action)
+    public void When(Func<bool> condition, Duration timeout, Action action)
     {
-        Duration end = World.Now + limit;
+        Duration end = World.Now + timeout;
         Poll();
 
         void Poll()

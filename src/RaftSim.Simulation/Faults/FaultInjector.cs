@@ -24,20 +24,20 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     private readonly List<IFaultTrigger> _triggers = [];
     private readonly PerServer<SimAccessControl?> _accessControls = new(_ => null);
     private readonly IReadOnlyList<Decision>? _selected = world.Filter.SelectedInjections;
-    private Func<bool>? _awaited;
-    private long _halfAt;
+    private Func<bool>? _precondition;
+    private long _midpoint;
     private bool _isQuiet;
     private bool _isHealed;
     private bool _isStopped;
 
     /// <summary>The average duration of faults that last for a while.</summary>
-    public Duration SpanMean { get; } = SpanOf(world.Seed, plan);
+    public Duration MeanDuration { get; } = MeanDurationOf(world.Seed, plan);
 
     /// <summary>
     /// Returns the average duration of faults in the world of a seed. It is 3 s in most worlds, and always if the kinds
     /// were requested by name.
     /// </summary>
-    public static Duration SpanOf(ulong seed, FaultPlan plan) =>
+    public static Duration MeanDurationOf(ulong seed, FaultPlan plan) =>
         Draw.Of(seed, RandomStream.Swarm).Below(PlanKey.SpanMean, 8) switch
     {
         0 when plan.IsSwarm => Duration.Milliseconds(300),
@@ -58,15 +58,15 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
         plan.KindsOf(world.Seed).Contains(FaultKind.Ambush) ? new ResponseReplayer(world) : null;
 
     /// <summary>Whether the kinds of faults were requested by name.</summary>
-    public bool IsByName => !plan.IsSwarm;
+    public bool IsExplicit => !plan.IsSwarm;
 
     /// <summary>Returns whether a kind was requested by name and has not been injected yet.</summary>
-    public bool IsOverdue(FaultKind kind) => !plan.IsSwarm && world.Faults[kind] == 0;
+    public bool MustInject(FaultKind kind) => !plan.IsSwarm && world.Faults[kind] == 0;
 
     /// <summary>Returns the access control of a server; null if the server is down.</summary>
     public SimAccessControl? AccessControlOf(int server) => _accessControls[server] = _accessControls[server] switch
     {
-        { IsOpen: true } open => open,
+        { IsRunning: true } open => open,
         _ => world.IsUp(server) ? new SimAccessControl(world, server) : null,
     };
 
@@ -77,7 +77,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     {
         IReadOnlyList<FaultKind> kinds = plan.KindsOf(world.Seed);
         world.Network.Options = FaultRates.Degrade(world.Seed, kinds, world.Network.Options);
-        _halfAt = world.Timeline.Now + (duration.Nanos / 2);
+        _midpoint = world.Timeline.Now + (duration.Nanos / 2);
         foreach (FaultKind kind in kinds.Where(FaultCatalogue.IsDiscrete))
         {
             ScheduleNext(kind);
@@ -90,7 +90,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     }
 
     /// <summary>Defers all injections until a condition is true, but for half of the run at most.</summary>
-    public void WaitFor(Func<bool> condition) => _awaited = condition;
+    public void WaitFor(Func<bool> condition) => _precondition = condition;
 
     /// <summary>
     /// Begins the quiet period: stops new faults and random message loss. In most worlds all active faults are healed, too, and
@@ -142,15 +142,15 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
         }
 
         FaultKind kind = (FaultKind)slot;
-        if (world.Timeline.Now < _dueAt[slot] && !IsOverdue(kind))
+        if (world.Timeline.Now < _dueAt[slot] && !MustInject(kind))
         {
             // The previous fault has had its effect by now, so this one waits until it is due.
             Schedule(kind, _dueAt[slot]);
             return;
         }
 
-        _awaited = _awaited?.Invoke() == false && world.Timeline.Now < _halfAt ? _awaited : null;
-        if (_awaited is not null || MustYield(kind))
+        _precondition = _precondition?.Invoke() == false && world.Timeline.Now < _midpoint ? _precondition : null;
+        if (_precondition is not null || MustYield(kind))
         {
             Schedule(kind, world.Timeline.Now + _retryInterval.Nanos);
             return;
@@ -162,8 +162,8 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
 
     // Returns whether a kind must wait because another kind, which was requested by name, has not been injected yet. That kind
     // may need a quiet moment, which the others would never leave it.
-    private bool MustYield(FaultKind kind) => !plan.IsSwarm && world.Timeline.Now >= _halfAt && !IsOverdue(kind)
-        && plan.Kinds.Any(other => FaultCatalogue.IsDiscrete(other) && IsOverdue(other));
+    private bool MustYield(FaultKind kind) => !plan.IsSwarm && world.Timeline.Now >= _midpoint && !MustInject(kind)
+        && plan.Kinds.Any(other => FaultCatalogue.IsDiscrete(other) && MustInject(other));
 
     private void Inject(Decision decision)
     {
@@ -227,7 +227,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     public void RunScheduled(int slot)
     {
         ScheduledAction scheduled = _actions.Take(slot);
-        bool isTooLate = _isStopped || (_isHealed && !scheduled.IsPlanned);
+        bool isTooLate = _isStopped || (_isHealed && !scheduled.RunsWhenQuiet);
         if (!scheduled.HasRun && (!isTooLate || scheduled.IsRestart))
         {
             _pendingEnds.Remove(slot);
@@ -237,7 +237,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
 
     /// <summary>Schedules an action that is not a fault. It is dropped if the fault phase ends first.</summary>
     public void Later(Duration span, Action action) =>
-        Schedule(span, new ScheduledAction(action, IsRestart: false, Cause: null) { IsPlanned = true });
+        Schedule(span, new ScheduledAction(action, IsRestart: false, Cause: null) { RunsWhenQuiet = true });
 
     /// <summary>Schedules an action. It is dropped if the quiet period begins or the fault phase ends first.</summary>
     public void Later(Duration span, int? cause, Action action) =>
@@ -317,8 +317,8 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
 
         ulong number = ++_counts[(int)kind];
         Draw draw = _draw.At((int)kind).At(number);
-        Duration gap = draw.Around(InjectionKey.Gap, FaultRates.MeanGap(world.Seed, plan, kind));
-        if (number == 1 && IsOverdue(kind))
+        Duration gap = draw.Around(InjectionKey.Gap, FaultRates.MeanInterval(world.Seed, plan, kind));
+        if (number == 1 && MustInject(kind))
         {
             // The kind was requested by name, so it should be injected in the first half of the run. An old release may be gone
             // after the first tenth.
@@ -329,7 +329,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
 
         long now = world.Timeline.Now;
         _dueAt[(int)kind] = now + gap.Nanos;
-        Schedule(kind, IsOverdue(kind) && number > 1 ? Math.Min(now + _retryInterval.Nanos, now + gap.Nanos) : now + gap.Nanos);
+        Schedule(kind, MustInject(kind) && number > 1 ? Math.Min(now + _retryInterval.Nanos, now + gap.Nanos) : now + gap.Nanos);
     }
 
     private void Schedule(FaultKind kind, long at) => world.Timeline.Schedule(at, SimEventKind.Fault, slot: (int)kind);
@@ -337,7 +337,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     private sealed record ScheduledAction(Action Action, bool IsRestart, int? Cause)
     {
         /// <summary>Whether the action runs even during the quiet period.</summary>
-        public bool IsPlanned { get; init; }
+        public bool RunsWhenQuiet { get; init; }
 
         /// <summary>Whether the action has already run, ahead of its scheduled time.</summary>
         public bool HasRun { get; set; }

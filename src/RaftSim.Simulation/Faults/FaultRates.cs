@@ -7,10 +7,10 @@ internal static class FaultRates
     /// Returns the average time between two injections of a kind: a quarter, half, once or twice the value in the catalogue. The
     /// kind that a world concentrates on has one of the first two.
     /// </summary>
-    public static Duration MeanGap(ulong seed, FaultPlan plan, FaultKind kind)
+    public static Duration MeanInterval(ulong seed, FaultPlan plan, FaultKind kind)
     {
         int scale = Draw.Of(seed, RandomStream.Swarm).At((int)kind).Below(PlanKey.Gap, FaultFocus.Of(seed, plan) == kind ? 2 : 4);
-        return FaultCatalogue.MeanGap(kind) * (1L << scale) / 4;
+        return FaultCatalogue.MeanInterval(kind) * (1L << scale) / 4;
     }
 
     /// <summary>Returns the link options that apply during the fault phase.</summary>

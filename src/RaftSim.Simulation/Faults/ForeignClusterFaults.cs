@@ -48,7 +48,7 @@ internal static class ForeignClusterFaults
 
     private static void Inject(FaultContext fault)
     {
-        if (fault.World.HasUserMachine && !fault.IsOverdue)
+        if (fault.World.HasUserMachine && !fault.MustInject)
         {
             return;
         }

@@ -18,9 +18,9 @@ internal abstract class InjectionKey
 }
 
 /// <summary>Draw keys for a fault that draws its severity: a count, a factor or a duration.</summary>
-internal abstract class DegreeKey : InjectionKey
+internal abstract class SeverityKey : InjectionKey
 {
-    public const ushort Degree = 5;
+    public const ushort Severity = 5;
 }
 
 /// <summary>Draw keys for a fault that waits for an event as an <see cref="IFaultTrigger"/>.</summary>

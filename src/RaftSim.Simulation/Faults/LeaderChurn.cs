@@ -11,7 +11,7 @@ internal sealed class LeaderChurn(FaultContext fault) : IFaultTrigger
 {
     // About how long it takes until other servers have stored an entry.
     private readonly Duration _roundTrip = RoundTripOf(fault.World);
-    private readonly Duration _longest = fault.World.Servers[0].Options.ElectionTimeout * 8;
+    private readonly Duration _isolationMax = fault.World.Servers[0].Options.ElectionTimeout * 8;
     private Action? _heal;
     private ulong _count;
     private bool _isOver;
@@ -43,7 +43,7 @@ internal sealed class LeaderChurn(FaultContext fault) : IFaultTrigger
     private void Isolate(int leader)
     {
         Action? before = _heal;
-        _heal = NetworkFaults.IsolateFor(fault, leader, _longest, fault.NewEffectCounter());
+        _heal = NetworkFaults.IsolateFor(fault, leader, _isolationMax, fault.NewEffectCounter());
         before?.Invoke();
     }
 

@@ -131,26 +131,26 @@ internal static class LeadershipFaults
     }
 
     // Temporarily raises the latency of all messages to a server to about the given value.
-    private static void Delay(FaultContext fault, int server, Duration late)
+    private static void Delay(FaultContext fault, int server, Duration latency)
     {
         SimNetwork network = fault.World.Network;
         Duration usual = network.Options.DelayMin + network.Options.DelayMean;
-        int times = (int)Math.Clamp(late.Nanos / usual.Nanos, 2, 1 << 13);
-        SetSlowdown(times);
-        fault.World.Log($"links to s{server} take {times} times as long");
+        int factor = (int)Math.Clamp(latency.Nanos / usual.Nanos, 2, 1 << 13);
+        SetSlowdown(factor);
+        fault.World.Log($"links to s{server} take {factor} times as long");
         fault.Impair([server], () =>
         {
             SetSlowdown(1);
             fault.World.Log($"links to s{server} are back to normal");
-        }, TimeoutOf(fault) + (late * 2));
+        }, TimeoutOf(fault) + (latency * 2));
 
-        void SetSlowdown(int times)
+        void SetSlowdown(int factor)
         {
             for (int other = 0; other < fault.World.ServerCount; other++)
             {
                 if (other != server)
                 {
-                    network.SetSlowdown(other, server, times);
+                    network.SetSlowdown(other, server, factor);
                 }
             }
         }

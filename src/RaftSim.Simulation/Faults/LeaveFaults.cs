@@ -12,7 +12,7 @@ internal static class LeaveFaults
     ];
 
     private static void WhenAllowed(FaultContext fault, Action<FaultContext> action) =>
-        fault.When(() => fault.Budget.MayRemove(), Duration.Seconds(20), () => action(fault));
+        fault.When(() => fault.Budget.CanRemove(), Duration.Seconds(20), () => action(fault));
 
     // Asks a server to leave. The server stops once it is removed; if it cannot leave, it keeps running.
     private static void Leave(FaultContext fault)

@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Faults;
 /// </summary>
 internal sealed class MemberChangeTracker(SimWorld world)
 {
-    private readonly bool[] _known = new bool[world.ServerCount];
+    private readonly bool[] _wasMember = new bool[world.ServerCount];
 
     /// <summary>Returns the server that a leader has just promoted to voter; <see langword="null"/> for none.</summary>
     public int? PromotedIn(in ServerObservation seen) => FirstNew(seen, static (before, member) =>
@@ -17,14 +17,14 @@ internal sealed class MemberChangeTracker(SimWorld world)
 
     /// <summary>Returns the former member that a leader has just added again; <see langword="null"/> for none.</summary>
     public int? AddedAgainIn(in ServerObservation seen) => FirstNew(seen, static (before, member) =>
-        !before.TryFind(member.Id, out ConfiguredServer old) || old.Disk != member.Disk) is int server && _known[server]
+        !before.TryFind(member.Id, out ConfiguredServer old) || old.Disk != member.Disk) is int server && _wasMember[server]
         ? server
         : null;
 
     /// <summary>Records the current members. Must be called after each change.</summary>
     public void RecordMembers(in ServerObservation seen)
     {
-        if (!IsChange(seen))
+        if (!IsConfigChange(seen))
         {
             return;
         }
@@ -33,18 +33,18 @@ internal sealed class MemberChangeTracker(SimWorld world)
         {
             if (OwnerOf(member.Disk) is int server)
             {
-                _known[server] = true;
+                _wasMember[server] = true;
             }
         }
     }
 
     // Only a leader changes the members; the other servers just learn of it.
-    private static bool IsChange(in ServerObservation seen) =>
+    private static bool IsConfigChange(in ServerObservation seen) =>
         seen.Now.Role == RaftRole.Leader && seen.Now.ConfigurationIndex != seen.Before.ConfigurationIndex;
 
     private int? FirstNew(in ServerObservation seen, Func<Configuration, ConfiguredServer, bool> isNew)
     {
-        if (!IsChange(seen))
+        if (!IsConfigChange(seen))
         {
             return null;
         }

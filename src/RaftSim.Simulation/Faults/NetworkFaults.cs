@@ -7,13 +7,13 @@ internal static class NetworkFaults
 
     public static FaultCatalogue.Entry[] All =>
     [
-        new(FaultKind.Partition, 10, fault => Split(fault, fault.World.ServerCount > 1 ? fault.Side() : [])),
+        new(FaultKind.Partition, 10, fault => Partition(fault, fault.World.ServerCount > 1 ? fault.RandomSubset() : [])),
         new(FaultKind.Isolate, 10, Isolate),
         new(FaultKind.OneWay, 10, fault => CutSome(fault, OneWay)),
         new(FaultKind.Bridge, 15, fault => CutSome(fault, Bridge)),
         new(FaultKind.CutLink, 10, fault => CutSome(fault, BothWays)),
-        new(FaultKind.Deaf, 15, fault => CutSome(fault, fault => AllOf(fault, cutsInbound: true))),
-        new(FaultKind.Mute, 15, fault => CutSome(fault, fault => AllOf(fault, cutsInbound: false))),
+        new(FaultKind.Deaf, 15, fault => CutSome(fault, fault => LinksOf(fault, cutsInbound: true))),
+        new(FaultKind.Mute, 15, fault => CutSome(fault, fault => LinksOf(fault, cutsInbound: false))),
         new(FaultKind.FlappingLink, 15, Flap),
         new(FaultKind.SlowLink, 10, SlowLink),
         new(FaultKind.Bandwidth, 15, Bandwidth),
@@ -23,13 +23,13 @@ internal static class NetworkFaults
         new(FaultKind.BurstLoss, 15, BurstLoss),
     ];
 
-    private static void Split(FaultContext fault, int[] side)
+    private static void Partition(FaultContext fault, int[] side)
     {
         SimWorld world = fault.World;
         if (world.ServerCount > 1)
         {
-            int split = world.Links.StartPartition(side, fault.OnEffect);
-            fault.Impair(side, () => world.Links.EndPartition(split), isCut: true);
+            int partition = world.Links.StartPartition(side, fault.OnEffect);
+            fault.Impair(side, () => world.Links.EndPartition(partition), isCut: true);
         }
     }
 
@@ -42,7 +42,7 @@ internal static class NetworkFaults
             return;
         }
 
-        Split(fault, [server]);
+        Partition(fault, [server]);
         if (fault.Draw.PerMille(IsolateKey.IsQueried, 500))
         {
             fault.KeepQuerying(server, fault.Span, fault.Draw);
@@ -62,7 +62,7 @@ internal static class NetworkFaults
             return;
         }
 
-        fault.Impair(Ends(links), Cut(fault.World, links, fault.OnEffect), isCut: true);
+        fault.Impair(Endpoints(links), Cut(fault.World, links, fault.OnEffect), isCut: true);
     }
 
     /// <summary>
@@ -121,7 +121,7 @@ internal static class NetworkFaults
         }
     }
 
-    private static int[] Ends(List<(int From, int To)> links) =>
+    private static int[] Endpoints(List<(int From, int To)> links) =>
         [.. links.SelectMany(link => (int[])[link.From, link.To]).Distinct().Order()];
 
     private static List<(int From, int To)> OneWay(FaultContext fault) => [(fault.Server, fault.Other(fault.Server))];
@@ -152,7 +152,7 @@ internal static class NetworkFaults
         return links;
     }
 
-    private static List<(int From, int To)> AllOf(FaultContext fault, bool cutsInbound)
+    private static List<(int From, int To)> LinksOf(FaultContext fault, bool cutsInbound)
     {
         int server = fault.LeaderOrServer;
         return
@@ -172,11 +172,11 @@ internal static class NetworkFaults
 
         SimWorld world = fault.World;
         List<(int From, int To)> link = BothWays(fault);
-        Duration period = fault.Draw.Between(DegreeKey.Degree, Duration.Milliseconds(20), Duration.Milliseconds(800));
+        Duration period = fault.Draw.Between(SeverityKey.Severity, Duration.Milliseconds(20), Duration.Milliseconds(800));
         Action? heal = null;
         bool isOver = false;
         Toggle();
-        fault.Impair(Ends(link), () =>
+        fault.Impair(Endpoints(link), () =>
         {
             isOver = true;
             heal?.Invoke();
@@ -205,16 +205,16 @@ internal static class NetworkFaults
 
     private static void SlowLink(FaultContext fault)
     {
-        int times = 8 << fault.Draw.Below(DegreeKey.Degree, 11);
+        int factor = 8 << fault.Draw.Below(SeverityKey.Severity, 11);
         OnLink(
             fault,
-            $"takes {times} times as long",
-            (network, from, to, isOn) => network.SetSlowdown(from, to, isOn ? times : 1, isOn ? fault.OnEffect : null));
+            $"takes {factor} times as long",
+            (network, from, to, isOn) => network.SetSlowdown(from, to, isOn ? factor : 1, isOn ? fault.OnEffect : null));
     }
 
     private static void Bandwidth(FaultContext fault)
     {
-        int bytesPerSecond = BandwidthMin << fault.Draw.Below(DegreeKey.Degree, 8);
+        int bytesPerSecond = BandwidthMin << fault.Draw.Below(SeverityKey.Severity, 8);
         OnLink(
             fault,
             $"carries {bytesPerSecond} bytes per second",
@@ -253,7 +253,7 @@ internal static class NetworkFaults
             int other = fault.Other(one);
             fault.World.Network.Reset(one, other, fault.OnEffect);
             fault.World.Log($"connection between s{one} and s{other} breaks");
-            if (fault.IsOverdue)
+            if (fault.MustInject)
             {
                 // Often no message is in flight at this moment.
                 fault.World.Network.ResetOnNextSend(one, other, fault.OnEffect);
@@ -264,7 +264,7 @@ internal static class NetworkFaults
     private static void Congestion(FaultContext fault)
     {
         SimNetwork network = fault.World.Network;
-        network.SetSlowdown(4 << fault.Draw.Below(DegreeKey.Degree, 7), fault.OnEffect);
+        network.SetSlowdown(4 << fault.Draw.Below(SeverityKey.Severity, 7), fault.OnEffect);
         fault.World.Log($"network takes {network.Slowdown} times as long");
         fault.Impair(fault.Shuffled(), () =>
         {
@@ -276,7 +276,7 @@ internal static class NetworkFaults
     private static void BurstLoss(FaultContext fault)
     {
         SimNetwork network = fault.World.Network;
-        network.SetBurstLoss(500 + fault.Draw.Below(DegreeKey.Degree, 501), fault.OnEffect);
+        network.SetBurstLoss(500 + fault.Draw.Below(SeverityKey.Severity, 501), fault.OnEffect);
         fault.World.Log($"network loses {network.BurstLossPerMille} of 1000 messages");
         fault.Impair(fault.Shuffled(), () =>
         {

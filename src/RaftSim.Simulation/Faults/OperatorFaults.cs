@@ -26,7 +26,7 @@ internal static class OperatorFaults
         }
 
         Draw draw = fault.Draw;
-        ulong known = fault.World.Node(target).State.ModifyIndex.Value;
+        ulong modifyIndex = fault.World.Node(target).State.ModifyIndex.Value;
         AutopilotConfig initial = fault.World.Servers[target].Options.InitialAutopilot;
         AutopilotConfig config = new()
         {
@@ -40,7 +40,7 @@ internal static class OperatorFaults
             MinQuorum = draw.Below(ConfigureKey.MinQuorum, 4UL),
             ServerStabilizationTime = Duration.Seconds(1L << draw.Below(ConfigureKey.Stabilization, 4)),
         };
-        fault.Send(target, new SetAutopilotConfigRequest(config, draw.PerMille(ConfigureKey.UsesCas, 500) ? known : null));
+        fault.Send(target, new SetAutopilotConfigRequest(config, draw.PerMille(ConfigureKey.UsesCas, 500) ? modifyIndex : null));
         fault.CountEffect();
     }
 
@@ -72,7 +72,7 @@ internal static class OperatorFaults
     public static bool TryRemove(FaultContext fault, int target, int removed)
     {
         ServerId id = fault.World.Status(removed).Self;
-        if (!fault.World.IsUp(target) || id.IsNone || !fault.Budget.MayRemove())
+        if (!fault.World.IsUp(target) || id.IsNone || !fault.Budget.CanRemove())
         {
             return false;
         }
@@ -106,7 +106,7 @@ internal static class OperatorFaults
 
     private static void Burst(FaultContext fault)
     {
-        fault.Flood(fault.Server, 50 << fault.Draw.Below(DegreeKey.Degree, 4), 0);
+        fault.Flood(fault.Server, 50 << fault.Draw.Below(SeverityKey.Severity, 4), 0);
         if (fault.World.IsUp(fault.Server))
         {
             fault.CountEffect();

@@ -19,17 +19,17 @@ internal static class PolicyFaults
         new(FaultKind.ZoneCut, 20, CutZone),
         new(FaultKind.Cascade, 15, Cascade),
         new(FaultKind.UpgradeTransfer, 10, TransferInUpgrade),
-        new(FaultKind.SettingsRace, 20, Race),
+        new(FaultKind.SettingsRace, 20, SettingsRace),
     ];
 
     private static void LoseZone(FaultContext fault)
     {
-        Duration down = SpanOf(fault);
+        Duration down = DowntimeOf(fault);
         int[] servers = [.. TargetZone(fault).Where(fault.World.IsUp)];
         foreach (int server in servers)
         {
-            Duration late = fault.Draw.At(server).Around(FaultPartKey.Late, Duration.Milliseconds(200));
-            fault.CrashAndRestart(server, down + late);
+            Duration jitter = fault.Draw.At(server).Around(FaultPartKey.Late, Duration.Milliseconds(200));
+            fault.CrashAndRestart(server, down + jitter);
         }
 
         if (servers.Length > 0)
@@ -44,8 +44,8 @@ internal static class PolicyFaults
         int[] zone = TargetZone(fault);
         if (zone.Length > 0 && zone.Length < world.ServerCount)
         {
-            int split = world.Links.StartPartition(zone, fault.OnEffect);
-            fault.Impair(zone, () => world.Links.EndPartition(split), SpanOf(fault), isCut: true);
+            int partition = world.Links.StartPartition(zone, fault.OnEffect);
+            fault.Impair(zone, () => world.Links.EndPartition(partition), DowntimeOf(fault), isCut: true);
         }
     }
 
@@ -53,7 +53,7 @@ internal static class PolicyFaults
     {
         if (fault.AllowsPolicyFaults)
         {
-            CrashNextVoter(fault, fault.Shuffled(), CascadeMin + fault.Draw.Below(DegreeKey.Degree, 3));
+            CrashNextVoter(fault, fault.Shuffled(), CascadeMin + fault.Draw.Below(SeverityKey.Severity, 3));
         }
     }
 
@@ -93,8 +93,8 @@ internal static class PolicyFaults
         }
 
         SimWorld world = fault.World;
-        bool awaitsMove = fault.Draw.PerMille(MidUpgradeKey.IsPatient, 500) && !fault.IsOverdue;
-        fault.When(() => IsUpgrading(world, awaitsMove), _reactionMax, () =>
+        bool awaitsMigration = fault.Draw.PerMille(MidUpgradeKey.IsPatient, 500) && !fault.MustInject;
+        fault.When(() => IsUpgrading(world, awaitsMigration), _reactionMax, () =>
         {
             int leader = world.Leader!.Value;
             int[] voters =
@@ -111,22 +111,22 @@ internal static class PolicyFaults
         });
     }
 
-    private static bool IsUpgrading(SimWorld world, bool isMoving) => world.Leader is int leader
+    private static bool IsUpgrading(SimWorld world, bool isMigrating) => world.Leader is int leader
         && world.Node(leader).AutopilotState?.Upgrade is { } upgrade
         && upgrade.Status switch
         {
-            UpgradeStatus.AwaitNewVoters => !isMoving,
+            UpgradeStatus.AwaitNewVoters => !isMigrating,
             UpgradeStatus.Promoting or UpgradeStatus.Demoting or UpgradeStatus.LeaderTransfer => true,
             _ => false,
         };
 
     // Kills a server, and changes the settings when the server counts as failed and is about to be removed or demoted.
-    private static void Race(FaultContext fault)
+    private static void SettingsRace(FaultContext fault)
     {
         SimWorld world = fault.World;
         int victim = fault.Server == world.Leader && world.ServerCount > 1 ? fault.Other(fault.Server) : fault.Server;
         bool isAnyDown = Enumerable.Range(0, world.ServerCount).Any(server => world.IsPresent(server) && !world.IsUp(server));
-        if (!fault.AllowsPolicyFaults || !world.IsUp(victim) || (isAnyDown && fault.IsOverdue))
+        if (!fault.AllowsPolicyFaults || !world.IsUp(victim) || (isAnyDown && fault.MustInject))
         {
             return;
         }
@@ -158,7 +158,7 @@ internal static class PolicyFaults
     }
 
     // Returns how long servers are unavailable. In half of all cases that is long enough for autopilot to react.
-    private static Duration SpanOf(FaultContext fault) => fault.Draw.PerMille(ZoneKey.IsLong, 500)
+    private static Duration DowntimeOf(FaultContext fault) => fault.Draw.PerMille(ZoneKey.IsLong, 500)
         ? _longOutage + fault.Draw.Around(ZoneKey.LongSpan, _longOutage)
         : fault.Span;
 
@@ -168,7 +168,7 @@ internal static class PolicyFaults
     {
         SimWorld world = fault.World;
         string zone = world.Membership.ZoneTagOf(fault.LeaderOrServer);
-        int[] alone = fault.AllowsPolicyFaults && !fault.IsOverdue ? [fault.LeaderOrServer] : [];
+        int[] alone = fault.AllowsPolicyFaults && !fault.MustInject ? [fault.LeaderOrServer] : [];
         return zone.Length == 0
             ? Array.FindAll(alone, world.IsPresent)
             : [.. Enumerable.Range(0, world.ServerCount).Where(server => world.IsPresent(server)

@@ -46,7 +46,7 @@ internal static class ProcessFaults
         int server = fault.LeaderOrServer;
         if (fault.World.IsUp(server))
         {
-            fault.World.Disks.CrashAtIo(server, 1 + fault.Draw.Below(DegreeKey.Degree, 64));
+            fault.World.Disks.CrashAtIo(server, 1 + fault.Draw.Below(SeverityKey.Severity, 64));
         }
     }
 
@@ -80,7 +80,7 @@ internal static class ProcessFaults
     {
         int server = fault.Server;
         Duration at = Duration.Zero;
-        for (int i = 0; i < 2 + fault.Draw.Below(DegreeKey.Degree, 5); i++)
+        for (int i = 0; i < 2 + fault.Draw.Below(SeverityKey.Severity, 5); i++)
         {
             at += fault.Draw.At(i).Around(FaultPartKey.Down, Duration.Milliseconds(300));
             Duration down = fault.Draw.At(i).Around(FaultPartKey.LoopDown, Duration.Milliseconds(20));
@@ -93,7 +93,7 @@ internal static class ProcessFaults
         int server = fault.LeaderOrServer;
         if (fault.World.IsUp(server))
         {
-            fault.CrashAndRestart(server, Duration.Seconds(10) + fault.Draw.Around(DegreeKey.Degree, Duration.Seconds(10)));
+            fault.CrashAndRestart(server, Duration.Seconds(10) + fault.Draw.Around(SeverityKey.Severity, Duration.Seconds(10)));
             fault.CountEffect();
         }
     }
@@ -119,8 +119,8 @@ internal static class ProcessFaults
         Duration span = fault.Draw.Around(InjectionKey.Span, Duration.Seconds(2));
         for (int i = 0; i < fault.World.ServerCount; i++)
         {
-            Duration more = fault.Draw.At(i).Around(FaultPartKey.Down, Duration.Microseconds(200));
-            fault.World.Processes.Pause(i, span + more, fault.OnEffect);
+            Duration jitter = fault.Draw.At(i).Around(FaultPartKey.Down, Duration.Microseconds(200));
+            fault.World.Processes.Pause(i, span + jitter, fault.OnEffect);
         }
     }
 
@@ -128,7 +128,7 @@ internal static class ProcessFaults
     {
         SimServer server = fault.World.Servers[fault.LeaderOrServer];
         server.SlowStepEffect.Set(fault.OnEffect);
-        server.StepMean = Duration.Milliseconds(1L << fault.Draw.Below(DegreeKey.Degree, 7));
+        server.StepMean = Duration.Milliseconds(1L << fault.Draw.Below(SeverityKey.Severity, 7));
         fault.World.Log($"s{server.Number} takes {server.StepMean.Rounded()} per step");
         fault.Impair([server.Number], () =>
         {
@@ -142,7 +142,7 @@ internal static class ProcessFaults
     {
         SimServer server = fault.World.Servers[fault.LeaderOrServer];
         server.SlowApplyEffect.Set(fault.OnEffect);
-        server.ApplyMean = Duration.Milliseconds(1L << fault.Draw.Below(DegreeKey.Degree, 10));
+        server.ApplyMean = Duration.Milliseconds(1L << fault.Draw.Below(SeverityKey.Severity, 10));
         fault.World.Log($"s{server.Number} takes {server.ApplyMean.Rounded()} to apply a batch");
         fault.Impair([server.Number], () =>
         {

@@ -17,7 +17,7 @@ internal sealed class RaceWindowFaults(FaultContext fault, int leader)
     private const int TailEntries = 100;
 
     // The log preallocates space in steps of this size.
-    private const int StepBytes = 1 << 20;
+    private const int PreallocBytes = 1 << 20;
     private const int LargeCommandBytes = 32 << 10;
 
     private readonly SimWorld _world = fault.World;
@@ -39,15 +39,15 @@ internal sealed class RaceWindowFaults(FaultContext fault, int leader)
 
     private List<Action> ApplicableWindows()
     {
-        if (fault.Decision.Number == 1 && _options.SegmentBytes is > StepBytes and <= 2 * StepBytes)
+        if (fault.Decision.Number == 1 && _options.SegmentBytes is > PreallocBytes and <= 2 * PreallocBytes)
         {
-            return [OutgrowSpace];
+            return [ExceedPreallocation];
         }
 
         int voters = _world.Status(leader).Configuration.VoterCount;
         List<Action> windows =
             voters > 1 ? [ChangeBeforeCommit, () => fault.AddTrigger(new ReelectionFault(fault, leader, Successor()))] : [];
-        if (voters > 1 && fault.Budget.MayRemove())
+        if (voters > 1 && fault.Budget.CanRemove())
         {
             windows.Add(InterruptRemoval);
         }
@@ -111,10 +111,10 @@ internal sealed class RaceWindowFaults(FaultContext fault, int leader)
     {
         int entries = (int)(_options.SnapshotEntries + _options.TrailingEntries) + 1;
         Duration span = Timeout * 5;
-        List<(int From, int To)> inward = [.. AllBut(server).Select(from => (from, server))];
+        List<(int From, int To)> inbound = [.. AllBut(server).Select(from => (from, server))];
         Action heal = server == leader
             ? NetworkFaults.IsolateFor(fault, server, span)
-            : NetworkFaults.CutFor(fault, [server], inward, span);
+            : NetworkFaults.CutFor(fault, [server], inbound, span);
         fault.Flood(server, server == leader ? entries + TailEntries : 2, 0);
         if (server != leader)
         {
@@ -153,7 +153,7 @@ internal sealed class RaceWindowFaults(FaultContext fault, int leader)
     }
 
     // The logs outgrow their preallocated space, and then their segments. One disk may be full meanwhile.
-    private void OutgrowSpace()
+    private void ExceedPreallocation()
     {
         if (fault.Draw.PerMille(WindowKey.IsFull, 500))
         {

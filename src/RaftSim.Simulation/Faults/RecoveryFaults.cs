@@ -22,7 +22,7 @@ internal static class RecoveryFaults
             return;
         }
 
-        if (fault.IsOverdue || fault.Draw.PerMille(RecoveryKey.IsImmediate, 400))
+        if (fault.MustInject || fault.Draw.PerMille(RecoveryKey.IsImmediate, 400))
         {
             Recover(fault, fault.LeaderOrServer);
         }

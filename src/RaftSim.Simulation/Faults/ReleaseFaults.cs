@@ -11,7 +11,7 @@ internal static class ReleaseFaults
     public static FaultCatalogue.Entry[] All => [new(FaultKind.OldRelease, 2, Inject, PerMille: 300)];
 
     /// <summary>Returns a command that only the upgraded state machine knows.</summary>
-    public static ProposeRequest NewCommand(ulong number) =>
+    public static ProposeRequest UpgradedCommand(ulong number) =>
         new((byte[])[.. TallyMachine.UpgradedPrefix, .. BitConverter.GetBytes(number)]);
 
     /// <summary>Returns the first step of a restore of a certain size.</summary>
@@ -43,10 +43,10 @@ internal static class ReleaseFaults
     private static void CrashUntilRemoved(FaultContext fault, int server)
     {
         ServerOptions options = fault.World.At(server).Options;
-        Duration removed = (options.FailureTimeout * 2) + options.AutopilotReconcileInterval;
-        if (fault.CrashAndRestart(server, removed + Duration.Seconds(1)))
+        Duration removalDelay = (options.FailureTimeout * 2) + options.AutopilotReconcileInterval;
+        if (fault.CrashAndRestart(server, removalDelay + Duration.Seconds(1)))
         {
-            fault.Later(removed, () => fault.Send(fault.World.Leader ?? 0, NewCommand(~fault.Draw.Key)));
+            fault.Later(removalDelay, () => fault.Send(fault.World.Leader ?? 0, UpgradedCommand(~fault.Draw.Key)));
         }
     }
 
@@ -54,7 +54,7 @@ internal static class ReleaseFaults
     {
         if (fault.Draw.PerMille(ReleaseKey.IsCommand, 600))
         {
-            fault.Send(server, NewCommand(fault.Draw.Key));
+            fault.Send(server, UpgradedCommand(fault.Draw.Key));
         }
         else if (fault.Send(server, BeginRestore(Limits.RestoreBytesMax + fault.Draw.Below(ReleaseKey.Excess, 2))) is { } sent)
         {

@@ -16,7 +16,7 @@ internal sealed class ResponseReplayer(SimWorld world)
     /// <summary>Records a message if it is a response.</summary>
     public void Record(int from, in Envelope envelope)
     {
-        if (!IsResponse(envelope.Message) || world.Network.Find(envelope.ToAddress) is not int to || world.IsCopy(to))
+        if (!IsResponse(envelope.Message) || world.Network.Find(envelope.ToAddress) is not int to || world.IsClone(to))
         {
             return;
         }

@@ -23,7 +23,7 @@ internal static class RestoreFaults
         Corrupts,
         StopsEarly,
         Abandons,
-        RepeatsStep,
+        DuplicatesStep,
         SkipsStep,
         Pipelines,
         Stalls,
@@ -89,7 +89,7 @@ internal static class RestoreFaults
                 }
                 else
                 {
-                    TryAgain();
+                    Retry();
                 }
             });
         }
@@ -135,7 +135,7 @@ internal static class RestoreFaults
                 case OperatorError.Abandons:
                     _steps.Insert(at, new RestoreSnapshotRequest(new(RestoreVerb.Abandon, id)));
                     break;
-                case OperatorError.RepeatsStep:
+                case OperatorError.DuplicatesStep:
                     _steps.Insert(at, _steps[at] with { });
                     break;
                 case OperatorError.SkipsStep:
@@ -152,7 +152,7 @@ internal static class RestoreFaults
         {
             if (step == _steps.Count)
             {
-                TryAgain();
+                Retry();
                 return;
             }
 
@@ -174,7 +174,7 @@ internal static class RestoreFaults
         }
 
         // An operator who has pipelined the steps does not know yet how the restore ends.
-        private void TryAgain()
+        private void Retry()
         {
             if (_error is not (null or OperatorError.StopsEarly or OperatorError.Pipelines) && attempt < AttemptsMax)
             {

@@ -17,9 +17,9 @@ internal static class SaveFaults
     /// <param name="draw">Decides how the operator behaves.</param>
     /// <param name="isStale">Whether to save the possibly stale local state of the fault's server.</param>
     /// <param name="neverPauses">Whether the operator never pauses.</param>
-    /// <param name="saved">Receives the state.</param>
-    public static void Save(FaultContext fault, Draw draw, bool isStale, bool neverPauses, Action<SavedPartReply> saved) =>
-        new SaveOperation(fault, draw, isStale, neverPauses, saved).RequestPart(0);
+    /// <param name="onSaved">Receives the state.</param>
+    public static void Save(FaultContext fault, Draw draw, bool isStale, bool neverPauses, Action<SavedPartReply> onSaved) =>
+        new SaveOperation(fault, draw, isStale, neverPauses, onSaved).RequestPart(0);
 
     // A server keeps four exports, so up to six operators save concurrently.
     private static void Inject(FaultContext fault)
@@ -36,7 +36,7 @@ internal static class SaveFaults
     }
 
     private sealed class SaveOperation(
-        FaultContext fault, Draw draw, bool isStale, bool neverPauses, Action<SavedPartReply> saved)
+        FaultContext fault, Draw draw, bool isStale, bool neverPauses, Action<SavedPartReply> onSaved)
     {
         private const int FailuresMax = 3;
 
@@ -90,7 +90,7 @@ internal static class SaveFaults
 
             if (read.IsLast)
             {
-                saved(read with { Part = 0, Content = _state.WrittenMemory });
+                onSaved(read with { Part = 0, Content = _state.WrittenMemory });
             }
             else if (neverPauses || !step.PerMille(PartKey.Aborts, 20))
             {

@@ -16,19 +16,19 @@ internal sealed class SimAccessControl(SimWorld world, int server)
     private readonly TokenAuthChecker? _checker = world.Checkers.Find<TokenAuthChecker>();
 
     /// <summary>Whether the server still runs.</summary>
-    public bool IsOpen => world.IsUp(server) && world.At(server).Incarnation == _incarnation;
+    public bool IsRunning => world.IsUp(server) && world.At(server).Incarnation == _incarnation;
 
     /// <summary>The cache of the ACL records.</summary>
-    public RecordCache<RecordSet> Copy { get; private set; } = new(Prefix, RecordSet.None);
+    public RecordCache<RecordSet> Cache { get; private set; } = new(Prefix, RecordSet.None);
 
     /// <summary>Checks a token, and continues whatever the verdict is. The callback is not called if the server stops.</summary>
-    public void Check(FaultContext fault, string token, bool isChange, Action onDone)
+    public void Check(FaultContext fault, string token, bool isWrite, Action onDone)
     {
         TokenAuthChecker.AuthCheck? check = _checker?.Begin(server);
         Update(fault, isStale: true, isDone =>
         {
             check?.HasFailed |= !isDone;
-            if (Copy.IsSufficient(IsAllowed(), isChange))
+            if (Cache.IsSufficient(IsAllowed(), isWrite))
             {
                 Decide();
                 return;
@@ -39,11 +39,11 @@ internal sealed class SimAccessControl(SimWorld world, int server)
                 AgentReply? agent = reply as AgentReply;
                 check?.HasFailed |= agent is null;
                 check?.HasNoOtherLeader = agent?.Status is { } status && (status.Leader.IsNone || status.Leader == status.Self);
-                RunSteps(new(Copy.CatchUp(agent)));
+                RunSteps(new(Cache.CatchUp(agent)));
             });
         });
 
-        bool IsAllowed() => Copy.Known.Records.ContainsKey(token);
+        bool IsAllowed() => Cache.View.Records.ContainsKey(token);
 
         void RunSteps(Queue<CatchUpStep> steps)
         {
@@ -53,13 +53,13 @@ internal sealed class SimAccessControl(SimWorld world, int server)
             }
             else if (step == CatchUpStep.Complete)
             {
-                Copy = Copy with { IsComplete = true };
+                Cache = Cache with { IsComplete = true };
                 RunSteps(steps);
             }
             else
             {
                 Update(fault, step == CatchUpStep.ReadLocal, Next,
-                    step == CatchUpStep.ReadLeaderWithTimeout ? Copy.LeaderTimeout : null);
+                    step == CatchUpStep.ReadLeaderWithTimeout ? Cache.LeaderTimeout : null);
             }
 
             void Next(bool isDone)
@@ -71,7 +71,7 @@ internal sealed class SimAccessControl(SimWorld world, int server)
 
         void Decide()
         {
-            _checker?.Decided(check!, Copy, IsAllowed() && !isChange);
+            _checker?.CheckDecision(check!, Cache, IsAllowed() && !isWrite);
             onDone();
         }
     }
@@ -79,15 +79,15 @@ internal sealed class SimAccessControl(SimWorld world, int server)
     /// <summary>Refreshes the cache, and reports to the callback whether that succeeded.</summary>
     public void Update(FaultContext fault, bool isStale, Action<bool> onDone, Duration? timeout = null)
     {
-        if (isStale && IsOpen && world.Node(server) is { IsStarted: true } node && Copy.Includes(node.State.RecordsIndex))
+        if (isStale && IsRunning && world.Node(server) is { IsStarted: true } node && Cache.Includes(node.State.RecordsIndex))
         {
             onDone(true);
             return;
         }
 
-        Send(fault, Copy.Request(isStale), timeout, reply =>
+        Send(fault, Cache.Request(isStale), timeout, reply =>
         {
-            Copy = reply is RecordsReply records ? Copy.With(records, isStale) : Copy;
+            Cache = reply is RecordsReply records ? Cache.With(records, isStale) : Cache;
             onDone(reply is RecordsReply);
         });
     }
@@ -95,14 +95,14 @@ internal sealed class SimAccessControl(SimWorld world, int server)
     // Unless the cache specifies a timeout, the API waits as long as the server takes.
     private void Send(FaultContext fault, ServerRequest request, Duration? timeout, Action<ServerReply?> onDone)
     {
-        if (IsOpen)
+        if (IsRunning)
         {
             fault.Send(server, request, Continue, timeout ?? SimWorld.DurationMax);
         }
 
         void Continue(ServerReply? reply)
         {
-            if (IsOpen)
+            if (IsRunning)
             {
                 onDone(reply);
             }

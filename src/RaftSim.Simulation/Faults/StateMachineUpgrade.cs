@@ -26,7 +26,7 @@ internal sealed class StateMachineUpgrade(SimWorld world, FaultInjector injector
 
         // Faults that were requested by name must be injected, and these cannot be while a member has the oldest release.
         bool mustFinish = world.Options.OldRelease is { Level: 0 }
-            && Array.Exists([FaultKind.Tokens, FaultKind.Save, FaultKind.Restore], injector.IsOverdue);
+            && Array.Exists([FaultKind.Tokens, FaultKind.Save, FaultKind.Restore], injector.MustInject);
         foreach (int server in Enumerable.Range(0, world.ServerCount))
         {
             if (server == world.Options.OldRelease?.Straggler && !mustFinish)

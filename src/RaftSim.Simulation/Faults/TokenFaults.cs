@@ -9,7 +9,7 @@ namespace RaftSim.Simulation.Faults;
 internal static class TokenFaults
 {
     private const int GroupPart = 0;
-    private const int Names = 6;
+    private const int NameCount = 6;
     private const int ValueBytesMax = 40;
     private const int FilledBytesMax = 4_096;
     private const string Tokens = SimAccessControl.Prefix + "token/";
@@ -23,7 +23,7 @@ internal static class TokenFaults
     {
         Bootstrap,
         Create,
-        Change,
+        Update,
         Delete,
         PutPolicy,
         DeletePolicy,
@@ -35,22 +35,22 @@ internal static class TokenFaults
     /// <summary>Lets one to five operators act at about the same time.</summary>
     /// <param name="fault">The fault injection.</param>
     /// <param name="draw">Decides what they do.</param>
-    /// <param name="written">Called after each write that was applied.</param>
-    public static void Manage(FaultContext fault, Draw draw, Action written)
+    /// <param name="onWritten">Called after each write that was applied.</param>
+    public static void Manage(FaultContext fault, Draw draw, Action onWritten)
     {
-        int first = draw.Below(GroupKey.Name, Names);
+        int first = draw.Below(GroupKey.Name, NameCount);
         Duration spread = Duration.Microseconds(100L << draw.Below(GroupKey.Spread, 12));
         for (int i = draw.Below(GroupKey.Size, 5); i >= 0; i--)
         {
             Draw own = draw.At(i);
-            int name = own.PerMille(OperatorKey.SharesName, 600) ? first : own.Below(OperatorKey.Name, Names);
-            fault.Later(own.Around(OperatorKey.Delay, spread), new Operator(fault, own, name, written).Begin);
+            int name = own.PerMille(OperatorKey.SharesName, 600) ? first : own.Below(OperatorKey.Name, NameCount);
+            fault.Later(own.Around(OperatorKey.Delay, spread), new Operator(fault, own, name, onWritten).Begin);
         }
     }
 
     private static void Inject(FaultContext fault) => Manage(fault, fault.Draw.At(GroupPart), fault.OnEffect);
 
-    private sealed class Operator(FaultContext fault, Draw draw, int name, Action written)
+    private sealed class Operator(FaultContext fault, Draw draw, int name, Action onWritten)
     {
         private readonly int _server = draw.Below(OperatorKey.Server, fault.World.ServerCount);
         private readonly string _token = $"{Tokens}{name}";
@@ -63,11 +63,11 @@ internal static class TokenFaults
             Operation operation = (Operation)draw.Below(OperatorKey.Operation, (int)Operation.Use + 1);
             if (fault.AccessControlOf(_server) is { } access)
             {
-                access.Check(fault, _token, isChange: operation < Operation.Read, () => Execute(operation, access));
+                access.Check(fault, _token, isWrite: operation < Operation.Read, () => Execute(operation, access));
             }
         }
 
-        private static RecordWrite Marker(string kind) =>
+        private static RecordWrite Tombstone(string kind) =>
             new($"{SimAccessControl.Prefix}deleted/{kind}", ReadOnlyMemory<byte>.Empty);
 
         private void Execute(Operation operation, SimAccessControl access)
@@ -77,22 +77,22 @@ internal static class TokenFaults
                 case Operation.Bootstrap:
                     Write(Put(ClusterRecord.FirstToken) with { Cas = 0 }, Put(_token));
                     break;
-                case Operation.Change or Operation.Delete when access.Copy.Known.Records.ContainsKey(_token):
+                case Operation.Update or Operation.Delete when access.Cache.View.Records.ContainsKey(_token):
                     access.Update(fault, isStale: false, _ => Write(
-                        operation == Operation.Change && access.Copy.Known.Records.TryGetValue(_token, out ClusterRecord? known)
-                            ? [Put(_token) with { Cas = known.ModifyIndex.Value }]
-                            : [new(_token, null), Marker("token")]));
+                        operation == Operation.Update && access.Cache.View.Records.TryGetValue(_token, out ClusterRecord? cached)
+                            ? [Put(_token) with { Cas = cached.ModifyIndex.Value }]
+                            : [new(_token, null), Tombstone("token")]));
                     break;
-                case Operation.Create or Operation.Change or Operation.Delete:
+                case Operation.Create or Operation.Update or Operation.Delete:
                     // Creating a token deletes the expired ones.
-                    RecordWrite[] expired = [new($"{Tokens}{(name + 1) % Names}", null)];
+                    RecordWrite[] expired = [new($"{Tokens}{(name + 1) % NameCount}", null)];
                     Write([Put(_token) with { Cas = 0 }, .. draw.PerMille(OperatorKey.HasExpired, 300) ? expired : []]);
                     break;
                 case Operation.PutPolicy:
                     Write(Put(_policy));
                     break;
                 case Operation.DeletePolicy:
-                    Write(new(_policy, null), Marker("policy"));
+                    Write(new(_policy, null), Tombstone("policy"));
                     break;
                 case Operation.Fill:
                     Fill();
@@ -123,7 +123,7 @@ internal static class TokenFaults
                 _prefixes[draw.Below(OperatorKey.Prefix, _prefixes.Length)], draw.PerMille(OperatorKey.IsStale, 500))
             {
                 Known =
-                    fault.AccessControlOf(draw.Below(OperatorKey.Source, fault.World.ServerCount))?.Copy.Index ?? LogIndex.Zero,
+                    fault.AccessControlOf(draw.Below(OperatorKey.Source, fault.World.ServerCount))?.Cache.Index ?? LogIndex.Zero,
                 OnlyChanges = draw.PerMille(OperatorKey.OnlyChanges, 600),
             });
 
@@ -134,7 +134,7 @@ internal static class TokenFaults
         {
             if (reply is WriteRecordsReply { Applied: true })
             {
-                written();
+                onWritten();
             }
 
             int other = draw.Below(OperatorKey.User, fault.World.ServerCount);

@@ -26,7 +26,7 @@ internal sealed class UpgradeMigrationDriver(SimWorld world, FaultInjector injec
         }
 
         int initial = world.ServerCount - world.Options.Newcomers;
-        bool isEarly = !injector.IsByName && _draw.PerMille(MigrationKey.IsEarly, 500);
+        bool isEarly = !injector.IsExplicit && _draw.PerMille(MigrationKey.IsEarly, 500);
         Duration start = _draw.Between(MigrationKey.Start, Duration.Zero, isEarly ? _pollInterval : duration / 4);
         Duration step = _draw.Between(MigrationKey.Step, Duration.Milliseconds(100), isEarly ? _pollInterval / 4 : _pollInterval);
         int spare = world.Options.Newcomers - world.Membership.MinVoters;
@@ -49,14 +49,14 @@ internal sealed class UpgradeMigrationDriver(SimWorld world, FaultInjector injec
         Duration end = start + (step * world.ServerCount) + pause;
         if (late > 0)
         {
-            Duration latest = world.Now
+            Duration deadline = world.Now
                 + (late > spare ? _draw.Between(MigrationKey.Latest, duration / 6, duration / 2) : duration * 2);
-            injector.Later(end, () => AdmitLate(latest));
+            injector.Later(end, () => AdmitLate(deadline));
         }
 
-        if (!injector.IsByName)
+        if (!injector.IsExplicit)
         {
-            injector.Later(end, () => new UpgradeReboots(world, injector, _draw.At(0UL)).Begin(latest: duration * 3 / 4));
+            injector.Later(end, () => new UpgradeReboots(world, injector, _draw.At(0UL)).Begin(deadline: duration * 3 / 4));
         }
 
         if (_draw.PerMille(MigrationKey.Retires, 500))
@@ -81,13 +81,13 @@ internal sealed class UpgradeMigrationDriver(SimWorld world, FaultInjector injec
 
     // Late servers join when the promotions and demotions begin, so that they are not stable yet when autopilot takes its next
     // steps. If it cannot begin without them, it is kept waiting for a while.
-    private void AdmitLate(Duration latest)
+    private void AdmitLate(Duration deadline)
     {
-        bool isMoving = world.Leader is int leader && world.Node(leader).AutopilotState?.Upgrade?.Status
+        bool isMigrating = world.Leader is int leader && world.Node(leader).AutopilotState?.Upgrade?.Status
             is UpgradeStatus.Promoting or UpgradeStatus.Demoting or UpgradeStatus.LeaderTransfer;
-        if (!isMoving && world.Now < latest)
+        if (!isMigrating && world.Now < deadline)
         {
-            injector.Later(_pollInterval / 4, () => AdmitLate(latest));
+            injector.Later(_pollInterval / 4, () => AdmitLate(deadline));
             return;
         }
 

@@ -14,24 +14,25 @@ internal sealed class UpgradeReboots(SimWorld world, FaultInjector injector, Dra
     private static readonly Duration _pollInterval = Duration.Milliseconds(100);
 
     /// <summary>Waits for the drawn moment, if the world has one, until the given deadline at most.</summary>
-    public void Begin(Duration latest)
+    public void Begin(Duration deadline)
     {
         switch (draw.Below(Draw.OnlyValue, 8))
         {
             case 0:
-                Await(static (older, newer) => older.Length > 1 && newer.Length > 1 ? older[..1] : [], latest);
+                Await(static (older, newer) => older.Length > 1 && newer.Length > 1 ? older[..1] : [], deadline);
                 break;
             case 1 or 2:
                 // The other newer voters are no majority of them.
-                Await(static (older, newer) => older.Length > 1 && newer.Length > 1 ? newer[..^(newer.Length / 2)] : [], latest);
+                Await(static (older, newer) => older.Length > 1 && newer.Length > 1 ? newer[..^(newer.Length / 2)] : [],
+                    deadline);
                 break;
             case 3 or 4 or 5 or 6:
-                Await(static (older, newer) => older.Length == 0 && newer.Length > 1 ? newer[..1] : [], latest);
+                Await(static (older, newer) => older.Length == 0 && newer.Length > 1 ? newer[..1] : [], deadline);
                 break;
         }
     }
 
-    private void Await(Func<int[], int[], int[]> choose, Duration latest)
+    private void Await(Func<int[], int[], int[]> choose, Duration deadline)
     {
         int[] chosen = world.Leader is int leader && world.Status(leader).ConfigurationIndex <= world.Status(leader).Commit
             && world.Node(leader).AutopilotState?.Upgrade is { Status: not (UpgradeStatus.Idle or UpgradeStatus.Disabled) } info
@@ -44,9 +45,9 @@ internal sealed class UpgradeReboots(SimWorld world, FaultInjector injector, Dra
             injector.RestartLater(server, options.FailureTimeout + (options.AutopilotReconcileInterval * 2));
         }
 
-        if (chosen.Length == 0 && world.Now < latest)
+        if (chosen.Length == 0 && world.Now < deadline)
         {
-            injector.Later(_pollInterval, () => Await(choose, latest));
+            injector.Later(_pollInterval, () => Await(choose, deadline));
         }
     }
 

@@ -12,7 +12,7 @@ internal sealed class Addresses(SimWorld world)
     private int _addressCount;
     private bool _hasMoved;
     private long _removeAt;
-    private long _unlistAt;
+    private long _cleanUpAt;
 
     /// <summary>The current address of each server. Copy-on-write, because running servers hold older arrays.</summary>
     public ListedPeer[] Peers { get; private set; } =
@@ -85,7 +85,7 @@ internal sealed class Addresses(SimWorld world)
     public void RefreshPeers(int server, bool includeAll = false)
     {
         SimServer target = world.At(server);
-        if (world.IsCopy(server))
+        if (world.IsClone(server))
         {
             return;
         }
@@ -127,13 +127,13 @@ internal sealed class Addresses(SimWorld world)
     {
         if (world.Leader is not int leader)
         {
-            UnlistRetiredServers();
+            RemoveRetiredPeers();
             return;
         }
 
-        _unlistAt = 0;
+        _cleanUpAt = 0;
         world.Membership.Readmit(leader);
-        if (!_hasMoved && world.Copies.All.Count == 0)
+        if (!_hasMoved && world.Clones.All.Count == 0)
         {
             return;
         }
@@ -154,15 +154,15 @@ internal sealed class Addresses(SimWorld world)
 
     // Removes permanently stopped servers from the peer lists if there is no leader for a while. Another server may previously
     // have had such a server's address, and the others cannot tell which of the two the list refers to.
-    private void UnlistRetiredServers()
+    private void RemoveRetiredPeers()
     {
         if (!_hasMoved || !Array.Exists(world.Servers, IsRetiredPeer))
         {
             return;
         }
 
-        _unlistAt = _unlistAt == 0 ? world.Timeline.Now + _leaderTimeout.Nanos : _unlistAt;
-        if (world.Timeline.Now < _unlistAt)
+        _cleanUpAt = _cleanUpAt == 0 ? world.Timeline.Now + _leaderTimeout.Nanos : _cleanUpAt;
+        if (world.Timeline.Now < _cleanUpAt)
         {
             return;
         }

@@ -51,7 +51,7 @@ internal sealed class Clocks(SimWorld world)
     public void Freeze(Duration span)
     {
         world.Timeline.Postpone(span.Nanos, except: SimEventKind.FaultEnd);
-        world.Callers.SuspendedTime += span;
+        world.Clients.SuspendedTime += span;
         foreach (SimServer server in world.Servers)
         {
             server.Clock = server.Clock with { StartedAt = server.Clock.StartedAt + span.Nanos };

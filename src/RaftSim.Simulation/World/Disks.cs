@@ -69,7 +69,7 @@ internal sealed class Disks(SimWorld world)
         bool hadUnsynced = DiskSteps is not null && server.Disk.HasUnsynced;
         server.Disk.TryComplete(wakeUp, out DiskCompletion completion);
         world.Loop.Record(next, HashOf(op, completion));
-        if (!world.IsCopy(server.Number))
+        if (!world.IsClone(server.Number))
         {
             world.Checkers.States.OnDiskOperation(server.Number, op.Kind, op.File);
         }

@@ -123,9 +123,9 @@ internal sealed class EventLoop(SimWorld world)
             server.BusyUntil = Math.Max(server.BusyUntil, world.Timeline.Now + spent.Nanos);
         }
 
-        if (server.Failure is { } failure)
+        if (server.FatalError is { } failure)
         {
-            server.Failure = null;
+            server.FatalError = null;
             world.Processes.HandleFatalError(server, failure);
             return;
         }
@@ -211,10 +211,10 @@ internal sealed class EventLoop(SimWorld world)
                 break;
             case SimEventKind.Applied when isCurrent:
                 Record(next, 0);
-                IReadOnlyList<ServerInput> reports = ExecuteApply(server, next.Slot);
-                for (int i = 0; i < reports.Count; i++)
+                IReadOnlyList<ServerInput> completions = ExecuteApply(server, next.Slot);
+                for (int i = 0; i < completions.Count; i++)
                 {
-                    Submit(server, reports[i]);
+                    Submit(server, completions[i]);
                 }
 
                 break;
@@ -231,7 +231,7 @@ internal sealed class EventLoop(SimWorld world)
                 SimClients.Guard(world.Runner.Driver!.Next);
                 break;
             case SimEventKind.ClientTimer:
-                world.Callers.Run(next.Slot);
+                world.Clients.Run(next.Slot);
                 break;
             case SimEventKind.Job:
                 world.Checkers.Jobs!.Next();
@@ -331,7 +331,7 @@ internal sealed class EventLoop(SimWorld world)
     // A deadline is usually postponed before it fires, so only one that moves earlier needs a new event.
     private void ScheduleDeadline(SimServer server)
     {
-        long due = server.Clock.WorldTimeOf(server.Node!.NextDeadline);
+        long due = server.Clock.SimTimeOf(server.Node!.NextDeadline);
         due = Math.Max(due, world.Timeline.Now);
         if (due < server.DeadlineAt && due != long.MaxValue)
         {

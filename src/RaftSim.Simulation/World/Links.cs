@@ -140,7 +140,7 @@ internal sealed class Links(SimWorld world)
         foreach (int server in servers)
         {
             world.At(server).Impairments++;
-            world.At(server).HiddenImpairments += isCut ? 0 : 1;
+            world.At(server).GrayFailures += isCut ? 0 : 1;
         }
     }
 
@@ -149,7 +149,7 @@ internal sealed class Links(SimWorld world)
         foreach (int server in servers)
         {
             world.At(server).Impairments--;
-            world.At(server).HiddenImpairments -= isCut ? 0 : 1;
+            world.At(server).GrayFailures -= isCut ? 0 : 1;
             world.Processes.MarkDisturbed(world.At(server));
         }
     }

@@ -93,7 +93,7 @@ internal sealed class Membership(SimWorld world)
     {
         world.Kill(server);
         world.At(server).Presence = Presence.Removed;
-        world.Record?.RecordState(server, LaneState.Removed);
+        world.Record?.RecordState(server, RowState.Removed);
         world.Log(world.At(server), "is shut down permanently");
     }
 

@@ -12,7 +12,7 @@ internal sealed class Observer(SimWorld world)
     /// <summary>Whether two servers were at the same index when their states were compared.</summary>
     public bool HasComparedStates { get; private set; }
 
-    public PrefixHashCache Prefixes { get; } = new();
+    public PrefixHashCache PrefixHashes { get; } = new();
 
     public void Observe(SimServer server, in AppliedEntry entry, ReadOnlyMemory<byte> result)
     {
@@ -68,7 +68,7 @@ internal sealed class Observer(SimWorld world)
 
             if (world.Has(Profile.Checked) && server.Node is { IsStarted: true } node)
             {
-                world.Checkers.Contacts.Deliver(server.Number, node, envelope, world.Copies.IsCopyAt(envelope.FromAddress));
+                world.Checkers.Contacts.Deliver(server.Number, node, envelope, world.Clones.IsCloneAt(envelope.FromAddress));
             }
         }
     }
@@ -96,7 +96,7 @@ internal sealed class Observer(SimWorld world)
         world.Checkers.Health!.RecordStats(
             status.Self,
             new ServerStats(contact, status.LastTerm, status.LastIndex),
-            world.IsCopy(server.Number) ? server.Options.Address : default);
+            world.IsClone(server.Number) ? server.Options.Address : default);
     }
 
     /// <inheritdoc cref="SimWorld.RequireLogs"/>
@@ -155,11 +155,11 @@ internal sealed class Observer(SimWorld world)
             check(observation);
         }
 
-        if (!world.IsCopy(server.Number))
+        if (!world.IsClone(server.Number))
         {
             world.Runner.UnderFaults?.Observe(observation);
             world.Runner.Injector?.Observe(observation);
-            world.Copies.EndCopiesInConfiguration(observation);
+            world.Clones.StopConfiguredClones(observation);
         }
     }
 

@@ -56,10 +56,10 @@ internal sealed class Processes(SimWorld world)
             server,
             new SessionMachine(machine),
             Draw.Of(world.Seed, RandomStream.Apply).At(server.Number).At(server.Incarnation));
-        world.Callers.Hosts[server.Number] = new SimHost(world, server);
-        server.Log = new ReplicaLog(world.Observer.Prefixes);
+        world.Clients.Hosts[server.Number] = new SimHost(world, server);
+        server.Log = new ReplicaLog(world.Observer.PrefixHashes);
         server.IsObserved = false;
-        world.Record?.RecordState(server.Number, LaneState.Starting);
+        world.Record?.RecordState(server.Number, RowState.Starting);
         server.Steps = 0;
         server.BusyUntil = world.Timeline.Now;
         server.DisturbedAt = world.Timeline.Now;
@@ -88,7 +88,7 @@ internal sealed class Processes(SimWorld world)
             new RequestDispatcher.Listener(world, server),
             Draw.Of(world.Seed, RandomStream.Server).At(server.Number).At(server.Incarnation).Stream(),
             now));
-        if (!world.IsCopy(server.Number))
+        if (!world.IsClone(server.Number))
         {
             world.Runner.Injector?.Started(server.Number);
         }
@@ -192,14 +192,14 @@ internal sealed class Processes(SimWorld world)
         {
             stopping.IsStopping = true;
             stopping.RestartsAfterStop = false;
-            stopping.Stopped += stopped;
+            stopping.OnStopped += stopped;
             world.Log(stopping, "is asked to stop");
-            world.Callers.Hosts[stopping.Number].Post(ServerInput.StopRequested());
+            world.Clients.Hosts[stopping.Number].Post(ServerInput.StopRequested());
         }
     });
 
     /// <summary>Runs an action when the current process of a server has shut down gracefully.</summary>
-    public void WhenStopped(int server, Action stopped) => world.At(server).Stopped += stopped;
+    public void WhenStopped(int server, Action stopped) => world.At(server).OnStopped += stopped;
 
     /// <summary>Ends a pause, and makes the server restart if it then stops.</summary>
     public void Unpause(SimServer server)
@@ -218,7 +218,7 @@ internal sealed class Processes(SimWorld world)
 
     public void EndProcess(SimServer server)
     {
-        Action? stopped = server.Stopped;
+        Action? stopped = server.OnStopped;
         bool restarts = server.RestartsAfterStop;
         if (server.PendingLoss == PendingDiskLoss.Lost)
         {
@@ -241,7 +241,7 @@ internal sealed class Processes(SimWorld world)
     public void Stop(SimServer server, string description)
     {
         world.Log(server, description);
-        world.Record?.RecordState(server.Number, LaneState.Down);
+        world.Record?.RecordState(server.Number, RowState.Down);
         world.StateDirectories.EndStateMachine(server);
         server.Node = null;
         server.Apply = null;
@@ -253,7 +253,7 @@ internal sealed class Processes(SimWorld world)
         server.CrashBeforeSync = null;
         server.IsStopping = false;
         server.RestartsAfterStop = false;
-        server.Stopped = null;
+        server.OnStopped = null;
         server.PausedUntil = 0;
         server.DisturbedAt = world.Timeline.Now;
         foreach (SimRequest request in server.PendingRequests)
@@ -262,7 +262,7 @@ internal sealed class Processes(SimWorld world)
         }
 
         server.PendingRequests.Clear();
-        world.Callers.Hosts[server.Number].Close();
+        world.Clients.Hosts[server.Number].Close();
         ScheduleRefusals(server);
         foreach (IChecker checker in world.Checkers.ListenersTo(server).All)
         {
@@ -286,9 +286,9 @@ internal sealed class Processes(SimWorld world)
             throw new ViolationException("no-fatal", $"server {server.Number} stopped with an error: {reason}");
         }
 
-        bool isRefused = server.PendingLoss == PendingDiskLoss.BitRot && !server.IsObserved;
+        bool isDiskRejected = server.PendingLoss == PendingDiskLoss.BitRot && !server.IsObserved;
         Crash(server.Number);
-        if (isRefused)
+        if (isDiskRejected)
         {
             world.Disks.ReplaceDisk(server);
         }
@@ -336,7 +336,7 @@ internal sealed class Processes(SimWorld world)
     {
         new RequestDispatcher.Listener(world, server).Raised(
             new(ServerEventKind.Fatal, error) { Code = new(EventAction.Stop, EventPhase.Issued) });
-        server.Failure = null;
+        server.FatalError = null;
         Kill(server.Number);
     }
 

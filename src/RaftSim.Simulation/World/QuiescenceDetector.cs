@@ -54,7 +54,7 @@ internal sealed class QuiescenceDetector(SimWorld world, SimScenario scenario)
         && _config.MaxTrailingLogs >= AutopilotConfig.Default.MaxTrailingLogs
         && scenario.Steps.All(
             static step => _instantVerbs.Contains(step.Verb, StringComparer.Ordinal) && !CountsWrites(step.Text))
-        && !scenario.Forbidden.Any(static never => CountsWrites(never.Text));
+        && !scenario.Forbidden.Any(static forbidden => CountsWrites(forbidden.Line));
 
     private static bool CountsWrites(string line) => line.Contains("committed", StringComparison.OrdinalIgnoreCase);
 

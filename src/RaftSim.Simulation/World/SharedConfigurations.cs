@@ -31,11 +31,11 @@ internal sealed class SharedConfigurations
         return ConfigurationWire.Encode(configuration);
     }
 
-    private Configuration Decode(ReadOnlyMemory<byte> bytes) => _decoded.TryFind(bytes, out Configuration known)
-        ? known
+    private Configuration Decode(ReadOnlyMemory<byte> bytes) => _decoded.TryFind(bytes, out Configuration cached)
+        ? cached
         : _decoded[bytes.ToArray()] = ConfigurationWire.Decode(bytes, Intern);
 
-    private string Intern(string text) => _interned.TryFind(text, out string known) ? known : text;
+    private string Intern(string text) => _interned.TryFind(text, out string cached) ? cached : text;
 
     private sealed class BytesComparer : IEqualityComparer<ReadOnlyMemory<byte>>
     {

@@ -36,27 +36,27 @@ internal enum Presence : byte
 internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
 {
     /// <summary>Called at the next operation of the slow disk.</summary>
-    public FirstEffect SlowDiskEffect;
+    public OneShotCallback SlowDiskEffect;
 
     /// <summary>Called at the operation that stalls the disk.</summary>
-    public FirstEffect StalledDiskEffect;
+    public OneShotCallback StalledDiskEffect;
 
     /// <summary>Called when the full disk rejects an operation.</summary>
-    public FirstEffect FullDiskEffect;
+    public OneShotCallback FullDiskEffect;
 
     /// <summary>Called when the server crashes at a disk operation.</summary>
-    public FirstEffect CrashAtIoEffect;
+    public OneShotCallback CrashAtIoEffect;
 
     /// <summary>Called when a step takes longer than usual.</summary>
-    public FirstEffect SlowStepEffect;
+    public OneShotCallback SlowStepEffect;
 
     /// <summary>Called when a batch of commands takes longer than usual.</summary>
-    public FirstEffect SlowApplyEffect;
+    public OneShotCallback SlowApplyEffect;
 
-    private FirstEffect _pauseEffect;
+    private OneShotCallback _pauseEffect;
     private ServerInput[] _inbox = new ServerInput[16];
     // The last simulation time that was converted, and the server's local time for it.
-    private (long World, MonoTime Shown) _cached = (-1, default);
+    private (long SimTime, MonoTime LocalTime) _cached = (-1, default);
 
     public int Number { get; } = number;
 
@@ -85,7 +85,7 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     public SimClock Clock
     {
         get;
-        set => (field, _cached.World) = (value, -1);
+        set => (field, _cached.SimTime) = (value, -1);
     }
 
     public SimApplyStage? Apply { get; set; }
@@ -109,7 +109,7 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     public ref readonly RaftStatus Status => ref LastStatus.Value;
 
     /// <summary>The latest status of this incarnation; that of an empty server until it is observed.</summary>
-    public ref readonly RaftStatus Current => ref (IsObserved ? LastStatus : SharedStatus.Unknown).Value;
+    public ref readonly RaftStatus CurrentStatus => ref (IsObserved ? LastStatus : SharedStatus.Unknown).Value;
 
     public SharedStatus LastStatus { get; set; } = SharedStatus.Unknown;
 
@@ -179,7 +179,7 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     public int Impairments { get; set; }
 
     /// <summary>How many of those faults are not visible as partitions: all kinds of slowdown, and flapping links.</summary>
-    public int HiddenImpairments { get; set; }
+    public int GrayFailures { get; set; }
 
     /// <summary>The number of the disk operation that began last.</summary>
     public int DiskOperationId { get; set; }
@@ -191,13 +191,13 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     public bool RestartsAfterStop { get; set; }
 
     /// <summary>Called when the server has shut down gracefully.</summary>
-    public Action? Stopped { get; set; }
+    public Action? OnStopped { get; set; }
 
     /// <summary>Whether a script has given the server a setting that must cause a fatal error.</summary>
     public bool MustFail { get; set; }
 
     /// <summary>The fatal error of the current step, if any.</summary>
-    public string? Failure { get; set; }
+    public string? FatalError { get; set; }
 
     /// <summary>The requests that this incarnation has not replied to yet.</summary>
     public List<SimRequest> PendingRequests { get; } = [];
@@ -258,7 +258,8 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     /// <summary>
     /// Returns the server's monotonic time. The last result is cached, because many checkers read it in the same step.
     /// </summary>
-    public MonoTime TimeAt(long world) => (_cached.World == world ? _cached : _cached = (world, Clock.At(world))).Shown;
+    public MonoTime TimeAt(long simTime) =>
+        (_cached.SimTime == simTime ? _cached : _cached = (simTime, Clock.At(simTime))).LocalTime;
 
     public void Enqueue(in ServerInput input)
     {

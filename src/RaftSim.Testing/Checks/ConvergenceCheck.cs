@@ -31,7 +31,7 @@ internal sealed class ConvergenceCheck(ScheduleRun run)
     }
 
     // During an upgrade, servers of the new version may legitimately remain non-voters.
-    private static bool OwesVote(AutopilotState health) =>
+    private static bool HasPendingPromotion(AutopilotState health) =>
         health.Servers.Any(static one => one is { HasVotingRights: false, Server.NodeType: NodeType.Voter, Health.Healthy: true })
         && health.Servers.DistinctBy(static one => one.Server.Version, StringComparer.Ordinal).Count() == 1;
 
@@ -43,9 +43,9 @@ internal sealed class ConvergenceCheck(ScheduleRun run)
             (machine.BeginQuery(query) ?? (writer => machine.Query(query, writer)))(result);
             return Convert.ToHexString(result.WrittenSpan);
         }
-        catch (Exception refusal)
+        catch (Exception exception)
         {
-            return refusal.Message;
+            return exception.Message;
         }
     }
 
@@ -56,7 +56,7 @@ internal sealed class ConvergenceCheck(ScheduleRun run)
             await run.StartAsync(server);
         }
 
-        if (_cluster.Leader is not int leader || await run.GetHealthAsync() is not { } health || OwesVote(health))
+        if (_cluster.Leader is not int leader || await run.GetHealthAsync() is not { } health || HasPendingPromotion(health))
         {
             return false;
         }
@@ -71,7 +71,7 @@ internal sealed class ConvergenceCheck(ScheduleRun run)
 
         foreach (int server in members)
         {
-            if (!await run.ServesAsync(server))
+            if (!await run.IsServingAsync(server))
             {
                 return false;
             }

@@ -35,7 +35,7 @@ internal sealed class RequestHistory(ClusterDriver cluster)
     public IReadOnlyList<ClientRequest> Requests => Locked(() => _requests.ToArray());
 
     /// <summary>Sends a command or query of the schedule, and records its outcome.</summary>
-    public void SendListed(int server, ServerRequest request, Action<ServerReply> responded)
+    public void SendAndRecord(int server, ServerRequest request, Action<ServerReply> responded)
     {
         ClientRequest sent =
             request is QueryRequest query ? new(true, query.Query) : new(false, ((ProposeRequest)request).Payload);
@@ -63,10 +63,10 @@ internal sealed class RequestHistory(ClusterDriver cluster)
     /// <summary>Adds 1 to a counter, if it still has the highest value observed in any response.</summary>
     public void Increment(int server, string counter, Action<ServerReply> responded)
     {
-        CounterValue known = Locked(() => _counters.GetValueOrDefault(Prefix + counter));
+        CounterValue highest = Locked(() => _counters.GetValueOrDefault(Prefix + counter));
         byte[] next = new byte[sizeof(long)];
-        BinaryPrimitives.WriteInt64LittleEndian(next, known.Value + 1);
-        Send(server, new WriteRecordsRequest([new(Prefix + counter, next) { Cas = known.Index.Value }]), responded);
+        BinaryPrimitives.WriteInt64LittleEndian(next, highest.Value + 1);
+        Send(server, new WriteRecordsRequest([new(Prefix + counter, next) { Cas = highest.Index.Value }]), responded);
     }
 
     /// <summary>Reads all counters.</summary>
@@ -75,8 +75,8 @@ internal sealed class RequestHistory(ClusterDriver cluster)
     /// <summary>Sends any request, and checks its response.</summary>
     public void Send(int server, ServerRequest request, Action<ServerReply> responded)
     {
-        Knowledge before =
-            Locked(() => new Knowledge(_lastWrite, _lastCommand, request is GetRecordsRequest ? [.. _counters] : []));
+        ObservedState before =
+            Locked(() => new ObservedState(_lastWrite, _lastCommand, request is GetRecordsRequest ? [.. _counters] : []));
         cluster.Send(server, request, reply =>
         {
             if (Locked(() => Check(request, reply, before)) is { } violation)
@@ -96,7 +96,7 @@ internal sealed class RequestHistory(ClusterDriver cluster)
     private static long ValueOf(ReadOnlyMemory<byte>? bytes) =>
         bytes is { } set ? BinaryPrimitives.ReadInt64LittleEndian(set.Span) : 0;
 
-    private string? Check(ServerRequest request, ServerReply reply, Knowledge before)
+    private string? Check(ServerRequest request, ServerReply reply, ObservedState before)
     {
         switch (request, reply)
         {
@@ -114,7 +114,7 @@ internal sealed class RequestHistory(ClusterDriver cluster)
         }
     }
 
-    private string? CheckWrite(LogIndex index, Knowledge before)
+    private string? CheckWrite(LogIndex index, ObservedState before)
     {
         _lastWrite = LogIndex.Max(_lastWrite, index);
         return index > before.LastWrite && _acknowledged.Add(index)
@@ -122,15 +122,15 @@ internal sealed class RequestHistory(ClusterDriver cluster)
             : $"a write was lost: index {index} was acknowledged although the acknowledged log had reached it";
     }
 
-    private string? CheckRead(IReadOnlyList<ClusterRecord> records, Knowledge before)
+    private string? CheckRead(IReadOnlyList<ClusterRecord> records, ObservedState before)
     {
-        foreach ((string counter, CounterValue known) in before.Counters)
+        foreach ((string counter, CounterValue highest) in before.Counters)
         {
             long value =
                 ValueOf(records.FirstOrDefault(one => string.Equals(one.Name, counter, StringComparison.Ordinal))?.Value);
-            if (value < known.Value)
+            if (value < highest.Value)
             {
-                return $"a write was lost or a read was stale: a counter had {value} after it had {known.Value}";
+                return $"a write was lost or a read was stale: a counter had {value} after it had {highest.Value}";
             }
         }
 
@@ -140,7 +140,7 @@ internal sealed class RequestHistory(ClusterDriver cluster)
 
     private string? Observe(string counter, CounterValue seen)
     {
-        _counters[counter] = _counters.GetValueOrDefault(counter) is var known && known.Value > seen.Value ? known : seen;
+        _counters[counter] = _counters.GetValueOrDefault(counter) is var highest && highest.Value > seen.Value ? highest : seen;
         _writtenAt.TryAdd((counter, seen.Value), seen.Index);
         return _writtenAt[(counter, seen.Value)] is var first && first != seen.Index
             ? $"a write was lost: check-and-set took a counter to {seen.Value} at index {first}, and again at {seen.Index}"
@@ -158,5 +158,5 @@ internal sealed class RequestHistory(ClusterDriver cluster)
     private readonly record struct CounterValue(long Value, LogIndex Index);
 
     // The indexes and counter values that had been observed when a request was sent.
-    private sealed record Knowledge(LogIndex LastWrite, LogIndex LastCommand, KeyValuePair<string, CounterValue>[] Counters);
+    private sealed record ObservedState(LogIndex LastWrite, LogIndex LastCommand, KeyValuePair<string, CounterValue>[] Counters);
 }

@@ -11,7 +11,7 @@ namespace RaftSim.Testing;
 /// </summary>
 internal sealed class ResultComparison
 {
-    private readonly ConcurrentDictionary<LogIndex, (string Witness, byte[] Command, byte[] Result)> _first = new();
+    private readonly ConcurrentDictionary<LogIndex, (string Source, byte[] Command, byte[] Result)> _first = new();
     private volatile string? _violation;
 
     /// <summary>The first divergence; <see langword="null"/> if there is none.</summary>
@@ -19,19 +19,19 @@ internal sealed class ResultComparison
 
     public IApplyObserver ObserverOf(string server) => new Observer(this, server);
 
-    public void Compare(string witness, LogIndex index, ReadOnlyMemory<byte> command, ReadOnlyMemory<byte> result)
+    public void Compare(string source, LogIndex index, ReadOnlyMemory<byte> command, ReadOnlyMemory<byte> result)
     {
         (string other, byte[] otherCommand, byte[] otherResult) =
-            _first.GetOrAdd(index, (witness, command.ToArray(), result.ToArray()));
+            _first.GetOrAdd(index, (source, command.ToArray(), result.ToArray()));
         if (!command.Span.SequenceEqual(otherCommand))
         {
             _violation ??= $"a write was lost: index {index} has the command {ByteFormatter.Of(otherCommand)} for {other}, "
-                + $"and {ByteFormatter.Of(command.Span)} for {witness}";
+                + $"and {ByteFormatter.Of(command.Span)} for {source}";
         }
         else if (!result.Span.SequenceEqual(otherResult))
         {
             _violation ??= $"the command {ByteFormatter.Of(command.Span)} at index {index} has the result "
-                + $"{ByteFormatter.Of(otherResult)} for {other}, and {ByteFormatter.Of(result.Span)} for {witness}: "
+                + $"{ByteFormatter.Of(otherResult)} for {other}, and {ByteFormatter.Of(result.Span)} for {source}: "
                 + "the state machine is not deterministic, or its snapshot lacks a part of the state";
         }
     }

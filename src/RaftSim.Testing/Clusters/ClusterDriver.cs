@@ -80,7 +80,7 @@ internal abstract class ClusterDriver(ClusterSetup setup) : IAsyncDisposable
     public abstract void Heal();
 
     /// <summary>Records that the removal of a server was acknowledged.</summary>
-    public virtual void NoteLeft(int server)
+    public virtual void RecordLeave(int server)
     {
     }
 

@@ -14,21 +14,21 @@ internal class RealCluster : ClusterDriver
     private readonly TransportFactory _transport;
     private readonly IRaftEngine? _engine;
     private readonly ServerAddress[] _addresses;
-    private readonly ScratchDirectory _folder = new();
+    private readonly ScratchDirectory _directory = new();
     private readonly ConcurrentDictionary<string, IStateMachine> _machines = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<Term, ServerAddress> _leaders = new();
     private readonly ResultComparison _results = new();
     private LocalCluster? _cluster;
     private int _created;
     private bool _hasCore;
-    private volatile string? _twoLeaders;
+    private volatile string? _electionViolation;
 
     public RealCluster(ClusterSetup setup, TransportFactory transport, IRaftEngine? engine)
         : base(setup)
     {
         (_transport, _engine) = (transport, engine);
         _addresses = [.. Enumerable.Range(0, setup.Capacity).Select(static _ => LoopbackAddresses.Next())];
-        Network = new(setup.Schedule.Seed) { Sent = NoteHeartbeat };
+        Network = new(setup.Schedule.Seed) { Sent = RecordHeartbeat };
     }
 
     public FaultyNetwork Network { get; }
@@ -46,7 +46,7 @@ internal class RealCluster : ClusterDriver
         _cluster = new(new LocalClusterOptions
         {
             Servers = Setup.Schedule.Servers,
-            DataFolder = _folder.Path,
+            DataFolder = _directory.Path,
             StateMachine = name => _machines[name] = Setup.CreateStateMachine(),
             Configure = options => Configure(options, _created++),
         });
@@ -57,7 +57,7 @@ internal class RealCluster : ClusterDriver
     {
         await Task.Delay(TimeSpan.FromMilliseconds(TickMilliseconds), TimeProvider.System);
         await (Nodes.Completion.IsFaulted ? Nodes.Completion : Task.CompletedTask);
-        CheckFailedException.ThrowIf(_twoLeaders ?? _results.Violation);
+        CheckFailedException.ThrowIf(_electionViolation ?? _results.Violation);
     }
 
     public override void After(int milliseconds, Action action) =>
@@ -138,7 +138,7 @@ internal class RealCluster : ClusterDriver
     {
         Network.Heal();
         await (_cluster?.DisposeAsync() ?? ValueTask.CompletedTask);
-        _folder.Delete();
+        _directory.Delete();
         _ = _hasCore ? _cores.Release() : 0;
     }
 
@@ -148,7 +148,7 @@ internal class RealCluster : ClusterDriver
         ServerAddress address = options.Address = _addresses[server];
         options.Transport = received => Network.Wrap(address, _transport(address, received));
         options.Engine = _engine;
-        options.DataFolder = Path.Combine(_folder.Path, options.Name);
+        options.DataFolder = Path.Combine(_directory.Path, options.Name);
         options.ApplyObserver = _results.ObserverOf(options.Name);
     }
 
@@ -172,12 +172,12 @@ internal class RealCluster : ClusterDriver
     }
 
     // Only a leader sends heartbeats with a term.
-    private void NoteHeartbeat(ServerAddress sender, Envelope envelope)
+    private void RecordHeartbeat(ServerAddress sender, Envelope envelope)
     {
         if (envelope.Message is { Kind: ServerMessageKind.Raft, Raft: { Kind: RaftMessageKind.Heartbeat, Term: var term } }
             && term != Term.Zero && _leaders.GetOrAdd(term, sender) is var first && first != sender)
         {
-            _twoLeaders =
+            _electionViolation =
                 $"s{Array.IndexOf(_addresses, first)} and s{Array.IndexOf(_addresses, sender)} have both led in term {term}";
         }
     }

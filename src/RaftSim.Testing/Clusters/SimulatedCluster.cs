@@ -33,7 +33,7 @@ internal class SimulatedCluster(ClusterSetup setup) : ClusterDriver(setup)
     public override Task TickAsync() => Do(() => World.RunFor(Duration.Milliseconds(TickMilliseconds)));
 
     public override void After(int milliseconds, Action action) =>
-        World.Callers.After(Duration.Milliseconds(milliseconds), action);
+        World.Clients.After(Duration.Milliseconds(milliseconds), action);
 
     public override void Send(int server, ServerRequest request, Action<ServerReply> responded) =>
         World.Calls.CallAsClient(server, request, responded);
@@ -85,7 +85,7 @@ internal class SimulatedCluster(ClusterSetup setup) : ClusterDriver(setup)
         World.Heal();
     }
 
-    public override void NoteLeft(int server) => World.Membership.RecordLeave(server);
+    public override void RecordLeave(int server) => World.Membership.RecordLeave(server);
 
     public override ValueTask DisposeAsync()
     {

@@ -7,12 +7,12 @@ internal sealed class TransportEndpoint
 {
     private readonly Lock _gate = new();
     private readonly List<Envelope> _arrived = [];
-    private readonly ManualResetEventSlim[] _open = [.. Enum.GetValues<Lane>().Select(_ => new ManualResetEventSlim(true))];
+    private readonly ManualResetEventSlim[] _laneGates = [.. Enum.GetValues<Lane>().Select(_ => new ManualResetEventSlim(true))];
 
     public TransportEndpoint(ServerId id) => Id = id;
 
     /// <summary>Called after each arrival.</summary>
-    public Action? Arrival { get; set; }
+    public Action? OnArrival { get; set; }
 
     public ServerId Id { get; }
 
@@ -48,22 +48,22 @@ internal sealed class TransportEndpoint
     /// <summary>Accepts a message; blocks while its lane is blocked.</summary>
     public void Accept(Envelope envelope)
     {
-        _open[(int)envelope.Lane].Wait();
+        _laneGates[(int)envelope.Lane].Wait();
         lock (_gate)
         {
             _arrived.Add(envelope);
         }
 
-        Arrival?.Invoke();
+        OnArrival?.Invoke();
     }
 
     /// <summary>Makes the server block at every message of this lane from now on.</summary>
-    public void Block(Lane lane) => _open[(int)lane].Reset();
+    public void Block(Lane lane) => _laneGates[(int)lane].Reset();
 
     /// <summary>Lets the server accept all messages again.</summary>
     public void Unblock()
     {
-        foreach (ManualResetEventSlim lane in _open)
+        foreach (ManualResetEventSlim lane in _laneGates)
         {
             lane.Set();
         }

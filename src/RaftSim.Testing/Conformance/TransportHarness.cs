@@ -17,7 +17,7 @@ internal class TransportHarness(Func<TransportEndpoint, ITransport> open) : IAsy
     /// <summary>Starts a new server that listens at its own address.</summary>
     public async Task<TransportEndpoint> StartAsync()
     {
-        TransportEndpoint endpoint = new(new($"server-{_endpoints.Count + 1}")) { Arrival = () => _changed.Release() };
+        TransportEndpoint endpoint = new(new($"server-{_endpoints.Count + 1}")) { OnArrival = () => _changed.Release() };
         _endpoints.Add(endpoint);
         await OpenAsync(endpoint);
         return endpoint;

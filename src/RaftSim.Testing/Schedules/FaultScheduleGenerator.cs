@@ -52,9 +52,9 @@ public sealed class FaultScheduleGenerator
     /// </summary>
     public Arbitrary<FaultSchedule> ToArbitrary()
     {
-        if (FindProblem() is { } problem)
+        if (Validate() is { } error)
         {
-            throw new InvalidOperationException(problem);
+            throw new InvalidOperationException(error);
         }
 
         Gen<FaultSchedule> schedules =
@@ -89,7 +89,7 @@ public sealed class FaultScheduleGenerator
         }
     }
 
-    private string? FindProblem()
+    private string? Validate()
     {
         if (Weights.FirstOrDefault(static weight => weight.Value < 0) is { Value: < 0 } negative)
         {

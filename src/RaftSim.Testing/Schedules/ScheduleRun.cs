@@ -9,10 +9,10 @@ namespace RaftSim.Testing;
 internal sealed class ScheduleRun
 {
     /// <summary>Longer than the servers' request timeout, so that every running server responds.</summary>
-    public const int ResponseLimitMilliseconds = 3_000;
+    public const int ResponseTimeoutMilliseconds = 3_000;
 
     private const int StepWaitMilliseconds = 300;
-    private const int RecoveryLimitMilliseconds = 90_000;
+    private const int RecoveryTimeoutMilliseconds = 90_000;
 
     private readonly Dictionary<int, long> _pausedUntil = [];
 
@@ -61,7 +61,7 @@ internal sealed class ScheduleRun
     {
         await Cluster.StartAsync();
         await RequireAsync("the servers did not form a cluster", async () =>
-            Cluster.Leader is int leader && Members.Length == Cluster.Count && await ServesAsync(leader));
+            Cluster.Leader is int leader && Members.Length == Cluster.Count && await IsServingAsync(leader));
         Array.ForEach(Members, Clients.Start);
     }
 
@@ -93,7 +93,7 @@ internal sealed class ScheduleRun
     /// <summary>Retries an attempt until it succeeds. Fails the run if that takes longer than any recovery should.</summary>
     public async Task RequireAsync(string failure, Func<Task<bool>> attempt)
     {
-        for (long end = _now + RecoveryLimitMilliseconds; !await attempt(); await TickAsync())
+        for (long end = _now + RecoveryTimeoutMilliseconds; !await attempt(); await TickAsync())
         {
             if (_now >= end)
             {
@@ -102,24 +102,25 @@ internal sealed class ScheduleRun
                     .Select(server => (View: new ServerView(Cluster, server, health), State: Cluster.StateOf(server)))
                     .Select(static one => $"\n  {one.View}, {one.State.Role}, last index {one.State.LastIndex}, "
                         + $"applied {one.State.Applied}, healthy: {one.View.IsHealthy}");
-                throw new CheckFailedException($"{failure} within {RecoveryLimitMilliseconds / 1_000} s{string.Concat(servers)}");
+                throw new CheckFailedException(
+                    $"{failure} within {RecoveryTimeoutMilliseconds / 1_000} s{string.Concat(servers)}");
             }
         }
     }
 
     /// <summary>Sends a command or query of the schedule.</summary>
     public Task SendAsync(int server, ServerRequest request) =>
-        ResponseOfAsync(responded => History.SendListed(server, request, responded), StepWaitMilliseconds);
+        ResponseOfAsync(responded => History.SendAndRecord(server, request, responded), StepWaitMilliseconds);
 
     /// <summary>Sends a request. Returns <see langword="null"/> if it is still in flight at the timeout.</summary>
     public Task<ServerReply?> RequestAsync(int server, ServerRequest request, int milliseconds = StepWaitMilliseconds) =>
         ResponseOfAsync(responded => History.Send(server, request, responded), milliseconds);
 
     /// <summary>Returns whether a server completes a write and a read.</summary>
-    public async Task<bool> ServesAsync(int server) =>
-        await ResponseOfAsync(responded => History.Increment(server, "probe", responded), ResponseLimitMilliseconds)
+    public async Task<bool> IsServingAsync(int server) =>
+        await ResponseOfAsync(responded => History.Increment(server, "probe", responded), ResponseTimeoutMilliseconds)
             is WriteRecordsReply
-        && await ResponseOfAsync(responded => History.Read(server, responded), ResponseLimitMilliseconds) is RecordsReply;
+        && await ResponseOfAsync(responded => History.Read(server, responded), ResponseTimeoutMilliseconds) is RecordsReply;
 
     /// <summary>Returns the leader's autopilot state; <see langword="null"/> if no leader responds.</summary>
     public async Task<AutopilotState?> GetHealthAsync() => Cluster.Leader is int leader && !_pausedUntil.ContainsKey(leader)
@@ -201,7 +202,7 @@ internal sealed class ScheduleRun
     }
 
     public Task LeaveAsync(int server) =>
-        RemoveAsync(server, RequestAsync(server, new LeaveRequest(), ResponseLimitMilliseconds));
+        RemoveAsync(server, RequestAsync(server, new LeaveRequest(), ResponseTimeoutMilliseconds));
 
     /// <summary>Waits for the response to a removal, and stops the server permanently if it is acknowledged.</summary>
     public async Task RemoveAsync(int server, Task<ServerReply?> response)
@@ -210,7 +211,7 @@ internal sealed class ScheduleRun
         if (await response is DoneReply)
         {
             _left.Add(server);
-            Cluster.NoteLeft(server);
+            Cluster.RecordLeave(server);
             await CrashAsync(server);
         }
     }

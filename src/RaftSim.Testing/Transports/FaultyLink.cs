@@ -139,10 +139,10 @@ public sealed class FaultyLink
 
     /// <summary>Waits until data of a stream that is sent now would arrive.</summary>
     /// <param name="bytes">The size of the data.</param>
-    /// <param name="hasWaited">Whether it was sent while earlier data was in transit, so that its latency has passed.</param>
-    internal async Task TransmitAsync(int bytes, bool hasWaited)
+    /// <param name="isPipelined">Whether it was sent while earlier data was in transit, so that its latency has passed.</param>
+    internal async Task TransmitAsync(int bytes, bool isPipelined)
     {
-        TimeSpan delay = hasWaited ? TimeSpan.Zero : Latency;
+        TimeSpan delay = isPipelined ? TimeSpan.Zero : Latency;
         lock (_gate)
         {
             delay += IsLost() ? _retransmission : TimeSpan.Zero;

@@ -24,7 +24,7 @@ internal sealed class FaultyStreamTransport : FaultyTransport, IStreamTransport
 
         for (int trip = 0; trip < outbound.HandshakeTrips; trip++)
         {
-            await outbound.TransmitAsync(0, hasWaited: false).WaitAsync(cancellationToken);
+            await outbound.TransmitAsync(0, isPipelined: false).WaitAsync(cancellationToken);
         }
 
         Stream remote = await _inner.OpenStreamAsync(address, cancellationToken);
@@ -37,13 +37,13 @@ internal sealed class FaultyStreamTransport : FaultyTransport, IStreamTransport
         {
             await Task.WhenAll(
                 RelayAsync(
-                    relay, remote, (bytes, hasWaited) => outbound.Interceptor is { } interceptor && interceptor.Holds(number)
+                    relay, remote, (bytes, isPipelined) => outbound.Interceptor is { } interceptor && interceptor.Holds(number)
                     ? interceptor.Released
-                    : outbound.TransmitAsync(bytes, hasWaited)),
-                RelayAsync(remote, relay, (bytes, hasWaited) =>
+                    : outbound.TransmitAsync(bytes, isPipelined)),
+                RelayAsync(remote, relay, (bytes, isPipelined) =>
                 {
                     outbound.Interceptor?.Responded(number);
-                    return inbound.TransmitAsync(bytes, hasWaited);
+                    return inbound.TransmitAsync(bytes, isPipelined);
                 }));
             outbound.Remove(remote);
         }
@@ -57,14 +57,14 @@ internal sealed class FaultyStreamTransport : FaultyTransport, IStreamTransport
             for (bool isFirst = true; ; isFirst = false)
             {
                 ValueTask<int> read = source.ReadAsync(buffer);
-                bool hasWaited = read.IsCompleted && !isFirst;
+                bool isPipelined = read.IsCompleted && !isFirst;
                 int count = await read;
                 if (count == 0)
                 {
                     return;
                 }
 
-                await transmit(count, hasWaited);
+                await transmit(count, isPipelined);
                 await sink.WriteAsync(buffer.AsMemory(0, count));
                 await sink.FlushAsync();
             }

@@ -6,7 +6,7 @@ namespace RaftSim.Testing;
 /// <summary>Allocates unused addresses on the loopback interface. Thread-safe.</summary>
 internal static class LoopbackAddresses
 {
-    private const int RememberedMax = 2_000;
+    private const int RecentMax = 2_000;
 
     // A port is free again while its server restarts, so the OS might assign it twice.
     private static readonly Queue<IPEndPoint> _recent = [];
@@ -27,7 +27,7 @@ internal static class LoopbackAddresses
             while (_recent.Contains(endpoint));
 
             _recent.Enqueue(endpoint);
-            _ = _recent.Count > RememberedMax && _recent.TryDequeue(out _);
+            _ = _recent.Count > RecentMax && _recent.TryDequeue(out _);
             return new(endpoint.ToString());
         }
     }

@@ -11,7 +11,7 @@ public sealed class OutboxTests
         var outbox = new Outbox();
         for (ulong i = 1; i <= 40; i++)
         {
-            outbox.Post(Lone.Vote(2, i, 1, 1), after: i % 3, durable: 0);
+            outbox.Post(Lone.Vote(2, i, 1, 1), barrier: i % 3, durable: 0);
         }
 
         Assert.All(Take(outbox), t => Assert.Equal(0UL, t % 3));

@@ -38,7 +38,7 @@ public sealed class DiscoveryTests
         rig.Discovery.Misrouted.Handle(PartsRig.From(9, PartsRig.Cluster) with { To = new("former") }, rig.Now);
         rig.Discovery.Tick(rig.Now);
 
-        Assert.False(rig.Discovery.Joining.MayForm);
+        Assert.False(rig.Discovery.Joining.CanBootstrap);
         Assert.Contains(rig.Sent, static sent => sent is
         {
             ToAddress.Value: "a9", Message.Body: Announcement { Intent: JoinIntent.Asks },
@@ -51,7 +51,7 @@ public sealed class DiscoveryTests
             rig.Discovery.Tick(rig.Now);
         }
 
-        Assert.True(rig.Discovery.Joining.MayForm);
+        Assert.True(rig.Discovery.Joining.CanBootstrap);
         Assert.Equal(["a2", "a3"], rig.Sent.Select(static sent => sent.ToAddress.Value));
     }
 }

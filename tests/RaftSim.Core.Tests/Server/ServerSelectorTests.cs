@@ -37,7 +37,7 @@ public sealed class ServerSelectorTests
         Assert.Equal((null, true), (choice.Server, choice.IsUnknown));
         Assert.Equal(
             $"\"{text}\": no such server; the servers are s1, db.example, c at 10.0.0.3:1, d at 10.0.0.4:1, e at 10.0.0.5:1",
-            choice.Problem);
+            choice.Error);
     }
 
     [Fact]
@@ -47,7 +47,7 @@ public sealed class ServerSelectorTests
         Assert.Equal((null, false), (choice.Server, choice.IsUnknown));
         Assert.Equal(
             "\"s3\": may mean several servers; use an id or an address: c at 10.0.0.3:1 (s3), d at 10.0.0.4:1 (s3)",
-            choice.Problem);
+            choice.Error);
     }
 
     // A server is not removed by name while another one, which may be its predecessor, has no known name.

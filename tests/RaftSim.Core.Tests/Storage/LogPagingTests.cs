@@ -141,7 +141,7 @@ public sealed class LogPagingTests
             return false;
         }
 
-        LogOutline outline = new();
+        LogMetadata outline = new();
         outline.Append(log.Runs);
         Assert.All(_model, entry => Assert.Equal(entry.Term, outline.TermAt(entry.Index)));
         Assert.Equal(

@@ -38,7 +38,7 @@ public sealed class LogReaderTests
             new(2, null, null, new LogIndex(3), StoredLogs.Entries(3, 3, "c", new string('d', 20_000))));
         LogPaging paging = new(new(8 << 10), static (_, _) => false);
         LogReading reading = StoredLogs.Read(disk, paging);
-        reading.ReadAgain = visit => StoredLogs.Read(disk, paging, visit);
+        reading.Rescan = visit => StoredLogs.Read(disk, paging, visit);
         List<int> lengths = [];
 
         reading.ForEachEntry(entry => lengths.Add(entry.Payload.Length));

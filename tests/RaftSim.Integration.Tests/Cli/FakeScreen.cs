@@ -55,7 +55,7 @@ internal sealed class FakeScreen : TextWriter, IAnsiConsoleOutput
             Interactive = InteractionSupport.No,
             Out = this,
         }),
-        Keys = () => _keys.Reader,
+        ReadKeys = () => _keys.Reader,
     };
 
     /// <summary>Presses keys.</summary>

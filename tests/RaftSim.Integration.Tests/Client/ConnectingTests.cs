@@ -51,7 +51,7 @@ public sealed class ConnectingTests
         using ClusterClient client = new(new ClusterClientOptions
         {
             Address = $"http://{host}:{new Uri(server.Url).Port}",
-            Defaults = name => name is "http_proxy" ? new(name, proxy.Url) : null,
+            LookupEnv = name => name is "http_proxy" ? new(name, proxy.Url) : null,
         });
 
         Assert.Null(await client.GetVariableAsync("a"));

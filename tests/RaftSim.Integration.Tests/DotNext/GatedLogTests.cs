@@ -89,8 +89,8 @@ public sealed class GatedLogTests : IDisposable
             await AppendAsync(log, end + 1);
             Assert.Equal(end + 1, log.DurableIndex);
         });
-        Assert.Equal(log.Disabled == LogGuards.Gap, failure is WriteAheadLog.InternalException);
-        Assert.Equal(log.Disabled == LogGuards.None, failure is null);
+        Assert.Equal(log.DisabledGuards == LogGuards.Gap, failure is WriteAheadLog.InternalException);
+        Assert.Equal(log.DisabledGuards == LogGuards.None, failure is null);
     }
 
     // If the reply of a member to a snapshot is lost, the member rejects the next one, because it already has the
@@ -200,7 +200,7 @@ public sealed class GatedLogTests : IDisposable
             new LogDirectory(Path.Combine(_folder.Path, "log")),
             entries ?? new CommittedEntries(_members, static () => { }))
         {
-            Disabled = Enum.Parse<LogGuards>(disabled),
+            DisabledGuards = Enum.Parse<LogGuards>(disabled),
         };
 
     private static async Task AppendAsync(GatedLog log, params int[] numbers)

@@ -119,7 +119,7 @@ public sealed class LogDirectoryTests : IDisposable
             await log.SelfElectAsync(default, CancellationToken.None);
             foreach (int[] message in sizes.Chunk(100).SkipLast(1).Concat(sizes[1_100..].Chunk(1)))
             {
-                BinaryLogEntry[] entries = [.. message.Select(size => Entry(log.LedTerm, 1, size))];
+                BinaryLogEntry[] entries = [.. message.Select(size => Entry(log.ElectedTerm, 1, size))];
                 await (leads ? ProposeAsync(log, entries) : SendAsync(log, log.LastEntryIndex + 1, entries));
                 Assert.Subset(durable, Directory.GetFiles(At("log"), "*", SearchOption.AllDirectories).ToHashSet());
             }

@@ -56,7 +56,7 @@ public sealed class NonVoterTests
             new(new("s2"), new("s2:1"), disks[1], Suffrage.Voter, new(1))]);
         NamedConfiguration recorded = NamedConfiguration.Empty.Next(servers, hasNonVoters: true);
         PeerTracker peers = new("s1", NullLogger.Instance, Duration.Seconds(1));
-        PeerHeartbeat old = new() { Level = 0 };
+        PeerHeartbeat old = new() { ProtocolLevel = 0 };
         peers.RecordHeartbeat(old.ToMessage(new("s2"), new("s1")) with { Disk = disks[1] }, old, default, default);
         Assert.False(peers.AllSupportNonVoters(recorded, disks[0]));
 

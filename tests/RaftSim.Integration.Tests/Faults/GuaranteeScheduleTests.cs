@@ -75,9 +75,9 @@ public sealed class GuaranteeScheduleTests
 
             await Task.WhenAll(run.Members[..health!.FailureTolerance].Select(run.CrashAsync));
             await run.RequireAsync(
-                "the tolerated failures stopped the cluster", () => run.ServesAsync(run.Resolve(FaultStep.Leader)));
+                "the tolerated failures stopped the cluster", () => run.IsServingAsync(run.Resolve(FaultStep.Leader)));
             await run.CrashAsync(run.Members[0]);
-            Assert.False(await run.ServesAsync(run.Resolve(FaultStep.Leader)), "one more failure was tolerated than reported");
+            Assert.False(await run.IsServingAsync(run.Resolve(FaultStep.Leader)), "one more failure was tolerated than reported");
         })])));
 
     [Theory]

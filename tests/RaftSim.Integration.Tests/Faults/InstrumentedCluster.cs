@@ -71,8 +71,8 @@ internal sealed class InstrumentedCluster(ClusterSetup setup, DotNextSetup nodes
         {
             TransferLeadershipRequest transfer = new(StateOf(server).Id.Value, null);
             await run.RequireAsync($"s{server} did not lead again", async () =>
-                await run.RequestAsync(server, transfer, ScheduleRun.ResponseLimitMilliseconds) is TransferLeadershipReply
-                && await run.ServesAsync(server));
+                await run.RequestAsync(server, transfer, ScheduleRun.ResponseTimeoutMilliseconds) is TransferLeadershipReply
+                && await run.IsServingAsync(server));
         }
     }
 
@@ -116,7 +116,7 @@ internal sealed class InstrumentedCluster(ClusterSetup setup, DotNextSetup nodes
 
     private void Instrument(int server, DotNextNode node)
     {
-        node.Log.Disabled = nodes.Disabled;
+        node.Log.DisabledGuards = nodes.Disabled;
         _nodes[server] = node;
         node.MembersAppended = () => MembersChanging?.Invoke(server, false);
         node.Members.ConfigurationChanged += (_, _) =>

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using RaftSim.Http;
-using RaftSim.Http.Lab;
+using RaftSim.Http.Control;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 
@@ -113,7 +113,7 @@ public sealed class LabTests
     private static Task<ApiServer> StartAsync(
         LocalCluster cluster, LocalServer server, Action<OperatorApiOptions>? configure = null)
     {
-        ClusterLab lab = new(cluster, known => $"{known.Name}:80", token => cluster.AddServerAsync(token), (_, _) => { });
+        ClusterControl lab = new(cluster, known => $"{known.Name}:80", token => cluster.AddServerAsync(token), (_, _) => { });
         return ApiServer.StartAsync(server, configure ?? (_ => { }), add: services => services.AddSingleton(lab));
     }
 }

@@ -9,7 +9,7 @@ using Microsoft.AspNetCore.Routing;
 using Microsoft.AspNetCore.TestHost;
 using Microsoft.Extensions.DependencyInjection;
 using RaftSim.Http;
-using RaftSim.Http.Lab;
+using RaftSim.Http.Control;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 using RaftSim.Variables;
@@ -102,7 +102,8 @@ public sealed class RouteFuzzTests
         OperatorWebHost.Create(server, "127.0.0.1:0", builder =>
         {
             builder.WebHost.UseTestServer();
-            builder.Services.AddSingleton(new ClusterLab(cluster, known => known.Name, cluster.AddServerAsync, (_, _) => { }));
+            builder.Services.AddSingleton(
+                new ClusterControl(cluster, known => known.Name, cluster.AddServerAsync, (_, _) => { }));
             if (needsTokens)
             {
                 builder.Services.Configure<OperatorApiOptions>(options =>

@@ -20,8 +20,8 @@ public sealed class TcpFrameReaderTests
         for (int at = 0, step = 0; at < stream.Length; step++)
         {
             int cut = cuts.Get[step % cuts.Get.Length].Get * 1_000;
-            int count = Math.Min(Math.Min(cut, reader.Space.Length), stream.Length - at);
-            stream.AsSpan(at, count).CopyTo(reader.Space.Span);
+            int count = Math.Min(Math.Min(cut, reader.ReceiveBuffer.Length), stream.Length - at);
+            stream.AsSpan(at, count).CopyTo(reader.ReceiveBuffer.Span);
             reader.Advance(count);
             at += count;
             while (reader.TryTake(out byte[]? body))
@@ -43,13 +43,13 @@ public sealed class TcpFrameReaderTests
         TcpFrameReader reader = new(memory.NewAccount(() => { }));
         byte[] header = new byte[8];
         BinaryPrimitives.WriteInt32LittleEndian(header, Limits.MessageBytesMax);
-        header.CopyTo(reader.Space);
+        header.CopyTo(reader.ReceiveBuffer);
         reader.Advance(header.Length);
         Assert.False(reader.TryTake(out _));
         Assert.InRange(memory.Reserved, 1, TcpFrameMemory.BlockBytes);
         for (long arrived = 0; arrived < Limits.MessageBytesMax - 1;)
         {
-            int count = Math.Min(reader.Space.Length, (int)(Limits.MessageBytesMax - 1 - arrived));
+            int count = Math.Min(reader.ReceiveBuffer.Length, (int)(Limits.MessageBytesMax - 1 - arrived));
             reader.Advance(count);
             arrived += count;
             Assert.False(reader.TryTake(out _));
@@ -88,8 +88,8 @@ public sealed class TcpFrameReaderTests
             reads = 0;
             for (int at = 0; at < frame.Length; reads++)
             {
-                int count = Math.Min(reader.Space.Length, frame.Length - at);
-                frame.AsSpan(at, count).CopyTo(reader.Space.Span);
+                int count = Math.Min(reader.ReceiveBuffer.Length, frame.Length - at);
+                frame.AsSpan(at, count).CopyTo(reader.ReceiveBuffer.Span);
                 reader.Advance(count);
                 at += count;
                 Assert.Equal(at == frame.Length, reader.TryTake(out _));

@@ -18,8 +18,8 @@ public sealed class TcpFuzzTests
             TcpFrameReader reader = new(new TcpFrameMemory(Limits.MessageBytesMax).NewAccount(static () => { }));
             for (int at = 0; at < stream.Length && reader.Error is null;)
             {
-                int count = Math.Min(Math.Min(1 + (at % 1_000), reader.Space.Length), stream.Length - at);
-                stream.AsSpan(at, count).CopyTo(reader.Space.Span);
+                int count = Math.Min(Math.Min(1 + (at % 1_000), reader.ReceiveBuffer.Length), stream.Length - at);
+                stream.AsSpan(at, count).CopyTo(reader.ReceiveBuffer.Span);
                 reader.Advance(count);
                 at += count;
                 while (reader.TryTake(out byte[]? body))

@@ -34,11 +34,11 @@ public sealed class SimulatedLockTests : IDisposable
     // Each rule fails for a bug that all replicas share, so that no other checker can find it. Without one, none fails.
     [Theory]
     [InlineData("none", null)]
-    [InlineData("steals", LockChecker.OneHolder)]
+    [InlineData("steals", LockChecker.MutualExclusion)]
     [InlineData("no delay", LockChecker.LockDelay)]
     [InlineData("writes", LockChecker.LockedWrites)]
     [InlineData("writes and refuses", LockChecker.LockedWrites)]
-    [InlineData("never wakes", LockChecker.LocksEnd)]
+    [InlineData("never wakes", LockChecker.LockLiveness)]
     public void A_planted_bug_is_found(string bug, string? checker)
     {
         SimOptions options = VariableWorld.Adjust(new SimOptions()) with { StateMachine = () => new Buggy(bug) };

@@ -20,7 +20,7 @@ public sealed class VariableListTests
     {
         Prng random = new(1);
         string[] paths = [.. Enumerable.Range(0, 200).Select(_ => Draw("ab/")).Distinct().Order(StringComparer.Ordinal)];
-        VariableTable table = paths.Aggregate(VariableTable.Empty, static (all, path) => all.With(path, Variable.Named(path)));
+        VariableTable table = paths.Aggregate(VariableTable.Empty, static (all, path) => all.With(path, Variable.ForPath(path)));
         for (int run = 0; run < 2_000; run++)
         {
             PathRule[] rules = [.. Enumerable.Range(0, run % 6).Select(_ => new PathRule(

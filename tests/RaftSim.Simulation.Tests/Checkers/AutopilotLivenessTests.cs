@@ -287,7 +287,7 @@ public sealed class AutopilotLivenessTests
     [Fact]
     public void A_voter_of_unknown_version_leaves_the_count_open()
     {
-        ModelMember old = new(new("id0"), "1.0", "", IsReplica: false) { IsVoter = true };
+        ModelMember old = new(new("id0"), "1.0", "", IsReadReplica: false) { IsVoter = true };
         ModelMember newer = old with { Id = new("id1"), Version = "2.0" };
         Assert.Equal([1, 3], [MostWith("2.0"), MostWith("")]);
 

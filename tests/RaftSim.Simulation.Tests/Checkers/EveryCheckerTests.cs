@@ -14,7 +14,7 @@ public sealed class EveryCheckerTests
     public void Every_checker_is_tripped_by_a_test()
     {
         IReadOnlyList<IChecker> checkers = new SimWorld(seed: 1).Checkers.All;
-        Regex expects = new(@"\b(Caught|Judge)\(|\bViolation\b|ViolationException|FailedException");
+        Regex expects = new(@"\b(Caught|Judge|Evaluate)\(|\bViolation\b|ViolationException|FailedException");
         string[] tests = [.. Sources("tests/RaftSim.Simulation.Tests").Where(text => expects.IsMatch(text))];
         string[] names = Names();
         Assert.Subset(names.Concat(Watchers).ToHashSet(), checkers.Select(checker => checker.Name).ToHashSet());

@@ -93,12 +93,13 @@ public sealed class RecordCheckerTests
     {
         RecordCache<RecordSet> old = CopyOf(_before);
         TokenAuthChecker.AuthCheck check = new(_leader, _after.Index, _before.Index);
-        _tokens.Decided(check, old, isAllowedRead: true);
-        _tokens.Decided(check with { HasFailed = true }, old, isAllowedRead: false);
+        _tokens.CheckDecision(check, old, isAllowedRead: true);
+        _tokens.CheckDecision(check with { HasFailed = true }, old, isAllowedRead: false);
         Assert.Equal(
-            "token-checks", Assert.Throws<ViolationException>(() => _tokens.Decided(check, old, isAllowedRead: false)).Checker);
-        Caught(_tokens, () => _tokens.Decided(check, CopyOf(_before with { Index = _after.Index }), isAllowedRead: true));
-        Caught(_tokens, () => _tokens.Decided(check, old with { IsComplete = false }, isAllowedRead: false));
+            "token-checks",
+                Assert.Throws<ViolationException>(() => _tokens.CheckDecision(check, old, isAllowedRead: false)).Checker);
+        Caught(_tokens, () => _tokens.CheckDecision(check, CopyOf(_before with { Index = _after.Index }), isAllowedRead: true));
+        Caught(_tokens, () => _tokens.CheckDecision(check, old with { IsComplete = false }, isAllowedRead: false));
     }
 
     [Fact]
@@ -108,13 +109,13 @@ public sealed class RecordCheckerTests
         _world.Restart(_leader);
         TokenAuthChecker.AuthCheck check = _tokens.Begin(_leader);
         _world.Await(() => _world.At(_leader).IsObserved, "the start");
-        _tokens.Decided(check, CopyOf(_after), isAllowedRead: true);
-        Caught(_tokens, () => _tokens.Decided(check, CopyOf(_before), isAllowedRead: true));
+        _tokens.CheckDecision(check, CopyOf(_after), isAllowedRead: true);
+        Caught(_tokens, () => _tokens.CheckDecision(check, CopyOf(_before), isAllowedRead: true));
     }
 
     [Fact]
     public void A_copy_ignores_a_late_reply() =>
-        Assert.Equal(["acl/b"], CopyOf(_after).With(_before, isStale: true).Known.Records.Keys);
+        Assert.Equal(["acl/b"], CopyOf(_after).With(_before, isStale: true).View.Records.Keys);
 
     private static RecordWrite Put(string name) => new(name, "value"u8.ToArray());
 

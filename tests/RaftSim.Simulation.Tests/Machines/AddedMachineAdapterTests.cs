@@ -80,7 +80,7 @@ public sealed class AddedMachineAdapterTests
         world.Wipe(emptied);
         world.Restart(emptied);
         world.RunFor(Duration.Seconds(45));
-        Assert.NotEqual(LogIndex.Zero, world.At(emptied).Apply!.Restored);
+        Assert.NotEqual(LogIndex.Zero, world.At(emptied).Apply!.RestoredIndex);
         Assert.True(world.Node(world.Leader!.Value).AutopilotState!.Healthy);
         Assert.Equal(Added.First, Read(world, 0));
         Assert.Contains("the log has commands that are not for Added", trace.ToString(), StringComparison.Ordinal);

@@ -170,7 +170,7 @@ public sealed class ChecksumTests
     {
         SimWorld world = Start(3, hasChecksum: false);
         Drift(world, 1);
-        Assert.Throws<SimulationFailedException>(new FinalChecksums(world).Run);
+        Assert.Throws<SimulationFailedException>(new FinalChecksumCheck(world).Run);
         Assert.Equal("checksums", world.Result.Violation?.Checker);
     }
 
@@ -181,7 +181,7 @@ public sealed class ChecksumTests
     {
         SimWorld world = Start(3, hasChecksum: true);
         ((DriftingMachine)world.StateMachine(1)).Drift();
-        Assert.Throws<SimulationFailedException>(waits ? () => world.RunFor(_minute) : new FinalChecksums(world).Run);
+        Assert.Throws<SimulationFailedException>(waits ? () => world.RunFor(_minute) : new FinalChecksumCheck(world).Run);
         Assert.Equal("checksums", world.Result.Violation?.Checker);
         Assert.Contains(text, world.Result.Violation?.ToString(), StringComparison.Ordinal);
     }

@@ -73,7 +73,7 @@ public sealed class LeaderJobTests
     {
         SimWorld world = new(1, 3, new() { LeaderJob = _ => [], ApplyMean = Duration.Seconds(86_400) });
         world.Propose(0, new byte[1]);
-        SimulationFailedException failure = Assert.Throws<SimulationFailedException>(world.Checkers.Jobs!.RequireRun);
+        SimulationFailedException failure = Assert.Throws<SimulationFailedException>(world.Checkers.Jobs!.RequireRunning);
         Assert.Contains("no leader runs its job", failure.Message, StringComparison.Ordinal);
     }
 

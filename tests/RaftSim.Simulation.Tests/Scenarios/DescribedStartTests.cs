@@ -64,6 +64,6 @@ public sealed class DescribedStartTests
         TimeRange removals = TimeRange.Of(Enumerable.Range(1, 8).Select(seed =>
             question.RunReport(null, (ulong)seed).Events.Single(static one => one.Kind == ReportEventKind.Removed).At));
         Assert.InRange(
-            removals.Latest - removals.Earliest, Duration.Seconds(7), Duration.Seconds(11), Comparer<Duration>.Default);
+            removals.Max - removals.Min, Duration.Seconds(7), Duration.Seconds(11), Comparer<Duration>.Default);
     }
 }

@@ -104,7 +104,7 @@ public sealed class HonestStoryTests
         Assert.Equal((3, false), (later.UsualCount, later.IsWorstUsual));
         StoryLine back = later.Usual.Lines.Single(static line => line.Text is "s2 is healthy again.");
         TimeRange times = later.TimesOf(back);
-        Assert.InRange(times.Latest - times.Earliest, Duration.Seconds(10), Duration.Seconds(14), Comparer<Duration>.Default);
+        Assert.InRange(times.Max - times.Min, Duration.Seconds(10), Duration.Seconds(14), Comparer<Duration>.Default);
     }
 
     [Fact]

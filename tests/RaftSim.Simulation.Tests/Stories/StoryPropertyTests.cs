@@ -164,7 +164,7 @@ public sealed class StoryPropertyTests
 
         foreach (StoryLine line in answer.Usual.ShortLines.Concat(answer.Worst.ShortLines))
         {
-            Assert.InRange(line.At, answer.TimesOf(line).Earliest, answer.TimesOf(line).Latest, Comparer<Duration>.Default);
+            Assert.InRange(line.At, answer.TimesOf(line).Min, answer.TimesOf(line).Max, Comparer<Duration>.Default);
         }
 
         if (answer.UsualCount == 2)

@@ -76,8 +76,8 @@ public sealed class FormingTests
     {
         SimWorld world = WorldWithEmptyFollowers();
         FaultBudget budget = new(world, ignoresSuspects: true);
-        Assert.True(budget.MayLose(4));
-        Assert.False(budget.MayLose(0));
+        Assert.True(budget.CanLoseDisk(4));
+        Assert.False(budget.CanLoseDisk(0));
 
         // An outdated list is no protection, because a server gets the current one with its new disk.
         SimServer first = world.Servers[0];
@@ -85,7 +85,7 @@ public sealed class FormingTests
         {
             Peers = [.. first.Options.Peers.Take(2), first.Options.Peers[2] with { Address = new("old:4647") }],
         };
-        Assert.False(budget.MayLose(0));
+        Assert.False(budget.CanLoseDisk(0));
     }
 
     // Servers 0 to 2 list only each other. Four more have joined them, and one of those leads. Servers 1 and 2 have new disks,

@@ -19,13 +19,13 @@ public sealed class OldReleaseTests
         SimWorld world = Mixed(level);
         Assert.IsType<CommandReply>(Answer(world, new ProposeRequest("plain"u8.ToArray())));
         Assert.Equal(Duration.Zero, world.Node(0).State.Clock);
-        Assert.Contains("s2 has version 0", Refusal(ReleaseFaults.NewCommand(1)), StringComparison.Ordinal);
+        Assert.Contains("s2 has version 0", Refusal(ReleaseFaults.UpgradedCommand(1)), StringComparison.Ordinal);
         Assert.StartsWith("s2 runs", Refusal(ReleaseFaults.BeginRestore(Limits.RestoreBytesMax + 1)), StringComparison.Ordinal);
         Assert.Equal(restores, Answer(world, ReleaseFaults.BeginRestore(Limits.RestoreBytesMax)) is CommandReply);
 
         world.UpgradeStateMachine(2);
         world.AwaitLeader();
-        new NewFeatures(world).Require();
+        new NewFeatureCheck(world).Require();
 
         string Refusal(ServerRequest request) => Assert.IsType<ErrorReply>(Answer(world, request)).Text;
     }
@@ -66,7 +66,7 @@ public sealed class OldReleaseTests
     public void A_feature_that_stays_refused_is_reported()
     {
         SimWorld world = Mixed(level: 1);
-        Expect(world, "fails", new NewFeatures(world).Require);
+        Expect(world, "fails", new NewFeatureCheck(world).Require);
     }
 
     [Theory]

@@ -61,14 +61,14 @@ public sealed class PlantedDefectTests
         int leader = world.AwaitLeader();
         if (!isLate)
         {
-            new FalseAlarms(world).Check();
+            new FalseAlarmCheck(world).Check();
             return;
         }
 
         world.Network.Rule = (_, to, envelope) => to != leader && envelope.Message.Kind == ServerMessageKind.StatsReply
             ? Verdict.Drop
             : Verdict.Keep;
-        string why = Broken("false-alarms", new FalseAlarms(world).Check);
+        string why = Broken("false-alarms", new FalseAlarmCheck(world).Check);
         Assert.StartsWith($"leadership moved from server {leader} ", why, StringComparison.Ordinal);
     }
 

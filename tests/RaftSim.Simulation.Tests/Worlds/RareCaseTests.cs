@@ -20,9 +20,9 @@ public sealed class RareCaseTests
         SimWorld world = new(seed: 1);
         FaultBudget budget = new(world, true);
         world.Await(() => world.Status(0).DurableIndex > LogIndex.Zero, "the first configuration");
-        Assert.False(budget.MayLose(0));
+        Assert.False(budget.CanLoseDisk(0));
         world.RunFor(Duration.Seconds(20));
-        Assert.True(budget.MayLose(0));
+        Assert.True(budget.CanLoseDisk(0));
     }
 
     // A leader that gets a request in the step of its election does not count its earlier time against a session.

@@ -80,7 +80,7 @@ public sealed partial class RunPageTests
     }
 
     [Theory]
-    [InlineData("States", typeof(LaneState))]
+    [InlineData("States", typeof(RowState))]
     [InlineData("Outcomes", typeof(RequestOutcome))]
     public void Every_state_has_a_label(string list, Type states)
     {

@@ -82,11 +82,11 @@ public sealed class ScheduleTests
     }
 
     private static FaultStep Wipe(int number) => WithinBudget(
-        $"Wipe({number})", number, static (budget, server) => budget.MayLose(server),
+        $"Wipe({number})", number, static (budget, server) => budget.CanLoseDisk(server),
         static (cluster, server) => cluster.World.Wipe(server));
 
     private static FaultStep Remove(int number) => WithinBudget(
-        $"Remove({number})", number, static (budget, _) => budget.MayRemove(), static (cluster, server) =>
+        $"Remove({number})", number, static (budget, _) => budget.CanRemove(), static (cluster, server) =>
         {
             RemoveServerRequest request = new(null, cluster.AddressOf(server).Value);
             cluster.Budget.RecordRemoval(cluster.World.Request(cluster.Leader ?? 0, request));

@@ -27,21 +27,21 @@ internal static class ClusterAssumptions
         yield return If(
             report.Leader is not null && report.Responses.Health?.Servers is null or [],
             "The leader gave no health report, so the servers that look alive are assumed to be healthy.");
-        yield return About(
+        yield return DescribeServers(
             up.Where(static server => server.IsUnhealthy),
             "is assumed to recover: the cause of its bad health is not simulated.",
             "are assumed to recover: the cause of their bad health is not simulated.");
-        ReportedServer[] waiting = [.. up.Where(server => !server.IsVoter && !report.IsReplica(server))];
-        yield return About(
-            waiting.Where(static server => server.HealthyFor is null),
+        ReportedServer[] nonVoters = [.. up.Where(server => !server.IsVoter && !report.IsReplica(server))];
+        yield return DescribeServers(
+            nonVoters.Where(static server => server.HealthyFor is null),
             "is assumed to have only just become healthy.",
             "are assumed to have only just become healthy.");
-        yield return About(
-            waiting.Where(server => IsOverdue(server, report)),
+        yield return DescribeServers(
+            nonVoters.Where(server => IsOverdue(server, report)),
             "should have a vote by now. The simulator does not know what prevents it, and may promote it.",
             "should have votes by now. The simulator does not know what prevents it, and may promote them.");
         yield return If(
-            waiting.Length > 0 && report.Leader?.HealthyFor < report.Autopilot.ServerStabilizationTime,
+            nonVoters.Length > 0 && report.Leader?.HealthyFor < report.Autopilot.ServerStabilizationTime,
             "The leader is new, and may give votes sooner than the simulated one.");
     }
 
@@ -57,23 +57,23 @@ internal static class ClusterAssumptions
     private static IEnumerable<string> Servers(ClusterReport report)
     {
         yield return If(report.CommonVersion.Length == 0, "No server reports its version, so all are assumed to have the same.");
-        yield return If(report.CommonVersion.Length > 0, About(
+        yield return If(report.CommonVersion.Length > 0, DescribeServers(
             report.Servers.Where(static server => server.Version.Length == 0),
             $"reports no version, and is assumed to run {report.CommonVersion}.",
             $"report no version, and are assumed to run {report.CommonVersion}."));
-        yield return If(report.Servers.Any(static server => server.Zone.Length > 0), About(
+        yield return If(report.Servers.Any(static server => server.Zone.Length > 0), DescribeServers(
             report.Servers.Where(static server => server.IsFailedOrLeft && server.Zone.Length == 0),
             "is assumed to be in no zone.",
             "are assumed to be in no zone."));
-        yield return About(
+        yield return DescribeServers(
             report.Servers.Where(server => server.IsMarkedReplica && !report.IsReplica(server)),
             "was started as a read replica, but is simulated as a server that can vote.",
             "were started as read replicas, but are simulated as servers that can vote.");
-        yield return About(
+        yield return DescribeServers(
             report.NonRaftMembers.Where(static member => member.Status is "alive").Select(ReportedServer.NameOf),
             "is alive but not in the Raft configuration, and is left out.",
             "are alive but not in the Raft configuration, and are left out.");
-        yield return About(
+        yield return DescribeServers(
             report.Responses.Members.Select(static member => member.Tag("region"))
                 .Except(["", report.Region], StringComparer.Ordinal),
             $"is another region with its own Raft cluster; only {report.Region} is simulated.",
@@ -111,7 +111,7 @@ internal static class ClusterAssumptions
                 .CountBy(static server => server.Zone, StringComparer.Ordinal).Any(static zone => zone.Value > 1),
             "A zone has several voters. Those that autopilot would demote have no vote when the simulation starts.");
         yield return If(
-            report.IsAutopilotIdle,
+            report.IsReconciliationDisabled,
             "Autopilot only checks health on this server. The simulated one also promotes and removes servers.");
         yield return report.Engine switch
         {
@@ -129,8 +129,8 @@ internal static class ClusterAssumptions
             { SelfStatus: 403 } => "The token may not read /v1/agent/self",
             { Self.Exists: false } =>
                 string.Create(CultureInfo.InvariantCulture, $"/v1/agent/self returns {responses.SelfStatus}"),
-            _ when report.Queried is null => "The queried agent is not one of these servers",
-            _ => $"{report.Queried.Name} does not report its timing",
+            _ when report.QueriedServer is null => "The queried agent is not one of these servers",
+            _ => $"{report.QueriedServer.Name} does not report its timing",
         };
         string defaults = report.Product == Product.RaftSim
             ? "the default timing and the built-in engine"
@@ -138,8 +138,9 @@ internal static class ClusterAssumptions
         yield return report.Timing.Length == 0
             ? $"{cause}, so all servers are assumed to have {defaults}. --timing sets other values."
             : If(
-                report.Servers.Count > 1, $"All servers have the timing of {report.Queried!.Name}, which reports only its own.");
-        yield return About(
+                report.Servers.Count > 1,
+                    $"All servers have the timing of {report.QueriedServer!.Name}, which reports only its own.");
+        yield return DescribeServers(
             report.RetryJoin.Where(static one => one.Word is ScenarioTiming.SilentAddress).Select(static one => one.Address),
             "in retry_join belongs to no server, and is assumed to be switched off.",
             "in retry_join belong to no server, and are assumed to be switched off.");

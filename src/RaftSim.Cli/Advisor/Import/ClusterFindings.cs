@@ -15,11 +15,11 @@ internal static class ClusterFindings
             .Where(static line => line.Length > 0);
 
     /// <summary>Returns the servers' names followed by the singular or plural phrase; empty for no servers.</summary>
-    public static string About(IEnumerable<ReportedServer> servers, string singular, string plural) =>
-        About(servers.Select(static server => server.Name), singular, plural);
+    public static string DescribeServers(IEnumerable<ReportedServer> servers, string singular, string plural) =>
+        DescribeServers(servers.Select(static server => server.Name), singular, plural);
 
-    /// <inheritdoc cref="About(IEnumerable{ReportedServer}, string, string)"/>
-    public static string About(IEnumerable<string> names, string singular, string plural) =>
+    /// <inheritdoc cref="DescribeServers(IEnumerable{ReportedServer}, string, string)"/>
+    public static string DescribeServers(IEnumerable<string> names, string singular, string plural) =>
         names.ToArray() is { Length: > 0 } all ? $"{ReportText.Join(all)} {(all.Length == 1 ? singular : plural)}" : "";
 
     private static IEnumerable<string> Servers(ClusterReport report)
@@ -36,29 +36,30 @@ internal static class ClusterFindings
         yield return string.Create(
             CultureInfo.InvariantCulture, $"{report.Product.Title()}{version}{kind}, {report.Servers.Count} {servers}.");
         yield return report.Leader is { } leader ? $"{leader.Name} leads." : "There is no leader.";
-        yield return About(report.Servers.Where(static server => server.IsVoter), "votes.", "vote.");
+        yield return DescribeServers(report.Servers.Where(static server => server.IsVoter), "votes.", "vote.");
     }
 
     private static IEnumerable<string> NonVoters(ClusterReport report) => report.Servers
         .Where(server => !server.IsVoter && !report.IsReplica(server))
         .GroupBy(static server => server.HealthyFor is { } time ? $" been healthy for {time}." : "", StringComparer.Ordinal)
         .Select(static group => group.Key.Length == 0
-            ? About(group, "has no vote.", "have no vote.")
-            : About(group, "has no vote, and has", "have no vote, and have") + group.Key)
-        .Append(About(report.Servers.Where(report.IsReplica), "is a read replica.", "are read replicas."));
+            ? DescribeServers(group, "has no vote.", "have no vote.")
+            : DescribeServers(group, "has no vote, and has", "have no vote, and have") + group.Key)
+        .Append(DescribeServers(report.Servers.Where(report.IsReplica), "is a read replica.", "are read replicas."));
 
     private static IEnumerable<string> Problems(ClusterReport report)
     {
         ReportedServer[] departed = [.. report.Servers.Where(static server => server.IsFailedOrLeft)];
-        yield return About(departed.Where(static server => server.Status is "failed" or "alive"), "has failed.", "have failed.");
-        yield return About(
+        yield return DescribeServers(
+            departed.Where(static server => server.Status is "failed" or "alive"), "has failed.", "have failed.");
+        yield return DescribeServers(
             departed.Where(static server => server.Status is not ("failed" or "alive")),
             "has left or is unknown, but is still in the Raft configuration.",
             "have left or are unknown, but are still in the Raft configuration.");
-        yield return About(
+        yield return DescribeServers(
             report.Servers.Where(static server => server.IsUnhealthy && !server.IsFailedOrLeft), "is unhealthy.",
                 "are unhealthy.");
-        yield return About(
+        yield return DescribeServers(
             report.NonRaftMembers.Where(static member => member.Status is not "alive").Select(ReportedServer.NameOf),
             "is no longer a member.",
             "are no longer members.");
@@ -88,6 +89,7 @@ internal static class ClusterFindings
                 .Except(ScenarioSettings.Format(AutopilotConfig.Default).Split(' '), StringComparer.Ordinal),
         ];
         yield return changed.Length == 0 ? "Autopilot has its default settings." : $"Autopilot has {ReportText.Join(changed)}.";
-        yield return report.Timing.Length > 0 ? $"{report.Queried!.Name} has {ReportText.Join(report.Timing.Split(' '))}." : "";
+        yield return report.Timing.Length > 0 ? $"{report.QueriedServer!.Name} has "
+            + $"{ReportText.Join(report.Timing.Split(' '))}." : "";
     }
 }

@@ -21,7 +21,7 @@ internal sealed class ClusterReport
         Servers = WithUsableNames(responses.Servers.Select(server => new ReportedServer(server, responses)));
         Leader = Servers.FirstOrDefault(static server => server is { IsLeader: true, IsVoter: true });
         string agentId = responses.Self["member"]["Tags"]["id"].Text;
-        Queried = Servers.FirstOrDefault(server => server.Id.Equals(agentId, StringComparison.Ordinal));
+        QueriedServer = Servers.FirstOrDefault(server => server.Id.Equals(agentId, StringComparison.Ordinal));
         CommonVersion = Servers.Select(static server => server.Version).Where(static version => version.Length > 0)
             .CountBy(static version => version, StringComparer.Ordinal).DefaultIfEmpty(new("", 0))
             .MaxBy(static count => count.Value).Key;
@@ -48,7 +48,7 @@ internal sealed class ClusterReport
     public ReportedServer? Leader { get; }
 
     /// <summary>The queried server; null if it did not describe itself, or is not one of <see cref="Servers"/>.</summary>
-    public ReportedServer? Queried { get; }
+    public ReportedServer? QueriedServer { get; }
 
     /// <summary>The most common server version; empty if none reports one.</summary>
     public string CommonVersion { get; }
@@ -63,7 +63,7 @@ internal sealed class ClusterReport
     public string Engine => AgentConfig["RaftSim"]["Engine"].Text;
 
     /// <summary>Whether the queried server's autopilot only checks health.</summary>
-    public bool IsAutopilotIdle => AgentConfig["RaftSim"]["AutopilotReconciliation"].Text is "false";
+    public bool IsReconciliationDisabled => AgentConfig["RaftSim"]["AutopilotReconciliation"].Text is "false";
 
     /// <summary>The region of the servers; empty if it is not known.</summary>
     public string Region =>
@@ -76,14 +76,14 @@ internal sealed class ClusterReport
 
     /// <summary>The entries of the queried server's <c>retry_join</c>, each with its token in the scenario language.</summary>
     public IReadOnlyList<(string Address, string Word)> RetryJoin =>
-        [.. JoinSettings["RetryJoin"].Texts.Select(address => (address, TokenOf(address)))];
+        [.. JoinSettings["RetryJoin"].Strings.Select(address => (address, TokenOf(address)))];
 
     // Older configurations have the list outside the block server_join.
     private JsonFields JoinSettings =>
         AgentConfig["Server"]["ServerJoin"] is var block && block["RetryJoin"].Items is [_, ..] ? block : AgentConfig["Server"];
 
     // A Nomad client, or a server of another region, has settings that do not apply to these servers.
-    private JsonFields AgentConfig => Queried is null ? JsonFields.None : Responses.Self["config"];
+    private JsonFields AgentConfig => QueriedServer is null ? JsonFields.None : Responses.Self["config"];
 
     /// <summary>Whether a server will never vote. Nomad's community edition ignores the non-voter tag.</summary>
     public bool IsReplica(ReportedServer server) =>
@@ -95,16 +95,16 @@ internal sealed class ClusterReport
 
     private IEnumerable<string> ReadTiming()
     {
-        if (AgentConfig["RaftSim"] is { Exists: true } own)
+        if (AgentConfig["RaftSim"] is { Exists: true } raftSimConfig)
         {
-            return _raftSimTimings.Select(name => $"{name}={own[name].Text}");
+            return _raftSimTimings.Select(name => $"{name}={raftSimConfig[name].Text}");
         }
 
         // Nomad reports null for a multiplier that is not set.
         ulong multiplier = Math.Max(1, AgentConfig["Server"]["RaftMultiplier"].Number);
-        string leaves = AgentConfig["LeaveOnTerm"].Flag ? "true" : "false";
+        string leaveOnTerminate = AgentConfig["LeaveOnTerm"].Bool ? "true" : "false";
         return AgentConfig["Server"].Exists
-            ? [$"raft_multiplier={multiplier}", $"leave_on_terminate={leaves}", .. JoinTiming()]
+            ? [$"raft_multiplier={multiplier}", $"leave_on_terminate={leaveOnTerminate}", .. JoinTiming()]
             : [];
     }
 

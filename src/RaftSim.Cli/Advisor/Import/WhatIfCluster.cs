@@ -7,15 +7,15 @@ namespace RaftSim.Cli.Advisor;
 
 /// <summary>A running RaftSim or Nomad cluster, imported as the cluster of a what-if scenario. The import is read-only.</summary>
 /// <param name="Cluster">The servers and their settings.</param>
-/// <param name="Found">What the cluster reported, in sentences.</param>
-/// <param name="Assumed">What it did not report, and what the simulator cannot model, in sentences.</param>
-internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> Found, IReadOnlyList<string> Assumed)
+/// <param name="Findings">What the cluster reported, in sentences.</param>
+/// <param name="Assumptions">What it did not report, and what the simulator cannot model, in sentences.</param>
+internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> Findings, IReadOnlyList<string> Assumptions)
 {
     /// <summary>The servers, as the cluster reported them.</summary>
     public IReadOnlyList<ReportedServer> Servers { get; init; } = [];
 
     /// <summary>Whether a server that has just died would have gone unnoticed.</summary>
-    public bool MayHideFailure { get; init; }
+    public bool MayMissRecentFailure { get; init; }
 
     /// <summary>Queries any one server for all servers, the product and the settings.</summary>
     public static async Task<WhatIfCluster> ReadAsync(OperatorClient client, CancellationToken cancellation)
@@ -32,7 +32,7 @@ internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> 
             return new(cluster, [.. ClusterFindings.Of(report)], [.. ClusterAssumptions.Of(report)])
             {
                 Servers = report.Servers,
-                MayHideFailure = !report.Responses.Liveness.IsComplete || report.Servers.Any(
+                MayMissRecentFailure = !report.Responses.Liveness.IsComplete || report.Servers.Any(
                     one => one is { IsVoter: true, IsDown: false } && report.Responses.Health?.Of(one.Id) is null),
             };
         }

@@ -122,7 +122,7 @@ internal static class AclText
         int width = pairs.Max(static pair => pair.Name.Length);
         foreach ((string name, object? value) in pairs)
         {
-            output.WriteLine($"{name.PadRight(width)} = {PlainText.Cell(Cell(value))}");
+            output.WriteLine($"{name.PadRight(width)} = {PlainText.EscapeCell(Cell(value))}");
         }
     }
 }

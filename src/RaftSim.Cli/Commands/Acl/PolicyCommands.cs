@@ -50,10 +50,10 @@ internal static class PolicyCommands
     }
 
     /// <summary>Returns the API path of a policy, after validating its name.</summary>
-    public static string PathOf(string name, string failure) => name switch
+    public static string PathOf(string name, string errorPrefix) => name switch
     {
-        "" => throw UsageException.Verbatim(failure + "missing policy name"),
-        "self" or "." or ".." => throw UsageException.Verbatim($"{failure}\"{name}\" cannot be the name of a policy"),
+        "" => throw UsageException.Verbatim(errorPrefix + "missing policy name"),
+        "self" or "." or ".." => throw UsageException.Verbatim($"{errorPrefix}\"{name}\" cannot be the name of a policy"),
         _ => "policy/" + Uri.EscapeDataString(name),
     };
 
@@ -63,14 +63,14 @@ internal static class PolicyCommands
 
     private static async Task ApplyAsync(AclCall call)
     {
-        const string Failure = "Error writing ACL policy: ";
+        const string ErrorPrefix = "Error writing ACL policy: ";
         if (call.Parsed.GetValue<string?>("--namespace") is { Length: > 0 })
         {
             throw new UsageException($"--namespace: would bind the policy to the jobs of a namespace, and {JobsUnsupported}");
         }
 
         string name = GetName(call);
-        await call.SendAsync(HttpMethod.Put, PathOf(name, Failure), Failure, new()
+        await call.SendAsync(HttpMethod.Put, PathOf(name, ErrorPrefix), ErrorPrefix, new()
         {
             ["Name"] = name,
             ["Description"] = call.Parsed.GetValue<string?>("--description") ?? "",
@@ -85,8 +85,8 @@ internal static class PolicyCommands
 
     private static async Task InfoAsync(AclCall call)
     {
-        const string Failure = "Error fetching info on ACL policy: ";
-        AclText.Policy(call, await call.ObjectAsync(PathOf(GetName(call), Failure), Failure));
+        const string ErrorPrefix = "Error fetching info on ACL policy: ";
+        AclText.Policy(call, await call.ObjectAsync(PathOf(GetName(call), ErrorPrefix), ErrorPrefix));
     }
 
     private static async Task SelfAsync(AclCall call)
@@ -111,8 +111,8 @@ internal static class PolicyCommands
 
     private static async Task DeleteAsync(AclCall call)
     {
-        const string Failure = "Error deleting ACL policy: ";
-        await call.SendAsync(HttpMethod.Delete, PathOf(GetName(call), Failure), Failure);
+        const string ErrorPrefix = "Error deleting ACL policy: ";
+        await call.SendAsync(HttpMethod.Delete, PathOf(GetName(call), ErrorPrefix), ErrorPrefix);
         call.Terminal.Out.WriteLine($"Successfully deleted {GetName(call)} policy!");
     }
 }

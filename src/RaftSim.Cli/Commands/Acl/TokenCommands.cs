@@ -104,13 +104,13 @@ internal static class TokenCommands
 
     private static string GetAccessor(AclCall call) => call.Parsed.GetRequiredValue<string>("accessor");
 
-    private static string GetPath(AclCall call, string failure) => GetAccessor(call) is { Length: > 0 } accessor
+    private static string GetPath(AclCall call, string errorPrefix) => GetAccessor(call) is { Length: > 0 } accessor
         ? "token/" + Uri.EscapeDataString(accessor)
-        : throw UsageException.Verbatim(failure + "missing accessor ID");
+        : throw UsageException.Verbatim(errorPrefix + "missing accessor ID");
 
     private static async Task BootstrapAsync(AclCall call)
     {
-        const string Failure = "Error reading provided token: ";
+        const string ErrorPrefix = "Error reading provided token: ";
         string secret = call.Parsed.GetValue<string?>("file") switch
         {
             null or "" => "",
@@ -118,8 +118,8 @@ internal static class TokenCommands
             // The usual "no such file" error would echo the secret.
             string file when Guid.TryParse(file, out _) && !File.Exists(Path.Combine(call.Terminal.CurrentDirectory, file)) =>
                 throw UsageException.Verbatim(
-                    Failure + "the argument must be a file with the secret, or - for the standard input"),
-            string file => AclInput.Read(file, call.Terminal, Failure).Trim(),
+                    ErrorPrefix + "the argument must be a file with the secret, or - for the standard input"),
+            string file => AclInput.Read(file, call.Terminal, ErrorPrefix).Trim(),
         };
         AclText.Token(call, await call.ObjectAsync("bootstrap", "Error bootstrapping: ", new() { ["BootstrapSecret"] = secret }));
     }
@@ -139,15 +139,15 @@ internal static class TokenCommands
 
     private static async Task UpdateAsync(AclCall call)
     {
-        const string Failure = "Error updating token: ";
+        const string ErrorPrefix = "Error updating token: ";
         JsonObject token = ApplyOptions(call, await ReadAsync(call));
-        await SaveAsync(call, GetPath(call, Failure), Failure, token);
+        await SaveAsync(call, GetPath(call, ErrorPrefix), ErrorPrefix, token);
     }
 
     // A token may reference a policy that is created later, so a missing policy is only a warning.
-    private static async Task SaveAsync(AclCall call, string path, string failure, JsonObject token)
+    private static async Task SaveAsync(AclCall call, string path, string errorPrefix, JsonObject token)
     {
-        AclText.Token(call, await call.ObjectAsync(path, failure, token));
+        AclText.Token(call, await call.ObjectAsync(path, errorPrefix, token));
         foreach (string policy in GetPolicies(call))
         {
             string warning = $"Error fetching info on {policy} policy: ";
@@ -176,13 +176,13 @@ internal static class TokenCommands
 
     private static Task<JsonObject> ReadAsync(AclCall call)
     {
-        const string Failure = "Error fetching token: ";
-        return call.ObjectAsync(GetPath(call, Failure), Failure);
+        const string ErrorPrefix = "Error fetching token: ";
+        return call.ObjectAsync(GetPath(call, ErrorPrefix), ErrorPrefix);
     }
 
     private static async Task SelfAsync(AclCall call)
     {
-        if (call.Parsed.GetValue<string?>(ApiOptions.TokenOption) is null or "" && call.Terminal.Variable("NOMAD_TOKEN") is null)
+        if (call.Parsed.GetValue<string?>(ApiOptions.TokenOption) is null or "" && call.Terminal.EnvVar("NOMAD_TOKEN") is null)
         {
             throw UsageException.Verbatim("No token present in the environment or set via the CLI flag");
         }
@@ -192,8 +192,8 @@ internal static class TokenCommands
 
     private static async Task DeleteAsync(AclCall call)
     {
-        const string Failure = "Error deleting token: ";
-        await call.SendAsync(HttpMethod.Delete, GetPath(call, Failure), Failure);
+        const string ErrorPrefix = "Error deleting token: ";
+        await call.SendAsync(HttpMethod.Delete, GetPath(call, ErrorPrefix), ErrorPrefix);
         call.Terminal.Out.WriteLine($"Token {GetAccessor(call)} successfully deleted");
     }
 }

@@ -32,13 +32,13 @@ internal static class ClusterCommand
     }
 
     private static Terminal WithErrorsOnDisplay(Terminal terminal) =>
-        terminal is { Keys: not null, ErrorDisplay: not null, Display: { } display }
+        terminal is { ReadKeys: not null, ErrorDisplay: not null, Display: { } display }
             ? terminal with { Error = new DisplayWriter(display) }
             : terminal;
 
     private static async Task<int> RunAsync(SettingValues values, Terminal terminal, ReloadHandler reload)
     {
-        IAnsiConsole? display = terminal.Keys is null ? null : terminal.Display;
+        IAnsiConsole? display = terminal.ReadKeys is null ? null : terminal.Display;
         using ILoggerFactory loggers = LineLoggerProvider.CreateFactory(values, terminal, expectsFailures: display is not null);
         using IDisposable? export = MetricsExport.Start(values, terminal);
         await using ClusterRun run = new(values, terminal, loggers);

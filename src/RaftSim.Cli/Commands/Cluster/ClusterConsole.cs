@@ -1,7 +1,7 @@
 using System.Threading.Channels;
 using RaftSim.Autopilot;
 using RaftSim.Cli.Output;
-using RaftSim.Http.Lab;
+using RaftSim.Http.Control;
 using RaftSim.Runtime;
 using RaftSim.Server;
 using Spectre.Console;
@@ -39,7 +39,7 @@ internal sealed class ClusterConsole : IAsyncDisposable
         _lines = new PinnedLines(display);
         _subscription = run.Cluster.Subscribe((_, _) => _changes.Writer.TryWrite(true));
         _timer = _time.CreateTimer(_ => _changes.Writer.TryWrite(true), null, TimeSpan.Zero, _pollInterval);
-        _loops = Task.WhenAll(RefreshLoopAsync(), ReadKeysAsync(terminal.Keys!()));
+        _loops = Task.WhenAll(RefreshLoopAsync(), ReadKeysAsync(terminal.ReadKeys!()));
     }
 
     /// <summary>Stops both loops and restores the terminal.</summary>
@@ -105,7 +105,7 @@ internal sealed class ClusterConsole : IAsyncDisposable
 
     private void HandleKey(char key)
     {
-        IReadOnlyList<LocalServer> servers = _run.Lab.Servers;
+        IReadOnlyList<LocalServer> servers = _run.Control.Servers;
         if (key is >= '1' and <= '9')
         {
             int position = key - '1';
@@ -114,9 +114,9 @@ internal sealed class ClusterConsole : IAsyncDisposable
             return;
         }
 
-        if (key == 'a' && _run.Lab.CanAdd)
+        if (key == 'a' && _run.Control.CanAdd)
         {
-            _ = ExecuteAsync(LabAction.Add, null);
+            _ = ExecuteAsync(ControlAction.Add, null);
             return;
         }
 
@@ -132,11 +132,11 @@ internal sealed class ClusterConsole : IAsyncDisposable
         }
     }
 
-    private async Task ExecuteAsync(LabAction action, LocalServer? server)
+    private async Task ExecuteAsync(ControlAction action, LocalServer? server)
     {
         try
         {
-            if (await _run.Lab.ExecuteAsync(action, server, _stopping.Token) is { } reason)
+            if (await _run.Control.ExecuteAsync(action, server, _stopping.Token) is { } reason)
             {
                 _run.Events.AddError(server?.Name ?? "add", reason);
             }
@@ -150,7 +150,7 @@ internal sealed class ClusterConsole : IAsyncDisposable
     }
 
     private ClusterView View() => new(
-        ClusterView.RowsOf(_run.Lab, _explanation), _selected, _run.Lab.CanAdd, _notice);
+        ClusterView.RowsOf(_run.Control, _explanation), _selected, _run.Control.CanAdd, _notice);
 
     private void Render()
     {

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 using RaftSim.Cli.Hosting;
 using RaftSim.Cli.Output;
 using RaftSim.Cli.Settings;
-using RaftSim.Http.Lab;
+using RaftSim.Http.Control;
 using RaftSim.Runtime;
 using RaftSim.Variables;
 
@@ -48,7 +48,7 @@ internal sealed class ClusterRun : IAsyncDisposable
             StateMachine = static _ => new VariableStore(),
             Loggers = loggers,
         });
-        Lab = new ClusterLab(Cluster, HttpAddressOf, AddAsync, LogAction);
+        Control = new ClusterControl(Cluster, HttpAddressOf, AddAsync, LogAction);
     }
 
     /// <summary>The parent of the servers' data directories; <see langword="null"/> if everything is in memory.</summary>
@@ -61,7 +61,7 @@ internal sealed class ClusterRun : IAsyncDisposable
     public LocalCluster Cluster { get; }
 
     /// <summary>Executes actions on the servers, such as kill, pause and isolate.</summary>
-    public ClusterLab Lab { get; }
+    public ClusterControl Control { get; }
 
     /// <summary>Prints the servers' events.</summary>
     public EventPrinter Events { get; }
@@ -81,7 +81,7 @@ internal sealed class ClusterRun : IAsyncDisposable
     {
         for (int i = 0; i < _layout.Count; i++)
         {
-            await _webServers.StartAsync(Cluster.Servers[i], _layout.Http[i], _values, _terminal, Lab);
+            await _webServers.StartAsync(Cluster.Servers[i], _layout.Http[i], _values, _terminal, Control);
         }
 
         await Cluster.StartAsync(cancellationToken);
@@ -131,7 +131,7 @@ internal sealed class ClusterRun : IAsyncDisposable
         LocalServer server = await WithPortFallbackAsync(() => Cluster.AddServerAsync(cancellationToken));
         await WithPortFallbackAsync(async () =>
         {
-            await _webServers.StartAsync(server, AddressesOf(_layout.Count).Http, _values, _terminal, Lab);
+            await _webServers.StartAsync(server, AddressesOf(_layout.Count).Http, _values, _terminal, Control);
             return server;
         });
         SaveLayout();
@@ -164,14 +164,14 @@ internal sealed class ClusterRun : IAsyncDisposable
         }
     }
 
-    private void LogAction(LocalServer server, LabAction action) => Events.Add(server.Name, action switch
+    private void LogAction(LocalServer server, ControlAction action) => Events.Add(server.Name, action switch
     {
-        LabAction.Kill => "was killed",
-        LabAction.Start => "was restarted",
-        LabAction.Pause => "was paused",
-        LabAction.Resume => "was resumed",
-        LabAction.CutOff => "was cut off from the others",
-        LabAction.Reconnect => "was reconnected",
+        ControlAction.Kill => "was killed",
+        ControlAction.Start => "was restarted",
+        ControlAction.Pause => "was paused",
+        ControlAction.Resume => "was resumed",
+        ControlAction.Partition => "was cut off from the others",
+        ControlAction.Reconnect => "was reconnected",
         _ => "was asked to become the leader",
     });
 }

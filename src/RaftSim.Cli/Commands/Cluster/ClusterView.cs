@@ -1,6 +1,6 @@
 using System.Globalization;
 using RaftSim.Autopilot;
-using RaftSim.Http.Lab;
+using RaftSim.Http.Control;
 using RaftSim.Runtime;
 using Spectre.Console;
 using Spectre.Console.Rendering;
@@ -8,7 +8,7 @@ using Spectre.Console.Rendering;
 namespace RaftSim.Cli.Commands;
 
 /// <summary>Binds a key to an action on the selected server.</summary>
-internal readonly record struct KeyBinding(char Key, LabAction Action, string Label);
+internal readonly record struct KeyBinding(char Key, ControlAction Action, string Label);
 
 /// <summary>One server as the terminal shows it.</summary>
 /// <param name="Name">Its name.</param>
@@ -23,15 +23,15 @@ internal sealed record ServerRow(
     /// <summary>The key bindings that apply in its current state.</summary>
     public IReadOnlyList<KeyBinding> Keys => State switch
     {
-        LocalServerState.Stopped => [new('s', LabAction.Start, "start")],
-        LocalServerState.Paused => [new('k', LabAction.Kill, "kill"), new('p', LabAction.Resume, "resume")],
-        LocalServerState.CutOff => [new('k', LabAction.Kill, "kill"), new('c', LabAction.Reconnect, "reconnect")],
+        LocalServerState.Stopped => [new('s', ControlAction.Start, "start")],
+        LocalServerState.Paused => [new('k', ControlAction.Kill, "kill"), new('p', ControlAction.Resume, "resume")],
+        LocalServerState.CutOff => [new('k', ControlAction.Kill, "kill"), new('c', ControlAction.Reconnect, "reconnect")],
         _ =>
         [
-            new('k', LabAction.Kill, "kill"),
-            new('p', LabAction.Pause, "pause"),
-            new('c', LabAction.CutOff, "cut off"),
-            .. Role == RaftState.Voter ? new[] { new KeyBinding('l', LabAction.Lead, "lead") } : [],
+            new('k', ControlAction.Kill, "kill"),
+            new('p', ControlAction.Pause, "pause"),
+            new('c', ControlAction.Partition, "cut off"),
+            .. Role == RaftState.Voter ? new[] { new KeyBinding('l', ControlAction.TransferLeadership, "lead") } : [],
         ],
     };
 
@@ -62,11 +62,11 @@ internal sealed record ClusterView(IReadOnlyList<ServerRow> Servers, int Selecte
     /// <summary>
     /// Reads the state of every server.
     /// </summary>
-    /// <param name="lab">The servers.</param>
+    /// <param name="control">The servers.</param>
     /// <param name="explanation">The explanation from the leader's autopilot; <see langword="null"/> without a leader.</param>
-    public static IReadOnlyList<ServerRow> RowsOf(ClusterLab lab, AutopilotExplanation? explanation) =>
+    public static IReadOnlyList<ServerRow> RowsOf(ClusterControl control, AutopilotExplanation? explanation) =>
     [
-        .. lab.Servers.Select(server =>
+        .. control.Servers.Select(server =>
         {
             ServerExplanation? explained = explanation?.Servers.FirstOrDefault(explained => explained.Id == server.Status.Id);
             string text = (explanation, explained) switch
@@ -77,7 +77,8 @@ internal sealed record ClusterView(IReadOnlyList<ServerRow> Servers, int Selecte
                 _ => DetailsOf(explained),
             };
             return new ServerRow(
-                server.Name, lab.HttpAddressOf(server), server.State, explained?.State, text, explained?.Health.Healthy == true);
+                server.Name, control.HttpAddressOf(server), server.State, explained?.State, text,
+                    explained?.Health.Healthy == true);
         }),
     ];
 

@@ -55,7 +55,7 @@ internal static class HelpCommand
         command?.Subcommands.FirstOrDefault(sub => sub.Aliases.Append(sub.Name).Contains(name, StringComparer.Ordinal));
 
     private static Command Require(Command command, string name) => Find(command, name) ?? throw new UsageException(
-        $"\"{name}\": no such command; " + (ParseErrors.NearestCommand(name, command) is { } suggestion
+        $"\"{name}\": no such command; " + (ParseErrors.SuggestCommand(name, command) is { } suggestion
             ? $"did you mean \"{suggestion}\"?"
             : $"{ParseErrors.PathOf(command)} --help shows the usage"));
 

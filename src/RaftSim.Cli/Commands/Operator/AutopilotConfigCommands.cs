@@ -68,15 +68,15 @@ internal static class AutopilotConfigCommands
 
     private static async Task<int> GetAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
-        const string Failure = "Error querying Autopilot configuration: ";
+        const string ErrorPrefix = "Error querying Autopilot configuration: ";
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
         if (parsed.GetValue(_json))
         {
-            terminal.Out.WriteLine(await client.RequestAsync(HttpMethod.Get, Path, null, Failure, cancellation));
+            terminal.Out.WriteLine(await client.RequestAsync(HttpMethod.Get, Path, null, ErrorPrefix, cancellation));
             return 0;
         }
 
-        JsonObject config = await client.RequestObjectAsync(HttpMethod.Get, Path, Failure, cancellation);
+        JsonObject config = await client.RequestObjectAsync(HttpMethod.Get, Path, ErrorPrefix, cancellation);
         foreach (Field field in _fields)
         {
             terminal.Out.WriteLine($"{field.Name} = {config[field.Name]}");

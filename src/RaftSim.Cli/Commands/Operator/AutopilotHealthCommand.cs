@@ -67,10 +67,10 @@ internal static class AutopilotHealthCommand
             return 0;
         }
 
-        IEnumerable<string> voters = (health["Voters"] as JsonArray ?? []).Select(static id => PlainText.Cell($"{id}"));
+        IEnumerable<string> voters = (health["Voters"] as JsonArray ?? []).Select(static id => PlainText.EscapeCell($"{id}"));
         terminal.Out.WriteLine($"Healthy: {health["Healthy"]}");
         terminal.Out.WriteLine($"FailureTolerance: {health["FailureTolerance"]}");
-        terminal.Out.WriteLine(PlainText.Cell($"Leader: {health["Leader"]}"));
+        terminal.Out.WriteLine(PlainText.EscapeCell($"Leader: {health["Leader"]}"));
         terminal.Out.WriteLine($"Voters:  \n\t{string.Join('\n', voters)}");
         terminal.Out.WriteLine("Servers: ");
         TextTable.Print(ApiOptions.Output(parsed, terminal), _columns,

@@ -66,19 +66,20 @@ internal static class RaftPeerCommands
 
     private static async Task<int> RemoveAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
-        const string Failure = "Error removing peer: ";
-        string target = GetTarget(parsed, Failure) ?? throw UsageException.Verbatim(Failure + "Missing peer id required");
+        const string ErrorPrefix = "Error removing peer: ";
+        string target = GetTarget(parsed, ErrorPrefix) ?? throw UsageException.Verbatim(ErrorPrefix + "Missing peer id required");
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
         bool isId = parsed.GetValue(_id) is not null;
         ServerLabel? server = null;
         if (!isId || !IsUuid(target))
         {
-            ServerSelector choice = new(target, await KnownServers.InRaftAsync(client, Failure, cancellation), toRemove: true);
-            server = isId && choice.IsUnknown ? null : choice.Require(Failure);
+            ServerSelector choice =
+                new(target, await KnownServers.InRaftAsync(client, ErrorPrefix, cancellation), toRemove: true);
+            server = isId && choice.IsUnknown ? null : choice.Require(ErrorPrefix);
         }
 
         string id = server?.Id ?? target;
-        await client.CallAsync(Failure, async cluster =>
+        await client.CallAsync(ErrorPrefix, async cluster =>
         {
             await cluster.RemovePeerAsync(id, cancellation);
             return id;
@@ -89,17 +90,17 @@ internal static class RaftPeerCommands
 
     private static async Task<int> TransferAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
-        const string Failure = "Error transferring leadership to peer: ";
-        string target = GetTarget(parsed, Failure)
-            ?? throw UsageException.Verbatim(Failure + "an address or id is required for the destination peer");
+        const string ErrorPrefix = "Error transferring leadership to peer: ";
+        string target = GetTarget(parsed, ErrorPrefix)
+            ?? throw UsageException.Verbatim(ErrorPrefix + "an address or id is required for the destination peer");
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
         bool isOption = parsed.GetValue(_server) is null;
         (string idKind, string value) = (parsed.GetValue(_id) is null ? "address" : "id", target);
         ServerLabel? server = null;
         if (!isOption || !(idKind is "id" ? IsUuid(target) : target.Contains(':', StringComparison.Ordinal)))
         {
-            ServerSelector choice = new(target, await KnownServers.InRaftAsync(client, Failure, cancellation));
-            server = isOption && choice.IsUnknown ? null : choice.Require(Failure);
+            ServerSelector choice = new(target, await KnownServers.InRaftAsync(client, ErrorPrefix, cancellation));
+            server = isOption && choice.IsUnknown ? null : choice.Require(ErrorPrefix);
         }
 
         if (server is not null)
@@ -109,7 +110,7 @@ internal static class RaftPeerCommands
         }
 
         await client.RequestAsync(
-            HttpMethod.Put, $"/v1/operator/raft/transfer-leadership?{idKind}={Uri.EscapeDataString(value)}", null, Failure,
+            HttpMethod.Put, $"/v1/operator/raft/transfer-leadership?{idKind}={Uri.EscapeDataString(value)}", null, ErrorPrefix,
             cancellation);
         terminal.Out.WriteLine($"Transferred leadership to peer with {idKind} \"{value}\"{NameSuffix(value, target, server)}");
         return 0;

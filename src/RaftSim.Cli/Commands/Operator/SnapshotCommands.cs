@@ -45,7 +45,7 @@ internal static class SnapshotCommands
 
     private static async Task<int> SaveAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
-        const string Failure = "Failed to get snapshot file: ";
+        const string ErrorPrefix = "Failed to get snapshot file: ";
         string[] files = parsed.GetValue(_file) ?? [];
         if (files.Length > 1)
         {
@@ -70,7 +70,7 @@ internal static class SnapshotCommands
                 using TransferProgress progress = new(ApiOptions.Output(parsed, terminal));
                 SnapshotDownload download = new(target, client.Address, terminal, progress);
                 await client.TransferAsync(
-                    Path + (parsed.GetValue(_stale) ? "?stale" : ""), null, Failure,
+                    Path + (parsed.GetValue(_stale) ? "?stale" : ""), null, ErrorPrefix,
                     response => download.ReceiveAsync(response, cancellation), cancellation);
             }
 

@@ -10,7 +10,7 @@ internal sealed class SnapshotDownload(FileStream file, string address, Terminal
 {
     private const string Stage = "Saving";
 
-    private readonly BackgroundFileSync _growing = new(file);
+    private readonly BackgroundFileSync _backgroundSync = new(file);
 
     /// <summary>
     /// Returns the server's failure reason, or <see langword="null"/> on success. Throws <see cref="InvalidDataException"/> if
@@ -31,7 +31,7 @@ internal sealed class SnapshotDownload(FileStream file, string address, Terminal
                         await writer.AddAsync(part, cancellation);
                         ReportProgress(writer.StateBytes, null);
                     },
-                    report: null,
+                    onProgress: null,
                     cancellation);
             }
             else
@@ -41,7 +41,7 @@ internal sealed class SnapshotDownload(FileStream file, string address, Terminal
         }
         finally
         {
-            await _growing.LastSync;
+            await _backgroundSync.LastSync;
         }
 
         await file.FlushAsync(cancellation);
@@ -75,6 +75,6 @@ internal sealed class SnapshotDownload(FileStream file, string address, Terminal
     private void ReportProgress(long done, long? total)
     {
         progress.Report(Stage, done, total);
-        _growing.RecordLength(done);
+        _backgroundSync.RecordLength(done);
     }
 }

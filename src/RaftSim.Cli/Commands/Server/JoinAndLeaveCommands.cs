@@ -42,16 +42,18 @@ internal static class JoinAndLeaveCommands
 
     private static async Task<int> JoinAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
-        const string Failure = "Error joining: ";
+        const string ErrorPrefix = "Error joining: ";
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
         string[] targets = parsed.GetValue(_addresses)!;
-        var members = Array.TrueForAll(targets, HasPort) ? [] : await KnownServers.MembersAsync(client, Failure, cancellation);
+        var members =
+            Array.TrueForAll(targets, HasPort) ? [] : await KnownServers.MembersAsync(client, ErrorPrefix, cancellation);
         string query = string.Join('&', targets.Select(target => "address=" + Uri.EscapeDataString(AddressOf(target))));
-        JsonObject response = await client.RequestObjectAsync(HttpMethod.Put, "/v1/agent/join?" + query, Failure, cancellation);
+        JsonObject response =
+            await client.RequestObjectAsync(HttpMethod.Put, "/v1/agent/join?" + query, ErrorPrefix, cancellation);
         string error = $"{response["error"]}";
         if (error.Length > 0)
         {
-            throw UsageException.Verbatim(Failure + error);
+            throw UsageException.Verbatim(ErrorPrefix + error);
         }
 
         terminal.Out.WriteLine($"Joined {response["num_joined"]} servers successfully");
@@ -71,22 +73,22 @@ internal static class JoinAndLeaveCommands
             ServerSelector choice = new(target, members.Select(KnownServers.LabelOf));
             return HasPort(target) || choice.IsUnknown
                 ? target
-                : members.First(member => KnownServers.LabelOf(member) == choice.Require(Failure)).JoinAddress;
+                : members.First(member => KnownServers.LabelOf(member) == choice.Require(ErrorPrefix)).JoinAddress;
         }
     }
 
     private static async Task<int> ForceLeaveAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
         string node = parsed.GetValue(_node)!;
-        string failure = $"Error force-leaving server {node}: ";
+        string errorPrefix = $"Error force-leaving server {node}: ";
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
         ServerLabel[] members =
-            [.. (await KnownServers.MembersAsync(client, failure, cancellation)).Select(KnownServers.LabelOf)];
+            [.. (await KnownServers.MembersAsync(client, errorPrefix, cancellation)).Select(KnownServers.LabelOf)];
         ServerSelector choice = new(node, members);
         if (!choice.IsUnknown)
         {
             // Nomad and older servers know only the member name.
-            ServerLabel server = choice.Require(failure);
+            ServerLabel server = choice.Require(errorPrefix);
             node = new ServerSelector(server.Node, members).Server == server ? server.Node : server.Id;
         }
 
@@ -94,13 +96,13 @@ internal static class JoinAndLeaveCommands
             HttpMethod.Put,
             $"/v1/agent/force-leave?node={Uri.EscapeDataString(node)}" + (parsed.GetValue(_prune) ? "&prune=1" : ""),
             null,
-            failure,
+            errorPrefix,
             cancellation);
 
         // As in Nomad, this is not an error: a script may retry the command after the server was removed.
         if (choice.IsUnknown && members.Length > 0)
         {
-            terminal.Error.WriteLine($"Warning: {CommandLine.FormatError(choice.Problem)}");
+            terminal.Error.WriteLine($"Warning: {CommandLine.FormatError(choice.Error)}");
         }
 
         return 0;

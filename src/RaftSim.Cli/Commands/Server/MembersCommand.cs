@@ -35,16 +35,16 @@ internal static class MembersCommand
 
     private static async Task<int> RunAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
-        const string Failure = "Error querying servers: ";
+        const string ErrorPrefix = "Error querying servers: ";
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
         bool showsHint = ApiOptions.ReadBoolVariable(terminal, "NOMAD_CLI_SHOW_HINTS");
         if (parsed.GetValue(_json))
         {
-            terminal.Out.WriteLine(await client.RequestAsync(HttpMethod.Get, MemberList.Path, null, Failure, cancellation));
+            terminal.Out.WriteLine(await client.RequestAsync(HttpMethod.Get, MemberList.Path, null, ErrorPrefix, cancellation));
             return 0;
         }
 
-        MemberList list = await client.ReadAsync(MemberList.Path, MemberList.Read, Failure, cancellation);
+        MemberList list = await client.ReadAsync(MemberList.Path, MemberList.Read, ErrorPrefix, cancellation);
         string leader = "";
         UsageException? leaderError = null;
         try

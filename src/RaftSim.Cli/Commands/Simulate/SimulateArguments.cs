@@ -29,7 +29,7 @@ internal sealed record SimulationRequest(
     public string? ResultsFile { get; init; }
 
     /// <summary>The range of which this one is a shard; null if it is not a shard.</summary>
-    public (ulong First, ulong Last)? ShardOf { get; init; }
+    public (ulong First, ulong Last)? FullRange { get; init; }
 
     /// <summary>Whether the request is for a range of seeds, even if the range has only one.</summary>
     public bool IsRange { get; init; }
@@ -248,7 +248,7 @@ internal sealed record SimulateArguments(
         {
             First = (ulong)(request.First + StartOf(index)),
             Last = (ulong)(request.First + StartOf((UInt128)index + 1) - 1),
-            ShardOf = (request.First, request.Last),
+            FullRange = (request.First, request.Last),
         };
         return error.Length == 0;
 

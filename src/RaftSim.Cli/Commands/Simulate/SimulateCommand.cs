@@ -192,7 +192,7 @@ public static class SimulateCommand
 
     private static int RunScenario(string file, SimulationRequest request, Terminal terminal)
     {
-        string text = OptionFile.Use("--scenario", file, terminal.CurrentDirectory, File.ReadAllText);
+        string text = OptionFile.WithPath("--scenario", file, terminal.CurrentDirectory, File.ReadAllText);
         if (!SimScenario.TryRead(text, null, out SimScenario scenario, out ScenarioMistake? parseError))
         {
             throw new UsageException($"--scenario {file}: {ScenarioSource.Describe(parseError!)}");
@@ -269,6 +269,6 @@ public static class SimulateCommand
     // Synchronized, because another thread flushes this writer's buffer if a world hangs.
     private static TextWriter? Open(string option, string? file, Terminal terminal) => file is null
         ? null
-        : OptionFile.Use(
+        : OptionFile.WithPath(
             option, file, terminal.CurrentDirectory, path => TextWriter.Synchronized(new StreamWriter(path) { NewLine = "\n" }));
 }

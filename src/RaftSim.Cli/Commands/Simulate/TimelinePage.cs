@@ -24,7 +24,7 @@ internal sealed class TimelinePage : IDisposable
     /// <summary>Opens the file; returns null if none was requested.</summary>
     public static TimelinePage? Open(string? file, Terminal terminal) => file is null
         ? null
-        : OptionFile.Use(
+        : OptionFile.WithPath(
             "--html", file, terminal.CurrentDirectory, path => new TimelinePage(file, new StreamWriter(path), terminal));
 
     /// <summary>

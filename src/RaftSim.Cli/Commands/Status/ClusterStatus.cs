@@ -43,7 +43,7 @@ internal sealed class ClusterStatus
     public string? Leader => Responses.Leader.Length > 0 ? NameAt(Responses.Leader) : null;
 
     /// <summary>The name of the queried server, or a generic description if the name is unknown.</summary>
-    public string Queried => Responses.Members?.ServerName is { Length: > 0 } name ? name : "the queried server";
+    public string QueriedServer => Responses.Members?.ServerName is { Length: > 0 } name ? name : "the queried server";
 
     /// <summary>The number of voters; null if the token may not read which servers vote.</summary>
     public int? Voters => Peers.Count == 0 || Peers.Any(static server => server is { Role: "unknown", Health: not "unchecked" })
@@ -84,11 +84,12 @@ internal sealed class ClusterStatus
 
     private string NoLeaderReason => this switch
     {
-        { Responses.Peers.Count: 0 } => $"{Queried} is not part of a cluster",
+        { Responses.Peers.Count: 0 } => $"{QueriedServer} is not part of a cluster",
         { Responses.KnownLeader.Length: > 0 } => $"{NameAt(Responses.KnownLeader)} was the leader, but does not respond as one",
         { Responses.Members: not null, Quorum: { } quorum } when WorkingVoters < quorum =>
-            Invariant($"{Queried} reaches {WorkingVoters} of {Plural(Voters ?? 0, "voter")}, and an election needs {quorum}"),
-        _ => $"{Queried} knows none",
+            Invariant(
+                $"{QueriedServer} reaches {WorkingVoters} of {Plural(Voters ?? 0, "voter")}, and an election needs {quorum}"),
+        _ => $"{QueriedServer} knows none",
     };
 
     private static string Plural(int number, string noun) => Invariant($"{number} {noun}{(number == 1 ? "" : "s")}");

@@ -18,7 +18,7 @@ internal static class StatusAdvice
     private static IEnumerable<string> WithoutLeader(ClusterStatus status)
     {
         StatusServer[] down = [.. status.Peers.Where(static server => server is { IsDown: true, Role: "voter" or "unknown" })];
-        bool isOutside = status.Servers.Any(server => !server.IsPeer && server.Label.HasName(status.Queried));
+        bool isOutside = status.Servers.Any(server => !server.IsPeer && server.Label.HasName(status.QueriedServer));
         if (isOutside || status.Responses.Peers is [])
         {
             return
@@ -33,14 +33,14 @@ internal static class StatusAdvice
             return
             [
                 "An election may be in progress: retry in a few seconds.",
-                $"If this lasts, too few voters run, or {status.Queried} is isolated: query another server with -address.",
+                $"If this lasts, too few voters run, or {status.QueriedServer} is isolated: query another server with -address.",
             ];
         }
 
         return
         [
             $"Start whichever is stopped: {NamesOf(down)}.",
-            $"If none is, {status.Queried} may be isolated: check the network, and query another server with -address.",
+            $"If none is, {status.QueriedServer} may be isolated: check the network, and query another server with -address.",
             "Only if a majority is permanently lost: raftsim help storage recover",
         ];
     }

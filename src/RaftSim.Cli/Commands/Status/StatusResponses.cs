@@ -73,7 +73,7 @@ internal sealed record StatusResponses
         {
             KnownLeader = knownLeader,
             Leader = confirmed,
-            Peers = (await peers).TryRead(static addresses => addresses.Texts),
+            Peers = (await peers).TryRead(static addresses => addresses.Strings),
             Raft = (await raft).TryRead(RaftConfiguration.Read),
             Members = (await members).TryRead(MemberList.Read),
             Settings = (await settings).TryRead(AutopilotConfiguration.Read),

@@ -74,7 +74,8 @@ internal sealed class StatusScreen(Terminal terminal, bool isVerbose)
 
     private string[] Lines(IEnumerable<string> sentences, int width, int height)
     {
-        string[] lines = [.. sentences.SelectMany(one => Output.Paragraph.Wrap(SplitWords(PlainText.Cell(one), width), width))];
+        string[] lines =
+            [.. sentences.SelectMany(one => Output.Paragraph.Wrap(SplitWords(PlainText.EscapeCell(one), width), width))];
         return isVerbose || lines.Length <= height ? lines : [.. lines[..(height - 1)], "… -verbose shows the rest"];
     }
 

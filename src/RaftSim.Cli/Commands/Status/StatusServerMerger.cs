@@ -66,7 +66,7 @@ internal sealed class StatusServerMerger(StatusResponses responses)
             : KnownServers.LabelOf(member) with { Address = peer.Address };
         PeerHealth? health = responses.Health?.Of(label.Id);
         bool isReplica = member?.Tag(ServerTraits.NonVoterTag) is "1" or "true"
-            || responses.Health?.Json["ReadReplicas"].Texts.Contains(label.Id) == true;
+            || responses.Health?.Json["ReadReplicas"].Strings.Contains(label.Id) == true;
         string role = peer switch
         {
             _ when label.HasAddress(responses.Leader) => "leader",

@@ -67,7 +67,7 @@ internal static class StatusTable
     }
 
     // Elides the middle, because the names in a cluster differ at the beginning or the end.
-    private static string Elide(string text, int width) => PlainText.Cell(text) switch
+    private static string Elide(string text, int width) => PlainText.EscapeCell(text) switch
     {
         var plain when plain.Length > width => $"{plain[..(width / 2)]}…{plain[^((width - 1) / 2)..]}",
         var plain => plain,

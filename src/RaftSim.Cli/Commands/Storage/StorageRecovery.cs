@@ -107,7 +107,7 @@ internal static class StorageRecovery
 
         return choice.Server is { } server
             ? $"{item}={server.Address}"
-            : throw invalid($"{choice.Problem}; the log does not have all names, but NAME=IP:PORT always works");
+            : throw invalid($"{choice.Error}; the log does not have all names, but NAME=IP:PORT always works");
     }
 
     private static UsageException Invalid(string peers, string rule) => new($"--peers \"{peers}\": {rule}");

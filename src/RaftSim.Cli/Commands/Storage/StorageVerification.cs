@@ -38,10 +38,11 @@ internal static class StorageVerification
     /// </summary>
     public static IEnumerable<string> Notes(StoredLog log, LogReading reading, LogContents contents)
     {
-        if (contents.HasStateOnDisk && reading.Snapshot is { } stub)
+        if (contents.HasStateOnDisk && reading.Snapshot is { } metadataSnapshot)
         {
-            yield return $"{stub.File}: it is a stub, because the state machine keeps the state on disk; only the server can "
-                + $"check that this state reaches index {stub.Snapshot.Last.Index}";
+            yield return $"{metadataSnapshot.File}: it is a stub, because the state machine keeps the state on disk; only the "
+                + "server can "
+                + $"check that this state reaches index {metadataSnapshot.Snapshot.Last.Index}";
         }
 
         foreach (string note in log.DotNext?.Notes ?? [])

@@ -101,10 +101,10 @@ internal static partial class VarFormatter
 
     private static string Pairs(List<(string Key, string Value)> pairs)
     {
-        int width = pairs.Select(static pair => Shown(pair.Key).Length).DefaultIfEmpty().Max();
-        return string.Join('\n', pairs.Select(pair => $"{Shown(pair.Key).PadRight(width)} = {Shown(pair.Value)}"));
+        int width = pairs.Select(static pair => DisplayText(pair.Key).Length).DefaultIfEmpty().Max();
+        return string.Join('\n', pairs.Select(pair => $"{DisplayText(pair.Key).PadRight(width)} = {DisplayText(pair.Value)}"));
 
-        static string Shown(string text) => text.Trim() is { Length: > 0 } shown ? shown : "<none>";
+        static string DisplayText(string text) => text.Trim() is { Length: > 0 } trimmed ? trimmed : "<none>";
     }
 
     private static string[] KeysOf(VarData variable) =>

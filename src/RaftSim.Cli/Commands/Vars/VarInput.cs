@@ -31,13 +31,13 @@ internal sealed class VarInput(Terminal terminal, string? format, string? namesp
     /// <summary>Dequeues PATH, a specification, or both from the front of the arguments.</summary>
     public VarData TakeVariable(Queue<string> arguments)
     {
-        string? path = IsReference(arguments.Peek()) ? null : VarData.CleanPath(arguments.Dequeue());
+        string? path = IsReference(arguments.Peek()) ? null : VarData.NormalizePath(arguments.Dequeue());
         VarData specified =
             arguments.TryPeek(out string? next) && IsReference(next) ? ReadSpecification(arguments.Dequeue()) : new();
         VarData variable = specified with
         {
             Namespace = namespaceName ?? specified.Namespace,
-            Path = path ?? VarData.CleanPath(specified.Path is { Length: > 0 } specPath
+            Path = path ?? VarData.NormalizePath(specified.Path is { Length: > 0 } specPath
                 ? specPath
                 : throw new UsageException("the specification has no path: add one, or give PATH before it")),
         };
@@ -172,7 +172,7 @@ internal sealed class VarInput(Terminal terminal, string? format, string? namesp
     private byte[] ReadBytes(string reference)
     {
         byte[] bytes =
-            reference is "-" ? ReadInput() : OptionFile.Use("file", reference[1..], terminal.CurrentDirectory, static path =>
+            reference is "-" ? ReadInput() : OptionFile.WithPath("file", reference[1..], terminal.CurrentDirectory, static path =>
         {
             using FileStream file = File.OpenRead(path);
             return ReadAll(file);

@@ -50,7 +50,7 @@ internal static class VarLock
         }
         catch (OperationCanceledException) when (child.Interrupted.IsCancellationRequested)
         {
-            return child.InterruptedCode;
+            return child.SignalExitCode;
         }
     }
 

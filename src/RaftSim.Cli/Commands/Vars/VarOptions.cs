@@ -13,7 +13,7 @@ internal sealed class VarOptions(ParseResult parsed, Terminal terminal)
         .SelectMany(argument => parsed.GetResult(argument)?.Tokens ?? []).Select(static token => token.Value)];
 
     /// <summary>The path, for a command that has no other argument.</summary>
-    public string Path => VarData.CleanPath(Arguments[0]);
+    public string Path => VarData.NormalizePath(Arguments[0]);
 
     /// <summary>The index of <c>-check-index</c>.</summary>
     public ulong? CheckIndex => Number("check-index", ulong.MaxValue);

@@ -47,7 +47,7 @@ internal sealed class VarReads(VarContext context)
                 ["QueryMeta"] = new VarFormatter.Members
                 {
                     ["KnownLeader"] = response.Header("X-Nomad-KnownLeader") is "true",
-                    ["LastContact"] = response.Number("X-Nomad-LastContact") * 1_000_000,
+                    ["LastContact"] = response.NumberHeader("X-Nomad-LastContact") * 1_000_000,
                     ["LastIndex"] = response.Index,
                     ["NextToken"] = next,
                     ["RequestTime"] = Duration.FromTimeSpan(_terminal.Time.GetElapsedTime(start)).Nanos,
@@ -70,14 +70,14 @@ internal sealed class VarReads(VarContext context)
     public async Task<int> WatchAsync()
     {
         string format = context.Options.Format(onTerminal: "table");
-        (string?, string?)? shown = null;
+        (string?, string?)? lastPrintedKey = null;
         await foreach (VarData? current in context.Client.Variables.WatchAsync(
             context.Options.Path, _terminal.CatchInterruption()))
         {
-            if (ChangeKeyOf(current) != shown)
+            if (ChangeKeyOf(current) != lastPrintedKey)
             {
-                Show(current, format, isFirst: shown is null);
-                shown = ChangeKeyOf(current);
+                Show(current, format, isFirst: lastPrintedKey is null);
+                lastPrintedKey = ChangeKeyOf(current);
             }
 
             if (_terminal.OwnsProcess && Posix.IsOutputClosed())

@@ -37,7 +37,7 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
             command.Add(option);
         }
 
-        ApiOptions.AddAccessTo(command);
+        ApiOptions.AddWithoutAddressTo(command);
         command.SetAction((parsed, cancellation) => new WhatIfCommand(parsed, terminal).RunAsync(cancellation));
         return command;
     }
@@ -54,20 +54,20 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
 
         (WhatIfArguments arguments, bool isCheckUp) = ApplyDefaults(WhatIfArguments.Of(parsed));
         _ = SeedList.Of(arguments);
-        WhatIfSubject subject = await ReadAsync(arguments, cancellation);
-        WhatIfScenario scenario = subject.BuildScenario(arguments);
+        WhatIfInput input = await ReadAsync(arguments, cancellation);
+        WhatIfScenario scenario = input.BuildScenario(arguments);
         if (scenario.HasEvents == isCheckUp)
         {
             throw new UsageException(isCheckUp
-                ? $"--check-up: {subject.Source} must describe only a cluster, without events or 'expect' lines"
-                : $"{subject.Source}: contains no events: add a line such as 'at 10s stop any 1', or use --check-up");
+                ? $"--check-up: {input.Source} must describe only a cluster, without events or 'expect' lines"
+                : $"{input.Source}: contains no events: add a line such as 'at 10s stop any 1', or use --check-up");
         }
 
         TimelinePage.EnsureWritable(_htmlPath, terminal);
-        Save(subject, scenario);
-        _printer?.Print(subject);
-        WhatIfRunner runs = new(ApiOptions.Output(parsed, terminal));
-        string? error = isCheckUp ? RunCheckUp(subject, scenario, runs) : RunScenario(subject, scenario, runs);
+        Save(input, scenario);
+        _printer?.Print(input);
+        WhatIfRunner runner = new(ApiOptions.Output(parsed, terminal));
+        string? error = isCheckUp ? RunCheckUp(input, scenario, runner) : RunScenario(input, scenario, runner);
         return error is null ? 0 : throw new UsageException(error);
     }
 
@@ -95,12 +95,12 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
         return (hasSeeds ? arguments : arguments.With(WhatIfOptions.Seeds, SeedList.CheckUpDefault), true);
     }
 
-    private async Task<WhatIfSubject> ReadAsync(WhatIfArguments arguments, CancellationToken cancellation)
+    private async Task<WhatIfInput> ReadAsync(WhatIfArguments arguments, CancellationToken cancellation)
     {
-        WhatIfSubject subject = WhatIfSubject.Open(arguments.ScenarioSource, terminal);
+        WhatIfInput input = WhatIfInput.Open(arguments.ScenarioSource, terminal);
         if (arguments.ValueOf(WhatIfOptions.From) is not { } address)
         {
-            return subject;
+            return input;
         }
 
         IEnumerable<string> ignored = ((Option[])[WhatIfOptions.Servers, WhatIfOptions.Zones])
@@ -108,70 +108,70 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
             .Select(static option => $"{option.Name} is ignored, because the servers were read; --more-servers adds some.");
         using OperatorClient client = ApiOptions.Connect(parsed, terminal, "--from", address);
         WhatIfCluster imported = await WhatIfCluster.ReadAsync(client, cancellation);
-        return subject with
+        return input with
         {
             Cluster = imported.Cluster,
             Servers = imported.Servers,
-            MayMissRecentFailure = imported.MayHideFailure,
-            Findings = imported.Found,
-            Assumptions = [.. imported.Assumed, .. ignored],
+            MayMissRecentFailure = imported.MayMissRecentFailure,
+            Findings = imported.Findings,
+            Assumptions = [.. imported.Assumptions, .. ignored],
         };
     }
 
-    private void Save(WhatIfSubject subject, WhatIfScenario scenario)
+    private void Save(WhatIfInput input, WhatIfScenario scenario)
     {
         if (parsed.GetValue(WhatIfOptions.Save) is { } file)
         {
             string title = scenario.Title.Length > 0 ? scenario.Title : "A saved cluster";
-            string[] comments = [title, .. subject.SuspectWarning, .. subject.Findings, .. subject.Assumptions];
+            string[] comments = [title, .. input.SuspectWarning, .. input.Findings, .. input.Assumptions];
             string lines = scenario.Scenario.ToString().Replace("\nsettled\n", "\n", StringComparison.Ordinal);
-            string header = string.Concat(comments.Select(static text => $"# {Output.PlainText.Cell(text)}\n"));
+            string header = string.Concat(comments.Select(static text => $"# {Output.PlainText.EscapeCell(text)}\n"));
             Write("--save", file, $"{header}settled\n{lines}");
         }
     }
 
     // Returns the error message that the command exits with, or null on success.
-    private string? RunScenario(WhatIfSubject subject, WhatIfScenario scenario, WhatIfRunner runs)
+    private string? RunScenario(WhatIfInput input, WhatIfScenario scenario, WhatIfRunner runner)
     {
-        if (WhatIfOutcome.Of(subject, scenario, runs, "") is not { } outcome)
+        if (WhatIfOutcome.Of(input, scenario, runner, "") is not { } outcome)
         {
             return $"interrupted after 0 of {SeedList.Of(scenario.Arguments).Length} runs";
         }
 
         _printer?.Print(outcome);
-        outcome = outcome.WithAdvice(subject, runs);
+        outcome = outcome.WithAdvice(input, runner);
         if (_printer is null)
         {
-            terminal.Out.WriteLine(WhatIfJson.Of(subject, outcome));
+            terminal.Out.WriteLine(WhatIfJson.Of(input, outcome));
         }
         else if (outcome.Advice is { } advice)
         {
             _printer.Print(advice, "Advice");
         }
 
-        WritePage(subject, outcome);
+        WritePage(input, outcome);
         int failedRuns =
             outcome.Result.FromBest.Count(static report => report.Broken.Count > 0 || report.Result.Violation is not null);
         return outcome switch
         {
-            { IsPartial: true } => $"interrupted after {outcome.Result.Count} of {outcome.Planned} runs",
+            { IsPartial: true } => $"interrupted after {outcome.Result.Count} of {outcome.PlannedRuns} runs",
             { Advice.IsPartial: true } => "interrupted before all remedies were tried",
             _ => failedRuns > 0 ? $"{failedRuns} of {outcome.Result.Count} runs did not go as expected" : null,
         };
     }
 
-    private string? RunCheckUp(WhatIfSubject subject, WhatIfScenario cluster, WhatIfRunner runs)
+    private string? RunCheckUp(WhatIfInput input, WhatIfScenario cluster, WhatIfRunner runner)
     {
-        CheckUp checkUp = CheckUp.Run(subject, cluster, runs);
+        CheckUp checkUp = CheckUp.Run(input, cluster, runner);
         if (_printer is null)
         {
-            terminal.Out.WriteLine(WhatIfJson.Of(subject, checkUp));
+            terminal.Out.WriteLine(WhatIfJson.Of(input, checkUp));
         }
 
         _printer?.Print(checkUp);
         if (_htmlPath is not null)
         {
-            Write("--html", _htmlPath, WhatIfPage.Of(subject, checkUp));
+            Write("--html", _htmlPath, WhatIfPage.Of(input, checkUp));
         }
 
         return checkUp switch
@@ -183,23 +183,24 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
     }
 
     // The model of Nomad records no timeline.
-    private void WritePage(WhatIfSubject subject, WhatIfOutcome outcome)
+    private void WritePage(WhatIfInput input, WhatIfOutcome outcome)
     {
         if (_htmlPath is not null && outcome.WhatIf.Product != Product.RaftSim)
         {
-            Write("--html", _htmlPath, WhatIfPage.Of(subject, outcome));
+            Write("--html", _htmlPath, WhatIfPage.Of(input, outcome));
         }
         else if (_htmlPath is not null)
         {
             using TimelinePage page = TimelinePage.Open(_htmlPath, terminal)!;
             RunStory worst = outcome.WhatIf.Scenario.Tell(outcome.Result.Worst.Seed, page.Watch);
-            page.Write(worst.Result, WhatIfPage.TimelineHeader(subject, outcome, worst));
+            page.Write(worst.Result, WhatIfPage.TimelineHeader(input, outcome, worst));
             terminal.Error.WriteLine(
                 $"--html {_htmlPath}: on that page the scenario starts at {RunStory.Round(worst.StartedAt)}");
         }
     }
 
-    private void Write(string option, string file, string text) => OptionFile.Use(option, file, terminal.CurrentDirectory, path =>
+    private void Write(string option, string file, string text) =>
+        OptionFile.WithPath(option, file, terminal.CurrentDirectory, path =>
     {
         File.WriteAllText(path, text);
         return true;

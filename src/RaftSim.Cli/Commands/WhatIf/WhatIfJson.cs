@@ -12,13 +12,13 @@ internal static class WhatIfJson
     private static readonly JsonSerializerOptions _indented = new() { WriteIndented = true, NewLine = "\n" };
 
     /// <summary>Serializes the result of one scenario.</summary>
-    public static string Of(WhatIfSubject subject, WhatIfOutcome outcome) =>
-        Encode(outcome, CommonFields(subject, outcome.WhatIf)).ToJsonString(_indented);
+    public static string Of(WhatIfInput input, WhatIfOutcome outcome) =>
+        Encode(outcome, CommonFields(input, outcome.WhatIf)).ToJsonString(_indented);
 
     /// <summary>Serializes the result of a check-up.</summary>
-    public static string Of(WhatIfSubject subject, CheckUp checkUp)
+    public static string Of(WhatIfInput input, CheckUp checkUp)
     {
-        JsonObject json = CommonFields(subject, checkUp.Cluster);
+        JsonObject json = CommonFields(input, checkUp.Cluster);
         json["Verdict"] = checkUp.Verdict;
         json["Passed"] = checkUp.Passes;
         json["Partial"] = checkUp.IsPartial;
@@ -38,19 +38,19 @@ internal static class WhatIfJson
         {
             ["Name"] = wait.Name,
             ["Condition"] = wait.Condition,
-            ["Wait"] = wait.Advised?.ToString(),
-            ["Needed"] = wait.Needed?.ToString(),
+            ["Wait"] = wait.RecommendedWait?.ToString(),
+            ["Needed"] = wait.MinimumWait?.ToString(),
             ["Text"] = wait.Text,
         });
         return json.ToJsonString(_indented);
     }
 
-    private static JsonObject CommonFields(WhatIfSubject subject, WhatIfScenario scenario) => new()
+    private static JsonObject CommonFields(WhatIfInput input, WhatIfScenario scenario) => new()
     {
         ["Product"] = scenario.Product.Keyword(),
-        ["Found"] = ArrayOf(subject.Findings),
-        ["Assumed"] = ArrayOf(subject.Assumptions),
-        ["InDoubt"] = ArrayOf(subject.Servers.Where(static server => server.IsSuspect).Select(static server => server.Name)),
+        ["Found"] = ArrayOf(input.Findings),
+        ["Assumed"] = ArrayOf(input.Assumptions),
+        ["InDoubt"] = ArrayOf(input.Servers.Where(static server => server.IsSuspect).Select(static server => server.Name)),
     };
 
     private static JsonObject Encode(WhatIfOutcome outcome, JsonObject json)
@@ -66,7 +66,7 @@ internal static class WhatIfJson
         json["Runs"] = result.Count;
         json["SurvivedRuns"] = result.SurvivorCount;
         json["BrokenRuns"] = result.UnmetExpectationCount;
-        json["PlannedRuns"] = outcome.Planned;
+        json["PlannedRuns"] = outcome.PlannedRuns;
         json["Partial"] = outcome.IsPartial || outcome.Advice is { IsPartial: true };
         json["WritesStop"] = Encode(result.Outages);
         json["Summary"] = ArrayOf(result.Summary);
@@ -79,7 +79,7 @@ internal static class WhatIfJson
 
     private static JsonObject Encode(Advice advice) => new()
     {
-        ["Remedies"] = ArrayOf(advice.Working, static remedy => new JsonObject
+        ["Remedies"] = ArrayOf(advice.WorkingRemedies, static remedy => new JsonObject
         {
             ["Text"] = remedy.Text,
             ["Cost"] = remedy.Cost,
@@ -87,7 +87,7 @@ internal static class WhatIfJson
             ["Verdict"] = remedy.Outcome.Result.Verdict,
             ["Command"] = remedy.Outcome.WhatIf.Arguments.ToString(),
         }),
-        ["Tried"] = ArrayOf(advice.Tried),
+        ["Tried"] = ArrayOf(advice.TriedKinds),
         ["Notes"] = ArrayOf(advice.Notes),
     };
 
@@ -114,9 +114,9 @@ internal static class WhatIfJson
 
     private static JsonObject? Encode(TimeRange? range) => range is not { } times ? null : new()
     {
-        ["Min"] = ReportTable.TimeOf(times.Earliest),
+        ["Min"] = ReportTable.TimeOf(times.Min),
         ["Median"] = ReportTable.TimeOf(times.Median),
-        ["Max"] = ReportTable.TimeOf(times.Latest),
+        ["Max"] = ReportTable.TimeOf(times.Max),
     };
 
     private static JsonArray ArrayOf(IEnumerable<string> texts) => ArrayOf(texts, static text => text);

@@ -14,7 +14,7 @@ internal sealed class WhatIfPage
 {
     private readonly StringBuilder _html = new();
 
-    private WhatIfPage(string title, WhatIfSubject subject)
+    private WhatIfPage(string title, WhatIfInput input)
     {
         _html.Append("<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n")
             .Append("<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n")
@@ -22,24 +22,24 @@ internal sealed class WhatIfPage
         Add("title", $"RaftSim: {title}");
         _html.Append(Style("report")).Append(Style("lanes")).Append("<main>\n");
         Add("h1", title);
-        Add("p", subject.SuspectWarning, "verdict bad");
+        Add("p", input.SuspectWarning, "verdict bad");
     }
 
     /// <summary>Returns the page for one scenario.</summary>
-    public static string Of(WhatIfSubject subject, WhatIfOutcome outcome)
+    public static string Of(WhatIfInput input, WhatIfOutcome outcome)
     {
-        WhatIfPage page = new(outcome.WhatIf.Title, subject);
+        WhatIfPage page = new(outcome.WhatIf.Title, input);
         page.Add("p", $"Product: {outcome.WhatIf.Product.Title()}");
         page.Add(outcome, "h2");
-        page.Add(subject.Sections);
+        page.Add(input.Sections);
         return page.End();
     }
 
     /// <summary>Returns the page for a check-up: the summary table, then the result of each scenario.</summary>
-    public static string Of(WhatIfSubject subject, CheckUp checkUp)
+    public static string Of(WhatIfInput input, CheckUp checkUp)
     {
-        WhatIfPage page = new(checkUp.Title, subject);
-        page.Add("p", checkUp.Changes);
+        WhatIfPage page = new(checkUp.Title, input);
+        page.Add("p", checkUp.Customizations);
         page.Add("p", checkUp.Verdict, checkUp.Passes ? "verdict good" : "verdict bad");
         page.AddTable("checks", CheckUp.Titles, checkUp.Checks.Select(static (check, index) => (string[])
         [
@@ -47,7 +47,7 @@ internal sealed class WhatIfPage
             Badge(check.Result), Encode(check.GradedVerdict), Encode(check.Downtime),
         ]));
         page.Add("p", CheckUp.PacingNote, "dim");
-        page.Add(checkUp.Sections.Concat(subject.Sections));
+        page.Add(checkUp.Sections.Concat(input.Sections));
         foreach ((int index, Check check) in checkUp.Checks.Index().Where(static check => check.Item.Outcome is not null))
         {
             page._html.Append(CultureInfo.InvariantCulture, $"<section id=\"q{index + 1}\">\n");
@@ -61,10 +61,10 @@ internal sealed class WhatIfPage
     }
 
     /// <summary>Returns the verdict and the overview chart, shown above the timeline of the worst run.</summary>
-    public static string TimelineHeader(WhatIfSubject subject, WhatIfOutcome outcome, RunStory worst)
+    public static string TimelineHeader(WhatIfInput input, WhatIfOutcome outcome, RunStory worst)
     {
-        string verdict = Encode(string.Join(' ', [.. subject.SuspectWarning, VerdictOf(outcome)]));
-        string chart = new LaneChart(worst, outcome.WhatIf.Scenario.Cluster)
+        string verdict = Encode(string.Join(' ', [.. input.SuspectWarning, VerdictOf(outcome)]));
+        string chart = new TimelineChart(worst, outcome.WhatIf.Scenario.Cluster)
             .Draw($"The worst run. On the timeline below, it starts at {RunStory.Round(worst.StartedAt)}.");
 
         // Hide the timeline's own "passed": it only means that no invariant was violated, and would contradict a lost cluster.
@@ -73,7 +73,7 @@ internal sealed class WhatIfPage
     }
 
     /// <summary>Escapes a string for HTML.</summary>
-    public static string Encode(string text) => WebUtility.HtmlEncode(PlainText.Cell(text));
+    public static string Encode(string text) => WebUtility.HtmlEncode(PlainText.EscapeCell(text));
 
     private static string Style(string name)
     {
@@ -83,7 +83,7 @@ internal sealed class WhatIfPage
 
     private static string VerdictOf(WhatIfOutcome outcome) => string.Join(' ', new[]
     {
-        outcome.Interruption, outcome.Headline, outcome.Caveat, outcome.Unexpected,
+        outcome.InterruptionNotice, outcome.Headline, outcome.Caveat, outcome.ExpectationFailure,
     }.OfType<string>());
 
     private void Add(IEnumerable<(string, IReadOnlyList<string>)> lists)
@@ -103,7 +103,7 @@ internal sealed class WhatIfPage
         Add("p", VerdictOf(outcome),
             $"verdict {(outcome is { Passes: true, IsUncertain: false } ? CssClassOf(summary.Grade.Label) : "bad")}");
         Add("p", summary.Verdict);
-        _html.Append(new LaneChart(summary.Worst, outcome.WhatIf.Scenario.Cluster).Draw("The worst run."));
+        _html.Append(new TimelineChart(summary.Worst, outcome.WhatIf.Scenario.Cluster).Draw("The worst run."));
         Add("pre", outcome.WhatIf.Arguments.ToString());
         foreach (ReportTable report in outcome.Reports)
         {
@@ -118,7 +118,7 @@ internal sealed class WhatIfPage
         if (outcome.Advice is { } advice)
         {
             Add(heading, "Advice");
-            foreach ((string text, string cost, WhatIfOutcome remedied) in advice.Working)
+            foreach ((string text, string cost, WhatIfOutcome remedied) in advice.WorkingRemedies)
             {
                 string result = Encode($"Cost: {cost}. {remedied.Result.Grade.Headline}");
                 _html.Append($"<p><strong>{Encode(text)}</strong> {result}</p>\n");

@@ -12,15 +12,15 @@ internal sealed class WhatIfPrinter(Terminal terminal)
     private const int UnwrappedMax = 16;
 
     /// <summary>Prints what was found in a running cluster, and what was assumed.</summary>
-    public void Print(WhatIfSubject subject)
+    public void Print(WhatIfInput input)
     {
-        foreach (string warning in subject.SuspectWarning)
+        foreach (string warning in input.SuspectWarning)
         {
             PrintLine(warning, "bold red");
             PrintLine("");
         }
 
-        Print(subject.Sections);
+        Print(input.Sections);
     }
 
     /// <summary>Prints the scenario, the verdict, the run reports, and the summary of all runs.</summary>
@@ -30,7 +30,7 @@ internal sealed class WhatIfPrinter(Terminal terminal)
         PrintLine(scenario.Title, "bold");
         PrintLine($"Product: {scenario.Product.Title()}");
         PrintLine("");
-        PrintLine(outcome.Interruption, "yellow");
+        PrintLine(outcome.InterruptionNotice, "yellow");
         PrintLine(outcome.Headline, outcome.Level switch
         {
             GradeLevel.Unharmed => "bold green",
@@ -39,7 +39,7 @@ internal sealed class WhatIfPrinter(Terminal terminal)
         });
         PrintLine(outcome.Result.Verdict);
         PrintLine(outcome.Caveat, "yellow");
-        PrintLine(outcome.Unexpected, "red");
+        PrintLine(outcome.ExpectationFailure, "red");
         foreach (ReportTable report in outcome.Reports)
         {
             PrintLine("");
@@ -62,7 +62,7 @@ internal sealed class WhatIfPrinter(Terminal terminal)
     {
         PrintLine("");
         PrintLine(heading, "underline");
-        foreach ((string text, string cost, WhatIfOutcome outcome) in advice.Working)
+        foreach ((string text, string cost, WhatIfOutcome outcome) in advice.WorkingRemedies)
         {
             PrintLine($"  {text}", "bold");
             PrintLine([$"    Cost: {cost}.", $"    {outcome.Result.Grade.Headline}", $"    {outcome.WhatIf.Arguments}"]);
@@ -75,7 +75,7 @@ internal sealed class WhatIfPrinter(Terminal terminal)
     public void Print(CheckUp checkUp)
     {
         PrintLine(checkUp.Title, "bold");
-        PrintLine(checkUp.Changes);
+        PrintLine(checkUp.Customizations);
         PrintLine(checkUp.Verdict, checkUp.Passes ? "bold green" : "bold red");
         PrintLine("");
         IEnumerable<string[]> rows = checkUp.Checks.Select(

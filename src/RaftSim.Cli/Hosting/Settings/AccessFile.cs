@@ -64,7 +64,7 @@ internal sealed partial class AccessFile(SettingValues values, Terminal terminal
     private static partial void LogKept(ILogger logger, string problem);
 
     // Reads the file as text, so that a byte order mark selects the encoding.
-    private Contents Read() => OptionFile.Use(KnownSettings.AclFile.Option, _file!, terminal.CurrentDirectory, static path =>
+    private Contents Read() => OptionFile.WithPath(KnownSettings.AclFile.Option, _file!, terminal.CurrentDirectory, static path =>
     {
         Contents contents = JsonSerializer.Deserialize<Contents>(File.ReadAllText(path), _json) ?? new(null, null);
         bool hasNull = contents.Policies?.ContainsValue(null!) is true

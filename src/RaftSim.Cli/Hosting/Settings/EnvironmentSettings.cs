@@ -23,7 +23,7 @@ internal static class EnvironmentSettings
 
             int? item = int.TryParse(segments[^1], NumberStyles.None, CultureInfo.InvariantCulture, out int index) ? index : null;
             Setting? setting = hasHostPrefix ? null : KnownSettings.Find(string.Concat(segments[1..(item is null ? ^0 : ^1)]));
-            if (setting is null || (item is not null && setting.Value is not Setting.List))
+            if (setting is null || (item is not null && setting.ValuePlaceholder is not Setting.List))
             {
                 warn($"the environment variable {name} is not a setting and is ignored");
             }

@@ -20,7 +20,7 @@ internal static class PeerList
             ListedPeer peer = Peer(item, createError);
             foreach (ListedPeer other in peers)
             {
-                if (other.Address.IsSameAs(peer.Address) || (peer.Name.Length > 0 && IsNamed(other, peer.Name)))
+                if (other.Address.IsSameAs(peer.Address) || (peer.Name.Length > 0 && HasName(other, peer.Name)))
                 {
                     throw createError($"must not list {item} twice");
                 }
@@ -39,7 +39,7 @@ internal static class PeerList
             : throw createError($"\"{item}\" must be IP:PORT or HOST:PORT"));
 
     /// <summary>Whether a server is listed under this name.</summary>
-    public static bool IsNamed(ListedPeer peer, string name) =>
+    public static bool HasName(ListedPeer peer, string name) =>
         string.Equals(peer.Name, name, StringComparison.Ordinal);
 
     /// <summary>Reads an IP address and port; returns <see langword="null"/> if the text is something else.</summary>

@@ -127,7 +127,7 @@ internal static class ServerSettings
             return [];
         }
 
-        string[] items = setting.Value is Setting.List ? text.Split(',', StringSplitOptions.TrimEntries) : [text];
+        string[] items = setting.ValuePlaceholder is Setting.List ? text.Split(',', StringSplitOptions.TrimEntries) : [text];
         if (items.Length > servers)
         {
             throw values.Invalid(setting, string.Create(
@@ -169,7 +169,7 @@ internal static class ServerSettings
 
         bool isInitialPeer = options.Join.Count == 0
             ? options.Peers.Count > 0
-            : options.Peers.Any(peer => PeerList.IsNamed(peer, options.Name));
+            : options.Peers.Any(peer => PeerList.HasName(peer, options.Name));
         options.Address = isInitialPeer ? LocalAddress(values, options) : advertised;
         if (!advertised.IsNone && !advertised.IsSameAs(options.Address))
         {
@@ -195,7 +195,7 @@ internal static class ServerSettings
     private static ServerAddress LocalAddress(SettingValues values, RaftServerOptions options)
     {
         ServerAddress bound = new(options.Bind.ToString());
-        ListedPeer byName = options.Peers.FirstOrDefault(peer => PeerList.IsNamed(peer, options.Name));
+        ListedPeer byName = options.Peers.FirstOrDefault(peer => PeerList.HasName(peer, options.Name));
         ListedPeer byAddress = options.Peers.FirstOrDefault(peer => peer.Address.IsSameAs(bound));
         if (byName.Address.IsNone && byAddress.Address.IsNone)
         {

@@ -11,10 +11,10 @@ namespace RaftSim.Cli.Settings;
 /// </summary>
 /// <param name="Name">The name of the option, without the leading dashes.</param>
 /// <param name="Group">The title under which help shows the setting.</param>
-/// <param name="Value">The placeholder for the value in help; empty for a flag.</param>
+/// <param name="ValuePlaceholder">The placeholder for the value in help; empty for a flag.</param>
 /// <param name="Description">A description in one line.</param>
 /// <param name="Default">The default as a string, or <see langword="null"/> if the setting has no default.</param>
-public sealed record Setting(string Name, string Group, string Value, string Description, string? Default)
+public sealed record Setting(string Name, string Group, string ValuePlaceholder, string Description, string? Default)
 {
     /// <summary>The section of appsettings.json that contains the settings.</summary>
     public const string Section = "RaftSim";
@@ -54,7 +54,7 @@ public sealed record Setting(string Name, string Group, string Value, string Des
     public bool IsUnsetAtZero { get; init; }
 
     /// <summary>Whether the setting is a flag, which is on if it is named without a value.</summary>
-    public bool IsFlag => Value.Length == 0;
+    public bool IsFlag => ValuePlaceholder.Length == 0;
 
     /// <summary>
     /// Creates the command-line option. It is always string-valued, so that all sources are parsed the same way.
@@ -64,7 +64,7 @@ public sealed record Setting(string Name, string Group, string Value, string Des
         Option<string?> option = new(Option)
         {
             Description = Description,
-            HelpName = IsFlag ? null : Value,
+            HelpName = IsFlag ? null : ValuePlaceholder,
             Arity = IsFlag ? ArgumentArity.ZeroOrOne : ArgumentArity.ExactlyOne,
         };
         option.CompletionSources.Add(IsFlag ? ["true", "false"] : [.. Choices]);

@@ -12,7 +12,7 @@ internal static class SettingsFile
     public static IEnumerable<SourcedSetting> Read(Terminal terminal, Action<string> warn)
     {
         string environment =
-            terminal.Variable("DOTNET_ENVIRONMENT") ?? terminal.Variable("ASPNETCORE_ENVIRONMENT") ?? "Production";
+            terminal.EnvVar("DOTNET_ENVIRONMENT") ?? terminal.EnvVar("ASPNETCORE_ENVIRONMENT") ?? "Production";
         return Directory.Exists(terminal.CurrentDirectory)
             ? [.. Read(terminal.CurrentDirectory, $"appsettings.{environment}.json", warn),
                 .. Read(terminal.CurrentDirectory, "appsettings.json", warn)]
@@ -58,7 +58,7 @@ internal static class SettingsFile
             + string.Join(", ", KnownSettings.All.Select(static known => known.Key).Distinct(StringComparer.Ordinal)));
         string name = $"{file}: {Setting.Section}:{setting.Key}";
         IConfigurationSection[] items = [.. key.GetChildren()];
-        if (setting.Value is Setting.List && Array.Exists(items, static item => !item.Key.All(char.IsAsciiDigit)))
+        if (setting.ValuePlaceholder is Setting.List && Array.Exists(items, static item => !item.Key.All(char.IsAsciiDigit)))
         {
             warn($"{file}: the keys of {key.Path} are ignored, because it is a list");
         }
@@ -66,7 +66,8 @@ internal static class SettingsFile
         return items switch
         {
             [] => key.Value is null ? null : new(setting, name, key.Value),
-            _ when setting.Value is not Setting.List => throw new UsageException($"{file}: {key.Path}: must be a single value"),
+            _ when setting.ValuePlaceholder is not Setting.List =>
+                throw new UsageException($"{file}: {key.Path}: must be a single value"),
             _ when Array.Exists(items, static item => item.GetChildren().Any()) =>
                 throw new UsageException($"{file}: {key.Path}: must be a string, or an array of strings"),
             _ => new(setting, name, string.Join(',', items.Select(static item => item.Value))),

@@ -20,7 +20,7 @@ internal sealed class AddedMachineAdapter
     private readonly IStateMachine _machine;
 
     // The state that is loaded for an empty snapshot.
-    private readonly ReadOnlyMemory<byte> _initial;
+    private readonly ReadOnlyMemory<byte> _initialState;
 
     /// <summary>Throws <see cref="ArgumentException"/> if the state machine cannot be added.</summary>
     /// <param name="machine">A new state machine.</param>
@@ -34,7 +34,7 @@ internal sealed class AddedMachineAdapter
             _ => null,
         };
         using ISnapshotSource? source = problem is null ? machine.Capture() : null;
-        _initial = source is not null
+        _initialState = source is not null
             ? ReadAll(source)
             : throw new ArgumentException(
                 $"{machine.GetType().Name} has {nameof(machine.IsAddedLater)}, so it {problem ?? "must support snapshots"}",
@@ -105,7 +105,7 @@ internal sealed class AddedMachineAdapter
             if (!_isWritten)
             {
                 _isWritten = true;
-                inner.Write(adapter._initial.Span);
+                inner.Write(adapter._initialState.Span);
             }
 
             inner.Verify();

@@ -15,25 +15,25 @@ internal sealed class Applier
 
     private readonly ThisServer _self;
     private readonly Reporter _events;
-    private readonly ClientRequests _callers;
-    private readonly InDoubtWrites _lostWrites;
+    private readonly ClientRequests _clients;
+    private readonly InDoubtWrites _inDoubtWrites;
     private readonly ReplicatedState _replicated = new();
     private readonly WireDecoder _decoder = new();
     private readonly Queue<(LogIndex Index, CommandId Command, ulong Shift)> _pendingResults = new();
     private readonly List<AppliedEntry> _forStateMachine = [];
-    private string? _foreign;
+    private string? _foreignCommandError;
     private bool _isApplying;
     private LogIndex _lastDispatched;
     private LogIndex _applied;
     private SnapshotHandle? _pendingSnapshot;
-    private (LogIndex Index, TimeSpan? At) _wake;
+    private (LogIndex Index, TimeSpan? At) _nextWakeUp;
 
-    public Applier(ThisServer self, Reporter events, ClientRequests callers, InDoubtWrites lostWrites, IApplyStage apply)
+    public Applier(ThisServer self, Reporter events, ClientRequests clients, InDoubtWrites inDoubtWrites, IApplyStage apply)
     {
         _self = self;
         _events = events;
-        _callers = callers;
-        _lostWrites = lostWrites;
+        _clients = clients;
+        _inDoubtWrites = inDoubtWrites;
         State.Records.Limits = self.Options.StateLimits;
         Gate = new SkipGate(self, events, apply);
         Restores = new RestoreProgress(self, events, _replicated);
@@ -59,7 +59,7 @@ internal sealed class Applier
     public LogIndex Applied => _applied;
 
     /// <summary>The <see cref="IStateMachine.WakeAt"/> that the apply stage has last reported.</summary>
-    public TimeSpan? WakeAt => _wake.At;
+    public TimeSpan? WakeAt => _nextWakeUp.At;
 
     /// <summary>The bytes of the entries since the last snapshot was begun or installed.</summary>
     public long BytesSinceSnapshot { get; private set; }
@@ -77,7 +77,7 @@ internal sealed class Applier
     public string? FatalError => State.UsedVersion > 0 && State.UsedVersion > _self.CodeVersion
         ? $"{_self.Options.Name} has version {_self.CodeVersion} of the state machine, but the cluster has used version "
             + $"{State.UsedVersion}: upgrade this server"
-        : _foreign;
+        : _foreignCommandError;
 
     /// <summary>Handles committed entries, in log order. <see cref="Flush"/> must follow.</summary>
     public void Commit(ReadOnlySpan<LogEntry> entries)
@@ -134,9 +134,9 @@ internal sealed class Applier
             ApplyResult result = next < results.Count && results[next].Index == awaited.Index
                 ? results[next]
                 : throw new InvariantException($"the apply stage has no result for index {awaited.Index}");
-            if (_callers.Pending.Find(awaited.Command) is { } pending)
+            if (_clients.Pending.Find(awaited.Command) is { } pending)
             {
-                _callers.Complete(pending, CommandReplies.Of(pending.Request, result, awaited.Shift));
+                _clients.Complete(pending, CommandReplies.Of(pending.Request, result, awaited.Shift));
             }
         }
 
@@ -162,7 +162,8 @@ internal sealed class Applier
     /// <summary>
     /// Records the wake-up time that the state machine requested as of an index, unless one from a later index is known.
     /// </summary>
-    public void RecordWakeAt(LogIndex index, TimeSpan? at) => _wake = index >= _wake.Index ? (index, at) : _wake;
+    public void RecordWakeAt(LogIndex index, TimeSpan? at) =>
+        _nextWakeUp = index >= _nextWakeUp.Index ? (index, at) : _nextWakeUp;
 
     public void RecordSnapshotStarted() => BytesSinceSnapshot = 0;
 
@@ -192,30 +193,30 @@ internal sealed class Applier
         DropRestoreBefore(new Term(ulong.MaxValue), last.Index);
         _isApplying = true;
         BytesSinceSnapshot = 0;
-        foreach (PendingRequest pending in _callers.Pending.Of(PendingStage.Proposed))
+        foreach (PendingRequest pending in _clients.Pending.Of(PendingStage.Proposed))
         {
             if (pending.Index <= last.Index)
             {
                 // It is no longer possible to find out which entry was committed at this index.
-                _callers.Complete(pending, ClientRequests.OutcomeUnknown);
+                _clients.Complete(pending, ClientRequests.OutcomeUnknown);
             }
         }
 
-        _lostWrites.RecordSnapshotInstall(last.Term);
+        _inDoubtWrites.RecordSnapshotInstall(last.Term);
     }
 
     private void Commit(in LogEntry entry)
     {
         Submitted = entry.Index;
         BytesCommitted += entry.Payload.Length;
-        _lostWrites.RecordCommittedTerm(entry.Term);
+        _inDoubtWrites.RecordCommittedTerm(entry.Term);
         DropRestoreBefore(entry.Term, entry.Index.Previous);
         BytesSinceSnapshot += entry.Payload.Length;
-        PendingRequest? proposed = _callers.Pending.FindProposed(entry.Index);
+        PendingRequest? proposed = _clients.Pending.FindProposed(entry.Index);
         if (proposed is not null && proposed.Term != entry.Term)
         {
             // Another entry was committed at this index, so the proposed one was certainly not applied and may be retried.
-            _callers.Pending.MarkWaiting(proposed);
+            _clients.Pending.MarkWaiting(proposed);
             proposed = null;
         }
 
@@ -230,10 +231,10 @@ internal sealed class Applier
                 Commit(entry, _decoder.DecodeCommand(entry.Payload));
                 break;
             case EntryKind.Configuration when proposed is not null:
-                _callers.Complete(proposed, new DoneReply());
+                _clients.Complete(proposed, new DoneReply());
                 break;
             case EntryKind.Configuration:
-                _lostWrites.RecordConfiguration(entry.Term);
+                _inDoubtWrites.RecordConfiguration(entry.Term);
                 break;
             case EntryKind.Noop:
                 break;
@@ -244,7 +245,7 @@ internal sealed class Applier
 
     private void Commit(in LogEntry entry, ClusterCommand command)
     {
-        PendingRequest? pending = _callers.Pending.Find(command.Id);
+        PendingRequest? pending = _clients.Pending.Find(command.Id);
         if (pending is not null)
         {
             pending.IsCommitted = true;
@@ -259,7 +260,7 @@ internal sealed class Applier
         CommandEffect effect = _replicated.Apply(command, entry.Index, entry.Term, out AppliedEntry forStateMachine);
         if (effect == CommandEffect.ForStateMachine && AddedMachineAdapter.IsForeign(_self.Machine, forStateMachine))
         {
-            ReportForeign(forStateMachine);
+            ReportForeignCommand(forStateMachine);
         }
 
         if (FatalError is not null)
@@ -288,7 +289,7 @@ internal sealed class Applier
         ReportSettings(effect == CommandEffect.SettingsWritten);
         if (pending is not null)
         {
-            _callers.Complete(pending, effect switch
+            _clients.Complete(pending, effect switch
             {
                 CommandEffect.RestoreRefused => Restores.AbortedReply,
                 CommandEffect.RecordsWritten => new WriteRecordsReply(true, entry.Index) { IndexShift = State.IndexShift },
@@ -299,12 +300,13 @@ internal sealed class Applier
     }
 
     // The data directory may belong to another program.
-    private void ReportForeign(in AppliedEntry entry)
+    private void ReportForeignCommand(in AppliedEntry entry)
     {
         string problem = $"the log has commands that are not for {_self.Machine!.SnapshotName}";
         if (_self.Options.RefusesForeignCommands)
         {
-            _foreign = $"{problem}, at index {entry.Index}: start the program that has written them, or use another data folder";
+            _foreignCommandError =
+                $"{problem}, at index {entry.Index}: start the program that has written them, or use another data folder";
             return;
         }
 

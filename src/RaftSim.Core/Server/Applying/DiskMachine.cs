@@ -7,7 +7,7 @@ namespace RaftSim.Server;
 internal sealed class DiskMachine(IDiskStateMachine machine, SessionTable sessions, Checksummer checksums)
 {
     private Skip[] _skips = [];
-    private LogIndex _persisted;
+    private LogIndex _persistedIndex;
     private bool _isOpen;
     private Action? _syncDirectory;
 
@@ -46,13 +46,13 @@ internal sealed class DiskMachine(IDiskStateMachine machine, SessionTable sessio
         if (checkpoint is not null)
         {
             bytes = Encode(checkpoint, checksums.Running, sessions.Capture());
-            _persisted = checkpoint.ShiftedIndex;
-            machine.Persist(_persisted, bytes);
+            _persistedIndex = checkpoint.ShiftedIndex;
+            machine.Persist(_persistedIndex, bytes);
         }
 
-        var durable = LogIndex.Min(machine.DurableIndex ?? _persisted, _persisted);
+        var durable = LogIndex.Min(machine.DurableIndex ?? _persistedIndex, _persistedIndex);
         _syncDirectory?.Invoke();
-        return new(SnapshotOpKind.Persist, bytes.Length) { Durable = durable };
+        return new(SnapshotOpKind.Persist, bytes.Length) { DurableIndex = durable };
     }
 
     /// <summary>Replaces the state and its checkpoint.</summary>

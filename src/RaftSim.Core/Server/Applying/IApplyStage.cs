@@ -205,5 +205,5 @@ public sealed record SnapshotOpResult(SnapshotOpKind Kind, int Length = 0, strin
     internal StateCheckpoint? Checkpoint { get; init; }
 
     /// <summary>For Persist: the latest index that is durable, including the index shift.</summary>
-    internal LogIndex Durable { get; init; }
+    internal LogIndex DurableIndex { get; init; }
 }

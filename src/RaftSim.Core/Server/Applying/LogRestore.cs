@@ -13,7 +13,7 @@ namespace RaftSim.Server;
 internal sealed class LogRestore(LogIndex id, Term term)
 {
     private readonly SnapshotPrefix _prefix = new();
-    private ulong _written;
+    private ulong _partsWritten;
 
     public LogIndex Id { get; } = id;
 
@@ -35,7 +35,7 @@ internal sealed class LogRestore(LogIndex id, Term term)
     public bool TryAccept(RestoreStep step, LogIndex index, Term stepTerm, ref ReadOnlyMemory<byte> payload)
     {
         // A write has the number of the next part. The steps after the last write have the total number of parts.
-        if (step.Restore != Id || stepTerm != Term || (step.Verb != RestoreVerb.Abandon && step.Number != _written))
+        if (step.Restore != Id || stepTerm != Term || (step.Verb != RestoreVerb.Abandon && step.Number != _partsWritten))
         {
             return false;
         }
@@ -44,7 +44,7 @@ internal sealed class LogRestore(LogIndex id, Term term)
         switch (step.Verb)
         {
             case RestoreVerb.Write:
-                _written++;
+                _partsWritten++;
                 payload = Consume(payload);
                 return true;
             case RestoreVerb.Verify:

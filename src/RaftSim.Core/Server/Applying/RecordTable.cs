@@ -11,9 +11,9 @@ internal sealed class RecordTable
     private readonly SortedDictionary<string, ClusterRecord> _records = new(StringComparer.Ordinal);
 
     // The names of all records that were written or deleted after _changesAfter, in that order.
-    private readonly List<(LogIndex Index, string Name)> _changes = [];
-    private LogIndex _changesAfter;
-    private int _changesChars;
+    private readonly List<(LogIndex Index, string Name)> _changeLog = [];
+    private LogIndex _changeLogStart;
+    private int _changeLogChars;
     private long _bytes;
 
     /// <summary>The size limits for the records and the change log.</summary>
@@ -34,15 +34,15 @@ internal sealed class RecordTable
             return new(Index, null);
         }
 
-        if (!request.OnlyChanges || request.Known == LogIndex.Zero || request.Known < _changesAfter)
+        if (!request.OnlyChanges || request.Known == LogIndex.Zero || request.Known < _changeLogStart)
         {
             return new(Index, [.. All.Where(record => MatchesPrefix(record.Name))]);
         }
 
         SortedSet<string> names = new(StringComparer.Ordinal);
-        for (int i = _changes.Count - 1; i >= 0 && _changes[i].Index > request.Known; i--)
+        for (int i = _changeLog.Count - 1; i >= 0 && _changeLog[i].Index > request.Known; i--)
         {
-            names.Add(_changes[i].Name);
+            names.Add(_changeLog[i].Name);
         }
 
         return new(Index, [.. names.Where(MatchesPrefix).Where(_records.ContainsKey).Select(name => _records[name])])
@@ -90,8 +90,8 @@ internal sealed class RecordTable
     public void Restore(IReadOnlyList<ClusterRecord> records, LogIndex index)
     {
         _records.Clear();
-        _changes.Clear();
-        (_changesAfter, _changesChars) = (index, 0);
+        _changeLog.Clear();
+        (_changeLogStart, _changeLogChars) = (index, 0);
         _bytes = 0;
         foreach (ClusterRecord record in records)
         {
@@ -104,14 +104,14 @@ internal sealed class RecordTable
 
     private void RecordChange(string name, LogIndex index)
     {
-        _changes.Add((index, name));
-        _changesChars += name.Length + ChangeOverheadChars;
-        if (_changesChars > Limits.ChangesChars)
+        _changeLog.Add((index, name));
+        _changeLogChars += name.Length + ChangeOverheadChars;
+        if (_changeLogChars > Limits.ChangeLogChars)
         {
-            int older = (_changes.Count + 1) / 2;
-            _changesAfter = _changes[older - 1].Index;
-            _changes.RemoveRange(0, older);
-            _changesChars = _changes.Sum(static change => change.Name.Length + ChangeOverheadChars);
+            int older = (_changeLog.Count + 1) / 2;
+            _changeLogStart = _changeLog[older - 1].Index;
+            _changeLog.RemoveRange(0, older);
+            _changeLogChars = _changeLog.Sum(static change => change.Name.Length + ChangeOverheadChars);
         }
     }
 

@@ -21,7 +21,7 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
     public bool IsVerifying => _verifying.Index > LogIndex.Zero;
 
     /// <summary>How many restores were committed since startup.</summary>
-    public int Completed { get; private set; }
+    public int CompletedCount { get; private set; }
 
     /// <summary>The reply to a step of a restore that is no longer in progress.</summary>
     public ErrorReply AbortedReply => new(ServerErrorKind.Refused, Current?.Error
@@ -106,7 +106,7 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
 
     private void RecordCompleted(LogIndex index)
     {
-        Completed++;
+        CompletedCount++;
         if (index > self.RecoveredThrough)
         {
             events.Raise(ServerEventKind.Snapshot, new(EventAction.RestoreState, EventPhase.Done),

@@ -64,11 +64,11 @@ internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner, Acti
     private readonly List<Session> _sessions = [];
     private SnapshotPrefix _part = NewPart(table);
     private int _count;
-    private bool _hasAll;
+    private bool _hasAllSessions;
 
     public void Write(ReadOnlySpan<byte> bytes)
     {
-        while (!_hasAll && bytes.Length > 0)
+        while (!_hasAllSessions && bytes.Length > 0)
         {
             bytes = bytes[_part.Consume(bytes)..];
             Invariant.Require(_part.Error is null, "a session in a snapshot must have a length");
@@ -86,7 +86,7 @@ internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner, Acti
 
     public void Verify()
     {
-        Invariant.Require(_hasAll, "a snapshot must contain all of its sessions");
+        Invariant.Require(_hasAllSessions, "a snapshot must contain all of its sessions");
         inner.Verify();
     }
 
@@ -116,8 +116,8 @@ internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner, Acti
 
     private void ReadPart()
     {
-        _hasAll = _part is { Bytes.IsEmpty: true, IsDiscarded: false };
-        Invariant.Require(_hasAll || ++_count <= Limits.SessionsMax,
+        _hasAllSessions = _part is { Bytes.IsEmpty: true, IsDiscarded: false };
+        Invariant.Require(_hasAllSessions || ++_count <= Limits.SessionsMax,
             "a snapshot must not contain more sessions than can be open");
         if (!_part.Bytes.IsEmpty && SessionMap.Decode(_part.Bytes) is var session && table is not null)
         {

@@ -14,10 +14,10 @@ public sealed class SessionMachine(IStateMachine machine)
     private readonly SessionTable _sessions = new();
     private readonly ArrayBufferWriter<byte> _result = new();
     private readonly EventCollector _events = new();
-    private readonly AddedMachineAdapter? _added = AddedMachineAdapter.Of(machine);
+    private readonly AddedMachineAdapter? _adapter = AddedMachineAdapter.Of(machine);
 
     // An operator's restore through the log, and why this state machine cannot accept it.
-    private SessionSink? _restoring;
+    private SessionSink? _restoreSink;
     private string? _restoreError;
     private (bool IsKnown, TimeSpan? Time) _wakeAt;
 
@@ -35,13 +35,13 @@ public sealed class SessionMachine(IStateMachine machine)
     /// <summary>
     /// The state machine's wake-up time. It is cached until the next change, because computing it may be expensive.
     /// </summary>
-    internal TimeSpan? WakeAt => (_wakeAt = _wakeAt.IsKnown ? _wakeAt : (true, InUse.WakeAt)).Time;
+    internal TimeSpan? WakeAt => (_wakeAt = _wakeAt.IsKnown ? _wakeAt : (true, ActiveMachine.WakeAt)).Time;
 
     /// <summary>
     /// The state machine whose snapshots are taken: <see cref="NoStateMachine"/> while a state machine that was added later is
     /// still unused.
     /// </summary>
-    internal IStateMachine InUse => _added is { IsUsed: false } ? new NoStateMachine() : Inner;
+    internal IStateMachine ActiveMachine => _adapter is { IsUsed: false } ? new NoStateMachine() : Inner;
 
     /// <summary>
     /// The wake-up time for which the last entry called Wake. Cleared before its command is applied, so a failure can be
@@ -49,7 +49,7 @@ public sealed class SessionMachine(IStateMachine machine)
     /// </summary>
     internal TimeSpan? WakingAt { get; private set; }
 
-    /// <summary>Whether an entry with this result was passed to the user's state machine.</summary>
+    /// <summary>Whether an entry with this result is a command addressed to the user's state machine.</summary>
     public static bool IsForMachine(in AppliedEntry entry, in ApplyResult result) =>
         result.Outcome == ApplyOutcome.Applied && entry is { Restore: null, IsTick: false }
         && entry.Session is null or { Verb: SessionVerb.Propose };
@@ -99,9 +99,9 @@ public sealed class SessionMachine(IStateMachine machine)
         WakingAt = null;
         _result.ResetWrittenCount();
         ApplyOutcome outcome = Skip.OmitsCommand(entry) ? ApplyOutcome.Skipped : ApplyOutcome.Applied;
-        if (outcome == ApplyOutcome.Applied && (_added is null || entry.RequiresVersion))
+        if (outcome == ApplyOutcome.Applied && (_adapter is null || entry.RequiresVersion))
         {
-            _added?.IsUsed = true;
+            _adapter?.IsUsed = true;
             Inner.Apply(shifted, _result);
             InvalidateWakeAt();
         }
@@ -122,7 +122,7 @@ public sealed class SessionMachine(IStateMachine machine)
     /// Captures the sessions and the state of the state machine; null if the state machine does not support snapshots.
     /// </summary>
     public ISnapshotSource? Capture() =>
-        (Inner is IDiskStateMachine disk ? disk.Capture() : InUse.Capture()) is { } source
+        (Inner is IDiskStateMachine disk ? disk.Capture() : ActiveMachine.Capture()) is { } source
             ? new SessionSource(_sessions.Capture(), source)
             : null;
 
@@ -144,16 +144,16 @@ public sealed class SessionMachine(IStateMachine machine)
     /// </summary>
     internal IDisposable? TakeRejectedSink()
     {
-        ISnapshotSink? taken = _restoring;
-        _restoring = null;
+        ISnapshotSink? taken = _restoreSink;
+        _restoreSink = null;
         return taken;
     }
 
     /// <summary>Aborts the restore in progress, if any. The caller must dispose the returned object.</summary>
     internal IDisposable? TakeRestore()
     {
-        ISnapshotSink? taken = _restoring;
-        _restoring = null;
+        ISnapshotSink? taken = _restoreSink;
+        _restoreSink = null;
         _restoreError = null;
         return taken;
     }
@@ -168,7 +168,7 @@ public sealed class SessionMachine(IStateMachine machine)
 
     private SessionSink BeginRestore(SessionTable? sessions) => new(
         sessions,
-        Inner is IDiskStateMachine disk ? disk.BeginRestore() : _added?.BeginRestore() ?? Inner.BeginRestore(),
+        Inner is IDiskStateMachine disk ? disk.BeginRestore() : _adapter?.BeginRestore() ?? Inner.BeginRestore(),
         InvalidateWakeAt);
 
     // Client sessions stay as they are. They refer to entries of the current log, so a retried command is still not applied
@@ -179,10 +179,10 @@ public sealed class SessionMachine(IStateMachine machine)
         {
             case RestoreVerb.Begin:
                 TakeRestore()?.Dispose();
-                _restoring = BeginRestore(null);
+                _restoreSink = BeginRestore(null);
                 string name = Encoding.UTF8.GetString(entry.Payload.Span);
                 if (!string.Equals(name, Inner.SnapshotName, StringComparison.Ordinal)
-                    && (_added is null || name is not NoStateMachine.Name))
+                    && (_adapter is null || name is not NoStateMachine.Name))
                 {
                     return new ApplyResult(
                         entry.Index,
@@ -196,18 +196,18 @@ public sealed class SessionMachine(IStateMachine machine)
                 break;
             case RestoreVerb.Commit:
                 Invariant.Require(
-                    _restoreError is null && _restoring is not null, _restoreError ?? "a restore must be in progress");
-                _restoring.Commit(Disk, entry.Restore!.Checkpoint);
+                    _restoreError is null && _restoreSink is not null, _restoreError ?? "a restore must be in progress");
+                _restoreSink.Commit(Disk, entry.Restore!.Checkpoint);
                 TakeRestore()!.Dispose();
                 Inner.Restored(entry.Index + entry.IndexShift, RestoreReason.Operator);
                 break;
             case RestoreVerb.Write or RestoreVerb.Verify when _restoreError is not null:
                 return RejectRestore(entry.Index, _restoreError);
             case RestoreVerb.Write:
-                _restoring!.Write(entry.Payload.Span);
+                _restoreSink!.Write(entry.Payload.Span);
                 break;
             default:
-                _restoring!.Verify();
+                _restoreSink!.Verify();
                 break;
         }
 

@@ -10,28 +10,28 @@ internal readonly record struct CachedResult(LogIndex Index, ReadOnlyMemory<byte
 
 /// <summary>A session as it was after some entry. It is immutable, so a snapshot may keep it.</summary>
 /// <param name="Id">The index of the entry that opened it.</param>
-/// <param name="Lifetime">Its idle timeout.</param>
+/// <param name="IdleTimeout">Its idle timeout.</param>
 /// <param name="UsedAt">The session time of its last use.</param>
-/// <param name="OldestOpen">
+/// <param name="LowWatermark">
 /// The low watermark: commands with lower sequence numbers have completed and are no longer applied.
 /// </param>
 /// <param name="Results">The cached results of the other commands that have been applied.</param>
 /// <param name="ResultBytes">The total length of these results.</param>
 internal sealed record Session(
     LogIndex Id,
-    Duration Lifetime,
+    Duration IdleTimeout,
     Duration UsedAt,
-    ulong OldestOpen,
+    ulong LowWatermark,
     ImmutableSortedDictionary<ulong, CachedResult> Results,
     long ResultBytes)
 {
     /// <summary>
-    /// The sequence numbers, from <see cref="OldestOpen"/> on, that were applied and whose results were evicted.
+    /// The sequence numbers, from <see cref="LowWatermark"/> on, that were applied and whose results were evicted.
     /// </summary>
     public ImmutableSortedSet<ulong> Evicted { get; init; } = [];
 
     /// <summary>The last session time at which the session is still open.</summary>
-    public Duration ExpiresAt => UsedAt + Lifetime;
+    public Duration ExpiresAt => UsedAt + IdleTimeout;
 }
 
 /// <summary>
@@ -141,17 +141,17 @@ internal sealed class SessionTable
             ResultBytes = session.ResultBytes - oldest.Result.Length,
             Evicted = session.Evicted.Add(number),
         };
-        while (session.Evicted.Contains(session.OldestOpen))
+        while (session.Evicted.Contains(session.LowWatermark))
         {
-            session = Advance(session, session.OldestOpen + 1);
+            session = Advance(session, session.LowWatermark + 1);
         }
 
         return session;
     }
 
-    private static Session Advance(Session session, ulong oldestOpen)
+    private static Session Advance(Session session, ulong lowWatermark)
     {
-        if (oldestOpen <= session.OldestOpen)
+        if (lowWatermark <= session.LowWatermark)
         {
             return session;
         }
@@ -160,7 +160,7 @@ internal sealed class SessionTable
         long bytes = session.ResultBytes;
         foreach ((ulong number, CachedResult evicted) in session.Results)
         {
-            if (number >= oldestOpen)
+            if (number >= lowWatermark)
             {
                 break;
             }
@@ -171,18 +171,18 @@ internal sealed class SessionTable
 
         return session with
         {
-            OldestOpen = oldestOpen,
+            LowWatermark = lowWatermark,
             Results = results,
             ResultBytes = bytes,
             Evicted = session.Evicted.IsEmpty
                 ? session.Evicted
-                : [.. session.Evicted.Where(number => number >= oldestOpen)],
+                : [.. session.Evicted.Where(number => number >= lowWatermark)],
         };
     }
 
     private static ApplyResult? CheckDuplicate(Session session, LogIndex index, ulong number)
     {
-        if (number < session.OldestOpen || session.Evicted.Contains(number))
+        if (number < session.LowWatermark || session.Evicted.Contains(number))
         {
             return new ApplyResult(index, default, ApplyOutcome.Forgotten);
         }

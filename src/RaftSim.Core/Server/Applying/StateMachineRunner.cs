@@ -20,7 +20,7 @@ namespace RaftSim.Server;
 public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, bool>? isSignal = null)
 {
     private readonly ArrayBufferWriter<byte> _queryResult = new();
-    private readonly SortedDictionary<ulong, ISnapshotSource> _copies = [];
+    private readonly SortedDictionary<ulong, ISnapshotSource> _exports = [];
     private (ulong Number, ISnapshotSource Source)? _captured;
     private ISnapshotSink? _sink;
 
@@ -74,21 +74,22 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
     }
 
     /// <summary>Executes a query. A query changes nothing, so a failure affects only its client.</summary>
-    public QueryResult Query(ReadOnlyMemory<byte> query) => BeginQuery(query, out Func<QueryResult>? rest) ?? rest!();
+    public QueryResult Query(ReadOnlyMemory<byte> query) =>
+        BeginQuery(query, out Func<QueryResult>? continuation) ?? continuation!();
 
     /// <summary>
-    /// Executes a query, or returns <see langword="null"/> if it may run concurrently with commands. <paramref name="rest"/> must
-    /// then be called once, on any thread.
+    /// Executes a query, or returns <see langword="null"/> if it may run concurrently with commands.
+    /// <paramref name="continuation"/> must then be called once, on any thread.
     /// </summary>
-    internal QueryResult? BeginQuery(ReadOnlyMemory<byte> query, out Func<QueryResult>? rest)
+    internal QueryResult? BeginQuery(ReadOnlyMemory<byte> query, out Func<QueryResult>? continuation)
     {
-        rest = null;
+        continuation = null;
         _queryResult.ResetWrittenCount();
         try
         {
             if (machine.Inner.BeginQuery(query) is { } write)
             {
-                rest = () => FinishQuery(write);
+                continuation = () => FinishQuery(write);
                 return null;
             }
 
@@ -118,7 +119,7 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
                 Release(TakeCaptured());
                 return null;
             case SnapshotOpKind.Release:
-                Release(TakeCopy(op.Number));
+                Release(TakeExport(op.Number));
                 return null;
             case SnapshotOpKind.Read:
                 return Read(SourceOf(op.Number), op);
@@ -148,7 +149,7 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
 
     /// <summary>Returns a captured state; <see langword="null"/> if it was released.</summary>
     internal ISnapshotSource? SourceOf(ulong number) =>
-        _captured?.Number == number ? _captured.Value.Source : _copies.GetValueOrDefault(number);
+        _captured?.Number == number ? _captured.Value.Source : _exports.GetValueOrDefault(number);
 
     /// <summary>
     /// Executes a Read from <see cref="SourceOf"/>. It may run concurrently with anything except the release of that source.
@@ -192,9 +193,9 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
         {
             Release(TakeCaptured());
             Release(machine.TakeRestore());
-            foreach (ulong number in _copies.Keys.ToArray())
+            foreach (ulong number in _exports.Keys.ToArray())
             {
-                Release(TakeCopy(number));
+                Release(TakeExport(number));
             }
         }
     }
@@ -237,13 +238,13 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
                 _captured = (op.Number, new ItemBufferingSource(source));
                 return new SnapshotOpResult(op.Kind) { Checksum = machine.Checksums.Running };
             case SnapshotOpKind.CaptureCopy:
-                if (machine.Capture() is not { } copy)
+                if (machine.Capture() is not { } export)
                 {
                     return new SnapshotOpResult(op.Kind, -1, $"{machine.Inner.GetType().Name} does not support snapshots");
                 }
 
-                _copies.Add(op.Number, new ItemBufferingSource(copy));
-                return new SnapshotOpResult(op.Kind) { Name = machine.InUse.SnapshotName };
+                _exports.Add(op.Number, new ItemBufferingSource(export));
+                return new SnapshotOpResult(op.Kind) { Name = machine.ActiveMachine.SnapshotName };
             case SnapshotOpKind.BeginRestore:
                 TakeSink()?.Dispose();
                 _sink = machine.BeginRestore();
@@ -276,8 +277,8 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
 
     private bool IsFailure(Exception exception) => isSignal is null || !isSignal(exception);
 
-    private ISnapshotSource? TakeCopy(ulong number) =>
-        _copies.Remove(number, out ISnapshotSource? copy) ? copy : null;
+    private ISnapshotSource? TakeExport(ulong number) =>
+        _exports.Remove(number, out ISnapshotSource? export) ? export : null;
 
     private ISnapshotSource? TakeCaptured()
     {

@@ -4,7 +4,8 @@ namespace RaftSim.Server;
 internal static class HostReplies
 {
     /// <summary>The reply to a request that was not accepted: nothing was done.</summary>
-    public static ErrorReply Unavailable(string text) => new(ServerErrorKind.Refused, text) { Reason = ReasonCode.Unavailable };
+    public static ErrorReply Unavailable(string message) =>
+        new(ServerErrorKind.Refused, message) { Reason = ReasonCode.Unavailable };
 
     /// <summary>
     /// The reply to a request that was accepted before the server stopped. A read has had no effect, but a write may have been

@@ -6,10 +6,10 @@ namespace RaftSim.Server;
 /// </summary>
 /// <remarks>A call is begun, then attempted until it has a final reply, and then ended. It may be ended at any time.</remarks>
 /// <param name="servers">Returns the number of servers, which are tried round-robin. It may change.</param>
-/// <param name="lifetime">The session's idle timeout.</param>
+/// <param name="idleTimeout">The session's idle timeout.</param>
 /// <param name="retryFor">How long a request without a result is retried.</param>
 /// <param name="window">How many consecutive sequence numbers may be in flight.</param>
-internal sealed class SessionCalls(Func<int> servers, Duration lifetime, Duration retryFor, int window = Limits.SessionWindow)
+internal sealed class SessionCalls(Func<int> servers, Duration idleTimeout, Duration retryFor, int window = Limits.SessionWindow)
 {
     private static readonly Duration _initialBackoff = Duration.Milliseconds(20);
     private static readonly Duration _maxBackoff = Duration.Seconds(1);
@@ -25,7 +25,7 @@ internal sealed class SessionCalls(Func<int> servers, Duration lifetime, Duratio
     public LogIndex Id { get; private set; }
 
     /// <summary>When to renew the session: after a third of its lifetime without use. Never, once it has expired.</summary>
-    public MonoTime RenewAt => MonoTime.Max(_usedAt + (lifetime / 3), _renewNotBefore);
+    public MonoTime RenewAt => MonoTime.Max(_usedAt + (idleTimeout / 3), _renewNotBefore);
 
     /// <summary>
     /// How long a command waits for a slot in the window; null for no limit. Without a timeout, the queue would grow without
@@ -36,12 +36,12 @@ internal sealed class SessionCalls(Func<int> servers, Duration lifetime, Duratio
     /// <summary>The reply to a command that has exceeded its <see cref="QueueTimeout"/>.</summary>
     public ErrorReply TimedOut => new(ServerErrorKind.Busy, $"{window} commands of the session have had no reply for {retryFor}");
 
-    private ulong OldestOpen => _inFlight.Count == 0 ? _lastSequence + 1 : _inFlight.Min;
+    private ulong LowWatermark => _inFlight.Count == 0 ? _lastSequence + 1 : _inFlight.Min;
 
-    private bool HasRoom => _lastSequence + 1 - OldestOpen < (ulong)window;
+    private bool HasFreeSlot => _lastSequence + 1 - LowWatermark < (ulong)window;
 
     /// <summary>Begins to open the session. If the reply to an attempt is lost, that session stays unused and expires.</summary>
-    public SessionCall Open(MonoTime now) => new(new OpenSessionRequest(lifetime), now);
+    public SessionCall Open(MonoTime now) => new(new OpenSessionRequest(idleTimeout), now);
 
     /// <summary>Begins to renew the session.</summary>
     public SessionCall Renew(MonoTime now) => new(new KeepSessionRequest(Id), now);
@@ -53,7 +53,7 @@ internal sealed class SessionCalls(Func<int> servers, Duration lifetime, Duratio
     public SessionCall Propose(ReadOnlyMemory<byte> command, MonoTime now)
     {
         SessionCall call = new(new ProposeRequest(command), now);
-        if (HasRoom)
+        if (HasFreeSlot)
         {
             Admit(call);
         }
@@ -72,8 +72,8 @@ internal sealed class SessionCalls(Func<int> servers, Duration lifetime, Duratio
         call.AttemptedAt = now;
         return call.Request switch
         {
-            ProposeRequest propose => propose with { Session = new SessionNumber(Id, call.Sequence, OldestOpen) },
-            KeepSessionRequest keep => keep with { OldestOpen = OldestOpen },
+            ProposeRequest propose => propose with { Session = new SessionNumber(Id, call.Sequence, LowWatermark) },
+            KeepSessionRequest keep => keep with { OldestOpen = LowWatermark },
             _ => call.Request with { },
         };
     }
@@ -133,7 +133,7 @@ internal sealed class SessionCalls(Func<int> servers, Duration lifetime, Duratio
 
         _inFlight.Remove(call.Sequence);
         List<SessionCall>? admitted = null;
-        while (HasRoom && _waiting.First?.Value is { } next)
+        while (HasFreeSlot && _waiting.First?.Value is { } next)
         {
             _waiting.RemoveFirst();
             Admit(next);

@@ -108,8 +108,8 @@ internal sealed class Checksummer(IStateMachine machine)
         {
             if (machine.GetStateChecksum() is { } state)
             {
-                ulong shape = (machine as SimpleStateMachine)?.StateFormat ?? 0;
-                sample = new(Running, state, Prng.Hash(shape, unchecked((ulong)machine.CodeVersion)));
+                ulong format = (machine as SimpleStateMachine)?.StateFormat ?? 0;
+                sample = new(Running, state, Prng.Hash(format, unchecked((ulong)machine.CodeVersion)));
             }
         }
         catch (Exception e)

@@ -40,7 +40,7 @@ internal sealed class DivergenceDetector(Func<ConfiguredServer, int?>? versionOf
             {
                 bool isTie = !votes.Exists(vote => HasMajority(vote, votes, voters));
                 (int own, int other) = VersionsOf(server, sample, configuration);
-                return new(sample, new Divergence(sample.Index, isTie) { OwnVersion = own, OtherVersion = other });
+                return new(sample, new Divergence(sample.Index, isTie) { LocalVersion = own, OtherVersion = other });
             }
         }
 

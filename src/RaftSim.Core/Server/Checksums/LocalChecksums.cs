@@ -15,9 +15,9 @@ internal sealed class LocalChecksums(ThisServer self, Reporter events, IApplySta
         ChecksumReport before = Latest;
         Latest = apply.PollChecksums(new(verdict, now, self.Options.AutopilotStateInterval * IdleRounds));
         Divergence divergence = Latest.Divergence;
-        self.IsOutvoted = divergence.IsInMinority;
+        self.HasDiverged = divergence.IsInMinority;
         if (divergence.IsDetected
-            && (!before.Divergence.IsDetected || before.Divergence with { At = divergence.At } != divergence))
+            && (!before.Divergence.IsDetected || before.Divergence with { Index = divergence.Index } != divergence))
         {
             events.Raise(ServerEventKind.HealthChanged, new(EventAction.CompareState, EventPhase.Done, ReasonCode.StateDiffers),
                 divergence.DescribeFor(self.Options.Name));

@@ -4,7 +4,7 @@ namespace RaftSim.Server;
 
 /// <summary>Builds and sends this server's announcements.</summary>
 internal sealed class Announcer(
-    ThisServer self, MemberDirectory members, ServerOutbox outbox, JoinState joinState, ClusterBootstrap formation)
+    ThisServer self, MemberDirectory members, ServerOutbox outbox, JoinState joinState, ClusterBootstrap bootstrap)
 {
     /// <summary>Sends the default announcement.</summary>
     public void Announce(ServerAddress address, bool wantsResponse) =>
@@ -21,7 +21,7 @@ internal sealed class Announcer(
     {
         if (!address.IsSameAs(self.Options.Address))
         {
-            Announce(address, Build(formation.First.Writer) with { WantsAnswer = true, Intent = JoinIntent.Asks });
+            Announce(address, Build(bootstrap.First.Writer) with { WantsAnswer = true, Intent = JoinIntent.Asks });
         }
     }
 
@@ -49,9 +49,9 @@ internal sealed class Announcer(
         Version = self.Options.Version,
         RaftProtocol = AutopilotView.RaftProtocol,
         Meta = self.Options.Meta,
-        IsEmpty = self.IsEmpty,
-        PeerListHash = formation.First.ListHash,
-        Met = formation.AgreesToForm && receiver.IsSameAs(formation.First.Writer) ? formation.First.MetPeers : [],
+        IsEmpty = self.HasEmptyLog,
+        PeerListHash = bootstrap.First.ListHash,
+        Met = bootstrap.AgreesToBootstrap && receiver.IsSameAs(bootstrap.First.Writer) ? bootstrap.First.MetPeers : [],
         AddedAt = localEntry.AddedAt,
         ConfiguredAddress = members.Addresses.PreviousAddress(localEntry),
         Intent = joinState.Intent,

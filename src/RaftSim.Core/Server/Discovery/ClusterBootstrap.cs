@@ -24,15 +24,15 @@ internal sealed class ClusterBootstrap(
     /// Whether this server is willing to take part in a bootstrap. A server that follows a leader belongs to a running cluster,
     /// even if no entry has reached it yet.
     /// </summary>
-    public bool AgreesToForm => self.IsEmpty && self.Raft.Leader.IsNone && _hasDelayElapsed && !joinState.IsJoining;
+    public bool AgreesToBootstrap => self.HasEmptyLog && self.Raft.Leader.IsNone && _hasDelayElapsed && !joinState.IsJoining;
 
     /// <summary>
     /// Writes the initial configuration if this server is the designated writer and all peers agree. Returns whether it did.
     /// </summary>
-    public bool TryBegin(bool mayForm, MonoTime now)
+    public bool TryBegin(bool canBootstrap, MonoTime now)
     {
         _hasDelayElapsed = now - self.StartedAt >= self.Options.FormationDelay;
-        if (log.IsBootstrapping || !self.Cluster.IsNone || !self.IsEmpty || !mayForm || !_hasDelayElapsed
+        if (log.IsBootstrapping || !self.Cluster.IsNone || !self.HasEmptyLog || !canBootstrap || !_hasDelayElapsed
             || First.TryForm(out _) is not { } configuration || !HasDistinctNames(configuration))
         {
             return false;

@@ -15,7 +15,7 @@ internal enum AnnouncementOutcome
     FromNonMember,
 
     /// <summary>This server has started writing the initial configuration.</summary>
-    FormsCluster,
+    BootstrapStarted,
 }
 
 /// <summary>
@@ -28,25 +28,25 @@ internal sealed class Discovery
     private readonly Reporter _events;
     private readonly MemberDirectory _members;
     private readonly DurableLog _log;
-    private readonly GracefulLeave _departure;
+    private readonly GracefulLeave _leave;
     private readonly JoinState _joinState;
-    private readonly ClusterBootstrap _formation;
+    private readonly ClusterBootstrap _bootstrap;
     private MonoTime _announceAt;
     private MonoTime _peerUpdateAt = MonoTime.Never;
     private bool _hasAnnounced;
 
     public Discovery(
         ThisServer self, Reporter events, IdGenerator identities, MemberDirectory members, ServerOutbox outbox, DurableLog log,
-        GracefulLeave departure, Compatibility compatibility)
+        GracefulLeave leave, Compatibility compatibility)
     {
         _self = self;
         _events = events;
         _members = members;
         _log = log;
-        _departure = departure;
+        _leave = leave;
         _joinState = new JoinState(self);
-        _formation = new ClusterBootstrap(self, events, identities, members, log, _joinState);
-        Announcer = new Announcer(self, members, outbox, _joinState, _formation);
+        _bootstrap = new ClusterBootstrap(self, events, identities, members, log, _joinState);
+        Announcer = new Announcer(self, members, outbox, _joinState, _bootstrap);
         Joining = new JoinCoordinator(self, events, members, outbox, compatibility, _joinState, Announcer);
         Misrouted = new MisroutedMessageHandler(self, events, members, outbox, _joinState, Announcer, Joining);
         Duplicates = new DuplicateIdentityDetector(self, events, members, Announcer, Joining);
@@ -68,21 +68,21 @@ internal sealed class Discovery
     {
         Joining.Start();
         _announceAt = now;
-        if (_self.IsEmpty && Joining.MayForm && _self.Options.FormationDelay > Duration.Zero)
+        if (_self.HasEmptyLog && Joining.CanBootstrap && _self.Options.FormationDelay > Duration.Zero)
         {
             _events.Raise(ServerEventKind.Membership, new(EventAction.FormCluster, EventPhase.Issued),
                 $"{_self.Options.Name} listens for {_self.Options.FormationDelay} before it forms a cluster, "
                 + "in case it had one before");
         }
 
-        return _formation.TryBegin(Joining.MayForm, now);
+        return _bootstrap.TryBegin(Joining.CanBootstrap, now);
     }
 
     /// <summary>Announces this server. Returns whether it has started to bootstrap a cluster.</summary>
     public bool Tick(MonoTime now)
     {
         SendAnnouncements(now);
-        return _formation.TryBegin(Joining.MayForm, now);
+        return _bootstrap.TryBegin(Joining.CanBootstrap, now);
     }
 
     /// <summary>Handles the announcement of another server.</summary>
@@ -113,13 +113,13 @@ internal sealed class Discovery
         }
 
         // A server that was down for a long time may know only followers. Only the leader can re-add it at a new address.
-        if (!announcement.LeaderAt.IsNone && !_self.IsEmpty && _self.Raft.Leader.IsNone)
+        if (!announcement.LeaderAt.IsNone && !_self.HasEmptyLog && _self.Raft.Leader.IsNone)
         {
             Joining.AddContact(announcement.LeaderAt);
         }
 
         PeerIdentity identity = new(envelope.FromAddress, envelope.From, envelope.FromDisk);
-        bool isNewPeer = _formation.First.Heard(identity, announcement);
+        bool isNewPeer = _bootstrap.First.Heard(identity, announcement);
         if (!announcement.IsEmpty && _members.IsInitialPeer(envelope.FromAddress))
         {
             _joinState.RecordPeerInCluster();
@@ -130,7 +130,7 @@ internal sealed class Discovery
             Announcer.Respond(envelope, announcement);
         }
 
-        if (!_self.IsEmpty)
+        if (!_self.HasEmptyLog)
         {
             return _members.TryAcceptAddress(envelope, now) ? AnnouncementOutcome.FromMember : AnnouncementOutcome.FromNonMember;
         }
@@ -139,10 +139,11 @@ internal sealed class Discovery
         // it are batched with a short delay. All other servers get only the periodic announcement: with hundreds of servers,
         // every change would otherwise cause all-to-all traffic.
         _peerUpdateAt = isNewPeer ? MonoTime.Min(_peerUpdateAt, now + (_self.Options.AnnounceInterval / 50)) : _peerUpdateAt;
-        if (Joining.MayForm && (announcement.Intent != JoinIntent.Asks || _members.IsInitialPeer(envelope.FromAddress)))
+        if (Joining.CanBootstrap && (announcement.Intent != JoinIntent.Asks || _members.IsInitialPeer(envelope.FromAddress)))
         {
-            _formation.ReportBlockedReason(envelope, announcement);
-            return _formation.TryBegin(Joining.MayForm, now) ? AnnouncementOutcome.FormsCluster : AnnouncementOutcome.None;
+            _bootstrap.ReportBlockedReason(envelope, announcement);
+            return _bootstrap.TryBegin(
+                Joining.CanBootstrap, now) ? AnnouncementOutcome.BootstrapStarted : AnnouncementOutcome.None;
         }
 
         return AnnouncementOutcome.None;
@@ -150,8 +151,8 @@ internal sealed class Discovery
 
     private void SendAnnouncements(MonoTime now)
     {
-        bool isRegular = now >= _announceAt;
-        _announceAt = isRegular ? now + _self.Options.AnnounceInterval : _announceAt;
+        bool isPeriodic = now >= _announceAt;
+        _announceAt = isPeriodic ? now + _self.Options.AnnounceInterval : _announceAt;
         _peerUpdateAt = MonoTime.Never;
         _log.MarkIfIdle();
         RaftStatus status = _self.Raft.Status;
@@ -162,7 +163,7 @@ internal sealed class Discovery
             Misrouted.ProbeSilentServers(now);
         }
 
-        if (status.Role == RaftRole.Leader || _departure.IsInProgress)
+        if (status.Role == RaftRole.Leader || _leave.IsInProgress)
         {
             return;
         }
@@ -174,7 +175,7 @@ internal sealed class Discovery
         }
 
         // Without the leader's roster, this server learns about the others only from their responses.
-        bool wantsResponse = _self.IsEmpty || !_hasAnnounced || _joinState.IsJoining || _members.IsLeaderOverdue(now)
+        bool wantsResponse = _self.HasEmptyLog || !_hasAnnounced || _joinState.IsJoining || _members.IsLeaderOverdue(now)
             || now >= _members.Roster.MissingSince;
         _hasAnnounced = true;
         if (!status.Leader.IsNone && !wantsResponse && _members.AddressOf(status.Leader) is { IsNone: false } leader)
@@ -186,15 +187,15 @@ internal sealed class Discovery
 
         foreach (ListedPeer peer in _self.Options.Peers)
         {
-            bool isUnseen = !_formation.First.HasMet(peer.Address);
+            bool isUndiscovered = !_bootstrap.First.HasMet(peer.Address);
             if (!peer.Address.IsSameAs(_self.Options.Address)
-                && (isRegular || isUnseen || peer.Address.IsSameAs(_formation.First.Writer)))
+                && (isPeriodic || isUndiscovered || peer.Address.IsSameAs(_bootstrap.First.Writer)))
             {
-                Announcer.Announce(peer.Address, wantsResponse && (isRegular || isUnseen));
+                Announcer.Announce(peer.Address, wantsResponse && (isPeriodic || isUndiscovered));
             }
         }
 
-        if (isRegular)
+        if (isPeriodic)
         {
             Joining.AnnounceToContacts(wantsResponse);
         }

@@ -19,11 +19,12 @@ internal sealed class JoinCoordinator(
     private JoinAttempt? _startupJoin;
 
     /// <summary>Whether this server may bootstrap a cluster, because it is not meant to join one.</summary>
-    public bool MayForm =>
+    public bool CanBootstrap =>
         !self.Options.WaitToJoin && (self.Options.Join.Count == 0 || IsProbing) && !joinState.IsJoining && _attempts.Count == 0;
 
     // An initial peer with join addresses probes them first, and bootstraps a cluster only if no member responds.
-    private bool IsProbing => self.Options is { IsInitialServer: true, Join.Count: > 0 } && self.IsEmpty && !joinState.IsJoining;
+    private bool IsProbing =>
+        self.Options is { IsInitialServer: true, Join.Count: > 0 } && self.HasEmptyLog && !joinState.IsJoining;
 
     private bool IsMember => !self.Raft.Leader.IsNone && self.Raft.Configuration.Contains(self.Id);
 
@@ -63,7 +64,7 @@ internal sealed class JoinCoordinator(
             joinState.RecordAdmitted();
         }
 
-        _startupJoin = self.IsEmpty ? _startupJoin : null;
+        _startupJoin = self.HasEmptyLog ? _startupJoin : null;
         if (now - self.StartedAt >= self.Options.FailureTimeout && _startupJoin?.ToReply() is { Joined: 0 } outcome)
         {
             events.ReportRefusal(EventAction.JoinCluster, ReasonCode.Unavailable,
@@ -163,7 +164,7 @@ internal sealed class JoinCoordinator(
             return JoinIntent.Invites;
         }
 
-        bool mayBeMember = !self.IsEmpty && self.Raft.Configuration.Contains(self.Id) && !members.IsLeaderOverdue(now);
+        bool mayBeMember = !self.HasEmptyLog && self.Raft.Configuration.Contains(self.Id) && !members.IsLeaderOverdue(now);
         return mayBeMember ? JoinIntent.None : JoinIntent.Asks;
     }
 

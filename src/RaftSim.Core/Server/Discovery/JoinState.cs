@@ -16,7 +16,7 @@ internal sealed class JoinState(ThisServer self)
     public bool IsJoining { get; private set; }
 
     /// <summary>The intent to put in announcements.</summary>
-    public JoinIntent Intent => IsJoining || (self.IsEmpty && _hasFoundCluster) ? JoinIntent.Asks : JoinIntent.None;
+    public JoinIntent Intent => IsJoining || (self.HasEmptyLog && _hasFoundCluster) ? JoinIntent.Asks : JoinIntent.None;
 
     /// <summary>Starts requesting admission, because of the settings, an operator's request or an invitation.</summary>
     public void BeginJoin() => IsJoining = true;

@@ -31,10 +31,10 @@ internal sealed class MisroutedMessageHandler(
             return;
         }
 
-        if (self.IsEmpty)
+        if (self.HasEmptyLog)
         {
             // Initial peers are detected by their announcements. For any other cluster, this message is the only evidence.
-            if (isForPredecessor && joining.MayForm && self.Cluster.IsNone && !members.IsInitialPeer(envelope.FromAddress))
+            if (isForPredecessor && joining.CanBootstrap && self.Cluster.IsNone && !members.IsInitialPeer(envelope.FromAddress))
             {
                 joinState.BeginRejoin(now);
                 events.Raise(ServerEventKind.Membership, new(EventAction.JoinCluster, EventPhase.Issued, ReasonCode.SameAddress),
@@ -65,7 +65,7 @@ internal sealed class MisroutedMessageHandler(
     /// </summary>
     public bool IsFromForeignCluster(in Envelope envelope, Announcement announcement)
     {
-        if (self.IsEmpty || announcement.IsEmpty || envelope.Cluster == self.Cluster)
+        if (self.HasEmptyLog || announcement.IsEmpty || envelope.Cluster == self.Cluster)
         {
             return false;
         }

@@ -29,7 +29,7 @@ internal sealed class Admission(
         }
 
         string joiner = $"{announcement.Name} at {envelope.FromAddress}";
-        bool isKnown = IsKnown(envelope);
+        bool isKnown = IsPeerOrFormerMember(envelope);
         if (!(isKnown || isJoinRequest) || !string.Equals(announcement.Region, self.Options.Region, StringComparison.Ordinal))
         {
             Reject(envelope, announcement, ReasonCode.NotListed,
@@ -130,19 +130,19 @@ internal sealed class Admission(
 
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
         {
-            Announcement? known = members.Find(server)?.Announcement;
-            if (server.Id == self.Id || (known is null && !members.IsAlive(server, now)))
+            Announcement? announced = members.Find(server)?.Announcement;
+            if (server.Id == self.Id || (announced is null && !members.IsAlive(server, now)))
             {
                 continue;
             }
 
-            if (known is null)
+            if (announced is null)
             {
                 // The server will announce itself to this leader within an interval.
                 return false;
             }
 
-            if (known.Intent == JoinIntent.Unknown)
+            if (announced.Intent == JoinIntent.Unknown)
             {
                 Reject(envelope, announcement, ReasonCode.OlderRelease,
                     $"{joiner} is not an initial peer, and {members.DisplayName(server.Id)} runs an older release, "
@@ -155,7 +155,7 @@ internal sealed class Admission(
     }
 
     // Whether a server is an initial peer or a former member. A former member may return at any address.
-    private bool IsKnown(in Envelope envelope)
+    private bool IsPeerOrFormerMember(in Envelope envelope)
     {
         Configuration configuration = self.Raft.Configuration;
         return members.IsInitialPeer(envelope.FromAddress)

@@ -14,7 +14,7 @@ internal sealed class AutopilotRunner(
     private Term _actionTerm;
 
     // The index of the entry that admits a server, until that entry is committed; 0 for none.
-    private LogIndex _admission;
+    private LogIndex _admissionIndex;
 
     private readonly LeaderStepDown _stepDown = new(self, events, members);
 
@@ -24,11 +24,11 @@ internal sealed class AutopilotRunner(
     public void Stop()
     {
         autopilot.Stop();
-        (_actionId, _admission) = (0, LogIndex.Zero);
+        (_actionId, _admissionIndex) = (0, LogIndex.Zero);
     }
 
     /// <summary>Records that the latest configuration admits a server.</summary>
-    public void RecordAdmission() => _admission = self.Raft.ConfigurationIndex;
+    public void RecordAdmission() => _admissionIndex = self.Raft.ConfigurationIndex;
 
     /// <summary>Runs the work that is due. Returns whether an action was started.</summary>
     public bool Run(MonoTime now)
@@ -146,9 +146,9 @@ internal sealed class AutopilotRunner(
     // committed, because only one change can be pending.
     private void PruneAfterAdmission(MonoTime now)
     {
-        if (_admission != LogIndex.Zero && self.Raft.Commit >= _admission)
+        if (_admissionIndex != LogIndex.Zero && self.Raft.Commit >= _admissionIndex)
         {
-            _admission = LogIndex.Zero;
+            _admissionIndex = LogIndex.Zero;
             autopilot.Driver.RequestPrune(now);
         }
     }

@@ -20,7 +20,7 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
     private const int CachedRefusalsMax = 256;
 
     // Recent refusals that an upgrade could reverse while a duplicate of the request is still in flight.
-    private readonly Queue<(CommandId Command, ErrorReply Refusal)> _refused = new();
+    private readonly Queue<(CommandId Command, ErrorReply Refusal)> _cachedRefusals = new();
     private (Term Term, int Version) _approved;
 
     /// <summary>The version that a new server needs: the highest one in the log, committed or not.</summary>
@@ -89,7 +89,7 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
 
     private ErrorReply? CheckVersion(PendingRequest pending, int required)
     {
-        foreach ((CommandId command, ErrorReply earlier) in _refused)
+        foreach ((CommandId command, ErrorReply earlier) in _cachedRefusals)
         {
             if (command == pending.Command)
             {
@@ -111,10 +111,10 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
         ErrorReply refusal = Refusal(pending.Request, required, members.DisplayName(blocker.Server), blocker.Version);
         if (pending is { Request.IsRepeatable: true, ForwardedBy: not null })
         {
-            _refused.Enqueue((pending.Command, refusal));
-            if (_refused.Count > CachedRefusalsMax)
+            _cachedRefusals.Enqueue((pending.Command, refusal));
+            if (_cachedRefusals.Count > CachedRefusalsMax)
             {
-                _refused.Dequeue();
+                _cachedRefusals.Dequeue();
             }
         }
 

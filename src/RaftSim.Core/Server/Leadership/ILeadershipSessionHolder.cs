@@ -10,10 +10,10 @@ internal interface ILeadershipSessionHolder
     bool IsActive { get; }
 
     /// <summary>Starts the session, which expires at the given time unless it is extended or ended.</summary>
-    void Begin(ulong fencingToken, MonoTime until);
+    void Begin(ulong fencingToken, MonoTime expiresAt);
 
     /// <summary>Extends the session, because a majority has reconfirmed the leadership.</summary>
-    void Extend(MonoTime until);
+    void Extend(MonoTime expiresAt);
 
     /// <summary>Ends the session permanently.</summary>
     void End();

@@ -13,7 +13,7 @@ internal sealed class LeaderClock(ThisServer self, ClusterState state, Compatibi
     private const long Million = 1_000_000;
 
     // The first timestamp is positive, because zero means "not started".
-    private static readonly Duration _first = Duration.Microseconds(1);
+    private static readonly Duration _firstTimestamp = Duration.Microseconds(1);
 
     private Duration _base;
     private MonoTime _baseAt;
@@ -25,7 +25,7 @@ internal sealed class LeaderClock(ThisServer self, ClusterState state, Compatibi
         if (self.Raft.Term != _term || _base == Duration.Zero)
         {
             bool starts = state.Clock == Duration.Zero && compatibility.IsSupportedByAll(ClusterCommand.ClockLevel);
-            (_term, _base, _baseAt) = (self.Raft.Term, starts ? _first : state.Clock, now);
+            (_term, _base, _baseAt) = (self.Raft.Term, starts ? _firstTimestamp : state.Clock, now);
         }
 
         if (_base == Duration.Zero)

@@ -66,8 +66,8 @@ internal sealed class Leadership
     /// </summary>
     public bool TryChangeTerm(MonoTime now)
     {
-        Term? leads = _self.Raft.Role == RaftRole.Leader ? _self.Raft.Term : null;
-        if (leads == Term)
+        Term? leaderTerm = _self.Raft.Role == RaftRole.Leader ? _self.Raft.Term : null;
+        if (leaderTerm == Term)
         {
             return false;
         }
@@ -76,8 +76,8 @@ internal sealed class Leadership
         RestoreSteps.Stop();
         _ticks.Stop();
         Proposer.Stop();
-        (Term, _isReady, _isInitializing) = (leads, false, false);
-        if (leads is not null)
+        (Term, _isReady, _isInitializing) = (leaderTerm, false, false);
+        if (leaderTerm is not null)
         {
             _members.BeginTerm(now);
             Proposer.SessionTimeAt(now);
@@ -119,7 +119,7 @@ internal sealed class Leadership
         }
 
         acted |= Proposer.ProposeDeferred(now);
-        acted |= RestoreSteps.AbandonIfIdle(now);
+        acted |= RestoreSteps.AbortIfIdle(now);
         acted |= _isReady && _ticks.ProposeIfDue(now);
         acted |= _isReady && CorrectAddresses(now);
         Removals.ReplyIfCommitted();
@@ -140,12 +140,12 @@ internal sealed class Leadership
 
     private bool ProposeInitialSettings(MonoTime now)
     {
-        InitializeAutopilotCommand first = new(_self.Options.InitialAutopilot)
+        InitializeAutopilotCommand command = new(_self.Options.InitialAutopilot)
         {
             Id = _identities.NextCommand(_self.Id),
             Time = _self.WallTimeAt(now),
         };
-        return Proposer.ProposeInternal(first, now) is not null;
+        return Proposer.ProposeInternal(command, now) is not null;
     }
 
     // Updates the addresses of all moved servers in one configuration change. If only the first were updated, the remaining moved
@@ -158,11 +158,11 @@ internal sealed class Leadership
         }
 
         IReadOnlyList<ServerMove> moves =
-            _members.Addresses.AddressUpdates(now, now - _members.LeadsSince >= _self.Options.FailureTimeout);
+            _members.Addresses.AddressUpdates(now, now - _members.LeaderSince >= _self.Options.FailureTimeout);
         return moves.Count > 0 && (Removals.TryEvictAddressOwner(moves, now) || _configuration.TryPropose(
             new ConfigurationChange(ConfigurationChangeKind.Readdress, _self.Id) { Moves = moves },
             default, now, new(EventAction.ChangeConfiguration, EventPhase.Issued, ReasonCode.NewAddress),
-            $"new addresses: "
+            "new addresses: "
                 + $"{string.Join(", ", moves.Select(move => $"{_members.DisplayName(move.Server)} at {move.Address}"))}"));
     }
 }

@@ -81,7 +81,7 @@ internal sealed class LeadershipSessions(ThisServer self, IdGenerator identities
     {
         IConsensus raft = self.Raft;
         (Term, int)? epoch = raft.HasCommittedThisTerm && raft.TransferTarget.IsNone && !_isStopping
-            ? (raft.Term, applier.Restores.Completed)
+            ? (raft.Term, applier.Restores.CompletedCount)
             : null;
         if (epoch != _epoch)
         {
@@ -98,19 +98,19 @@ internal sealed class LeadershipSessions(ThisServer self, IdGenerator identities
         {
             session.IsEnded = true;
         }
-        else if (session.Until is not null && !isConfirmed)
+        else if (session.ExpiresAt is not null && !isConfirmed)
         {
             session.IsEnded = true;
             session.Holder.End();
         }
-        else if (session.Until < _confirmedUntil)
+        else if (session.ExpiresAt < _confirmedUntil)
         {
-            session.Until = _confirmedUntil;
+            session.ExpiresAt = _confirmedUntil;
             session.Holder.Extend(_confirmedUntil);
         }
-        else if (session.Until is null && isConfirmed)
+        else if (session.ExpiresAt is null && isConfirmed)
         {
-            session.Until = _confirmedUntil;
+            session.ExpiresAt = _confirmedUntil;
             session.Holder.Begin((session.Entry!.Value + applier.State.IndexShift).Value, _confirmedUntil);
         }
         else if (session.Entry is null && _epoch is not null)
@@ -153,7 +153,7 @@ internal sealed class LeadershipSessions(ThisServer self, IdGenerator identities
         public LogIndex? Entry { get; set; }
 
         /// <summary>The expiry last reported to the holder; <see langword="null"/> before the session has started.</summary>
-        public MonoTime? Until { get; set; }
+        public MonoTime? ExpiresAt { get; set; }
 
         public bool IsEnded { get; set; }
     }

@@ -138,7 +138,7 @@ internal sealed class Proposer(
 
     /// <summary>Proposes a command that this server originates. Returns its index; null if it was not accepted.</summary>
     public LogIndex? ProposeInternal(ClusterCommand command, MonoTime now) =>
-        self.Raft.Propose([new Proposal(WireCodec.EncodeCommand(command)) { Unblocks = command is SkipCommand }], now)
+        self.Raft.Propose([new Proposal(WireCodec.EncodeCommand(command)) { BypassesLimits = command is SkipCommand }], now)
             is { IsAccepted: true } outcome
             ? outcome.First
             : null;

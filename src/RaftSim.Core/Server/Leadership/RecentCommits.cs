@@ -1,11 +1,11 @@
 namespace RaftSim.Server;
 
 /// <summary>Count and latency of a leader's recent commits.</summary>
-/// <param name="Span">The length of the window, which ends now.</param>
+/// <param name="Window">The length of the window, which ends now.</param>
 /// <param name="Count">The number of entries committed in the window.</param>
-/// <param name="Total">The sum of their latencies.</param>
-/// <param name="Longest">Their maximum latency.</param>
-internal sealed record CommitStats(Duration Span, long Count, Duration Total, Duration Longest);
+/// <param name="TotalLatency">The sum of their latencies.</param>
+/// <param name="MaxLatency">Their maximum latency.</param>
+internal sealed record CommitStats(Duration Window, long Count, Duration TotalLatency, Duration MaxLatency);
 
 /// <summary>
 /// Aggregates a leader's commits over a sliding ten-second window. The host measures and records them, because only it can read
@@ -28,7 +28,8 @@ internal sealed class RecentCommits
         long number = NumberAt(now);
         ref Slot slot = ref _slots[number % Slots];
         Slot before = slot.Number == number ? slot : default;
-        slot = new(number, before.Count + count, before.Total + (count * latency.Nanos), Math.Max(before.Longest, latency.Nanos));
+        slot = new(number, before.Count + count, before.TotalLatency + (count * latency.Nanos),
+            Math.Max(before.MaxLatency, latency.Nanos));
     }
 
     /// <summary>Returns the statistics; <see langword="null"/> if the host does not measure commits.</summary>
@@ -39,11 +40,11 @@ internal sealed class RecentCommits
         return _slots.Length == 0 ? null : new(
             now - _startedAt - new Duration(first * SlotNanos),
             recent.Sum(static slot => slot.Count),
-            new(recent.Sum(static slot => slot.Total)),
-            new(recent.Select(static slot => slot.Longest).DefaultIfEmpty().Max()));
+            new(recent.Sum(static slot => slot.TotalLatency)),
+            new(recent.Select(static slot => slot.MaxLatency).DefaultIfEmpty().Max()));
     }
 
     private long NumberAt(MonoTime now) => (now - _startedAt).Nanos / SlotNanos;
 
-    private readonly record struct Slot(long Number, long Count, long Total, long Longest);
+    private readonly record struct Slot(long Number, long Count, long TotalLatency, long MaxLatency);
 }

@@ -212,7 +212,7 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, ClientR
         }
 
         pending.BlockedReason = $"{name} has not been silent for long enough to count as failed: try again";
-        return now - MonoTime.Max(requestedAt, members.LeadsSince) >= self.Options.ElectionTimeout
+        return now - MonoTime.Max(requestedAt, members.LeaderSince) >= self.Options.ElectionTimeout
             || !members.IsAlive(server, now);
     }
 

@@ -62,7 +62,7 @@ internal sealed class RestoreSteps(
         }
 
         bool commits = request.Step.Verb == RestoreVerb.Commit && restores.IsOpen(request.Step.Restore);
-        LogIndex saved = request.Step.SavedIndex + (commits && IsOfOtherCluster(restores.Current!.Manifest) ? IndexGap : 0);
+        LogIndex saved = request.Step.SavedIndex + (commits && IsFromOtherCluster(restores.Current!.Manifest) ? IndexGap : 0);
         RestoreCommand step = new(request.Step with { SavedIndex = saved }, request.Payload)
         {
             Id = pending.Command,
@@ -73,7 +73,7 @@ internal sealed class RestoreSteps(
     }
 
     /// <summary>Leader only: aborts an idle restore. A client that has disconnected must not block log compaction.</summary>
-    public bool AbandonIfIdle(MonoTime now)
+    public bool AbortIfIdle(MonoTime now)
     {
         if (restores.Current is not { } restore)
         {
@@ -84,7 +84,7 @@ internal sealed class RestoreSteps(
         if (_lastStep != restore.LastStep || NextDeadline == MonoTime.Never || restores.IsVerifying)
         {
             _lastStep = restore.LastStep;
-            NextDeadline = now + StateCopies.IdleTimeout;
+            NextDeadline = now + SnapshotExports.IdleTimeout;
         }
 
         if (now < NextDeadline)
@@ -92,20 +92,20 @@ internal sealed class RestoreSteps(
             return false;
         }
 
-        NextDeadline = now + StateCopies.IdleTimeout;
+        NextDeadline = now + SnapshotExports.IdleTimeout;
         restores.ReportDropped("it paused for too long");
-        RestoreCommand abandon = new(new RestoreStep(RestoreVerb.Abandon, restore.Id), default)
+        RestoreCommand abort = new(new RestoreStep(RestoreVerb.Abandon, restore.Id), default)
         {
             Id = identities.NextCommand(self.Id),
             Time = self.WallTimeAt(now),
         };
-        return proposer.ProposeInternal(abandon, now) is not null;
+        return proposer.ProposeInternal(abort, now) is not null;
     }
 
     /// <summary>Stops watching the restore, because the term has ended.</summary>
     public void Stop() => NextDeadline = MonoTime.Never;
 
-    private bool IsOfOtherCluster(SnapshotManifest? saved)
+    private bool IsFromOtherCluster(SnapshotManifest? saved)
     {
         try
         {

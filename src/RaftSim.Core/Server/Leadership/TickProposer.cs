@@ -14,7 +14,7 @@ internal sealed class TickProposer(ThisServer self, IdGenerator identities, Appl
     // Leases that expire close together share an entry, and a state machine whose timer is always due cannot flood the log.
     private static readonly Duration _gapMin = Duration.Milliseconds(50);
 
-    private LogIndex _proposed;
+    private LogIndex _proposedIndex;
     private MonoTime _earliest;
 
     // The cluster time when this leader started counting.
@@ -48,7 +48,7 @@ internal sealed class TickProposer(ThisServer self, IdGenerator identities, Appl
     {
         NextDeadline = MonoTime.Never;
         _termStart ??= applier.State.Clock;
-        if (applier.WakeAt is not { } wakeAt || applier.Applied < _proposed || clock.Read(now) is not { Nanos: > 0 } time)
+        if (applier.WakeAt is not { } wakeAt || applier.Applied < _proposedIndex || clock.Read(now) is not { Nanos: > 0 } time)
         {
             return false;
         }
@@ -66,10 +66,10 @@ internal sealed class TickProposer(ThisServer self, IdGenerator identities, Appl
 
         NextDeadline = _earliest = now + _gapMin;
         TickCommand tick = new() { Id = identities.NextCommand(self.Id), Time = self.WallTimeAt(now), Clock = time };
-        _proposed = proposer.ProposeInternal(tick, now) ?? LogIndex.Zero;
-        return _proposed > LogIndex.Zero;
+        _proposedIndex = proposer.ProposeInternal(tick, now) ?? LogIndex.Zero;
+        return _proposedIndex > LogIndex.Zero;
     }
 
     /// <summary>Stops, because the term has ended.</summary>
-    public void Stop() => (NextDeadline, _proposed, _termStart) = (MonoTime.Never, LogIndex.Zero, null);
+    public void Stop() => (NextDeadline, _proposedIndex, _termStart) = (MonoTime.Never, LogIndex.Zero, null);
 }

@@ -59,12 +59,12 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     /// <summary>
     /// Starts the group commit. Entries that the consensus engine has compacted are in a snapshot, so they can be deleted.
     /// </summary>
-    /// <param name="waitsForStub">Whether that snapshot is not stored yet. Nothing is written or deleted until it is.</param>
-    public void Flush(bool waitsForStub)
+    /// <param name="waitsForSnapshot">Whether that snapshot is not stored yet. Nothing is written or deleted until it is.</param>
+    public void Flush(bool waitsForSnapshot)
     {
-        _wal.IsPaused = waitsForStub;
+        _wal.IsPaused = waitsForSnapshot;
         LogIndex start = self.Raft.LogStart.Index;
-        if (start > _released && !waitsForStub)
+        if (start > _released && !waitsForSnapshot)
         {
             _released = start;
             _wal.Release(start);
@@ -93,11 +93,11 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
 
     /// <summary>
     /// Processes the write-ahead log's events. Returns true as soon as the server must take its next startup step: the log is
-    /// open, or the batch of <see cref="WriteBootstrap"/> is durable, which is then returned in <paramref name="formed"/>.
+    /// open, or the batch of <see cref="WriteBootstrap"/> is durable, which is then returned in <paramref name="bootstrapped"/>.
     /// </summary>
-    public bool TryAdvanceStartup(MonoTime now, out RecoveredState? formed)
+    public bool TryAdvanceStartup(MonoTime now, out RecoveredState? bootstrapped)
     {
-        formed = null;
+        bootstrapped = null;
         while (!self.IsFailed && _wal.TryTakeEvent(out WriteAheadLogEvent logEvent))
         {
             switch (logEvent.Kind)
@@ -106,7 +106,7 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
                     self.Skips.Lookahead.Scan(_wal.Recovered);
                     return true;
                 case WriteAheadLogEventKind.Durable when _bootstrapState is not null:
-                    (formed, _bootstrapState) = (_bootstrapState, null);
+                    (bootstrapped, _bootstrapState) = (_bootstrapState, null);
                     return true;
                 case WriteAheadLogEventKind.Durable when logEvent.Sequence > BootstrapSequence:
                     self.Raft.WriteCompleted(logEvent.Sequence - BootstrapSequence, now);

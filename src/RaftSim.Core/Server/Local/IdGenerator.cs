@@ -9,7 +9,7 @@ internal sealed class IdGenerator(Prng prng)
     private ulong _lastNumber;
 
     /// <summary>The initial value for counters that other servers see, so that two incarnations do not reuse values.</summary>
-    public ulong FirstRound => _incarnation >> 1;
+    public ulong CounterSeed => _incarnation >> 1;
 
     /// <summary>Returns the id of the next request that this server accepts or originates.</summary>
     public CommandId NextCommand(ServerId self) => new(self, _incarnation, ++_lastSequence);
@@ -35,5 +35,5 @@ internal sealed class IdGenerator(Prng prng)
     public SnapshotId NewSnapshotId() => new(prng.NextUInt64(), prng.NextUInt64() | 1);
 
     /// <summary>Returns the id of a snapshot export; never 0.</summary>
-    public ulong NewCopyId() => prng.NextUInt64() | 1;
+    public ulong NewExportId() => prng.NextUInt64() | 1;
 }

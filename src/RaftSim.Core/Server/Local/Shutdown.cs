@@ -6,9 +6,9 @@ namespace RaftSim.Server;
 /// Stops a server. In a graceful stop, leadership is first transferred to another voter (dissertation §3.10), and in-flight
 /// requests are completed. After a fatal error, the server stops immediately.
 /// </summary>
-internal sealed class Shutdown(ThisServer self, Reporter events, ClientRequests clients, GracefulLeave departure)
+internal sealed class Shutdown(ThisServer self, Reporter events, ClientRequests clients, GracefulLeave leave)
 {
-    private MonoTime _stopBy = MonoTime.Never;
+    private MonoTime _stopDeadline = MonoTime.Never;
     private bool _isFinished;
 
     // The last term in which this server attempted a leadership transfer while stopping, and whether it found a successor.
@@ -16,14 +16,14 @@ internal sealed class Shutdown(ThisServer self, Reporter events, ClientRequests 
     private bool _hasSuccessor;
 
     /// <summary>Whether a stop was requested, and the server can be stopped now.</summary>
-    public bool IsReady => _stopBy != MonoTime.Never && (_isFinished || self.IsFailed);
+    public bool CanStop => _stopDeadline != MonoTime.Never && (_isFinished || self.IsFailed);
 
-    public bool IsStopping => _stopBy != MonoTime.Never;
+    public bool IsStopping => _stopDeadline != MonoTime.Never;
 
     /// <summary>Whether the stop is waiting for an on-disk state to be persisted.</summary>
-    public bool IsSaving { get; set; }
+    public bool IsPersisting { get; set; }
 
-    public MonoTime NextDeadline => _isFinished ? MonoTime.Never : _stopBy;
+    public MonoTime NextDeadline => _isFinished ? MonoTime.Never : _stopDeadline;
 
     /// <summary>Stops the server immediately after a fatal error, which the message describes.</summary>
     public void Fail(string text)
@@ -36,16 +36,16 @@ internal sealed class Shutdown(ThisServer self, Reporter events, ClientRequests 
     /// <summary>Begins a graceful stop, which takes at most one election timeout.</summary>
     public void Begin(MonoTime now)
     {
-        if (_stopBy == MonoTime.Never)
+        if (_stopDeadline == MonoTime.Never)
         {
-            _stopBy = now + self.Options.ElectionTimeout;
+            _stopDeadline = now + self.Options.ElectionTimeout;
         }
     }
 
     /// <summary>Attempts a leadership transfer, once per term that this server leads while stopping.</summary>
     public void TransferIfStopping(MonoTime now)
     {
-        if (_stopBy == MonoTime.Never || self.Raft.Role != RaftRole.Leader || _transferTerm == self.Raft.Term)
+        if (_stopDeadline == MonoTime.Never || self.Raft.Role != RaftRole.Leader || _transferTerm == self.Raft.Term)
         {
             return;
         }
@@ -58,17 +58,17 @@ internal sealed class Shutdown(ThisServer self, Reporter events, ClientRequests 
     /// <summary>Checks whether the stop has finished. Returns whether the server is stopping at all.</summary>
     public bool Advance(MonoTime now)
     {
-        if (departure.IsDone)
+        if (leave.IsDone)
         {
             Begin(now);
         }
 
-        if (_stopBy == MonoTime.Never)
+        if (_stopDeadline == MonoTime.Never)
         {
             return false;
         }
 
-        _isFinished |= !self.HasConsensus || now >= _stopBy || !(IsSaving || ShouldWait(self.Raft));
+        _isFinished |= !self.HasConsensus || now >= _stopDeadline || !(IsPersisting || ShouldWait(self.Raft));
         return true;
     }
 

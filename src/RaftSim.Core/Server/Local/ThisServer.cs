@@ -62,7 +62,7 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
     /// <summary>
     /// Whether this server's state is known to diverge from the majority's. It must then not be sent to any other server.
     /// </summary>
-    public bool IsOutvoted { get; set; }
+    public bool HasDiverged { get; set; }
 
     /// <summary>Whether the server has had a fatal error.</summary>
     public bool IsFailed { get; private set; }
@@ -71,7 +71,7 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
     public bool IsStarted => HasConsensus && !IsFailed;
 
     /// <summary>Whether the log has no entry, because the server has never belonged to a cluster.</summary>
-    public bool IsEmpty => Raft.LastIndex == LogIndex.Zero;
+    public bool HasEmptyLog => Raft.LastIndex == LogIndex.Zero;
 
     /// <summary>When the consensus engine first started; until then, when the server was created.</summary>
     public MonoTime StartedAt { get; private set; } = createdAt;

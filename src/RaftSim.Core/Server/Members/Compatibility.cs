@@ -27,7 +27,7 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
                 + $"{self.Options.Name} uses version {AutopilotView.RaftProtocol}");
         }
 
-        return !self.IsEmpty && !other.IsEmpty && envelope.Cluster != self.Cluster
+        return !self.HasEmptyLog && !other.IsEmpty && envelope.Cluster != self.Cluster
             ? (ReasonCode.OtherCluster,
                 $"{peer} has a log of cluster {envelope.Cluster}, and {self.Options.Name} of cluster {self.Cluster}")
             : null;

@@ -83,9 +83,9 @@ internal sealed class MemberAddresses(ServerOptions options, MemberTable members
     public bool TryAcceptMove(
         in ConfiguredServer server, Member member, MonoTime now, bool isLeaderless, Configuration? stable = null)
     {
-        if (_moves.TryGetValue(server.Id, out Move? known) && (known.Member == member || IsRecent(known.Member, now)))
+        if (_moves.TryGetValue(server.Id, out Move? existing) && (existing.Member == member || IsRecent(existing.Member, now)))
         {
-            return known.Member == member;
+            return existing.Member == member;
         }
 
         // A server whose log has its entry from the stable configuration, or a newer one, is the one that was at the old address.
@@ -99,8 +99,8 @@ internal sealed class MemberAddresses(ServerOptions options, MemberTable members
 
         // The server's log may have an address for it that this server has not seen. It must then have left that address, too.
         bool isKnown = announcement.AddedAt == server.AddedAt || announcement.AddedAt == oldest;
-        ServerAddress later = isKnown ? default : announcement.ConfiguredAddress;
-        if (!later.IsNone && !HasLeft(server with { Address = later }, member, now))
+        ServerAddress reportedAddress = isKnown ? default : announcement.ConfiguredAddress;
+        if (!reportedAddress.IsNone && !HasLeft(server with { Address = reportedAddress }, member, now))
         {
             return false;
         }

@@ -39,7 +39,7 @@ internal sealed class MemberDirectory
     public MemberAddresses Addresses { get; private set; }
 
     /// <summary>When this server last became the leader.</summary>
-    public MonoTime LeadsSince { get; private set; }
+    public MonoTime LeaderSince { get; private set; }
 
     /// <summary>
     /// This server's entry in the configuration, or the default value if it has no entry. A removed server keeps its previous
@@ -61,7 +61,7 @@ internal sealed class MemberDirectory
     /// <summary>Begins a term in which this server leads.</summary>
     public void BeginTerm(MonoTime now)
     {
-        LeadsSince = now;
+        LeaderSince = now;
         Roster.BeginTerm();
         Detector.BeginTerm(_self.Id, now);
     }

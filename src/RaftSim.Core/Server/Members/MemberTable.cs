@@ -70,7 +70,7 @@ public sealed class MemberTable
     private readonly SortedSet<Member> _members = new(_order);
 
     // Indexes over the same members: there is a lookup for every incoming message and every outgoing response.
-    private readonly Lookup<(ServerId Id, DiskId Disk, ServerAddress Address), Member> _known = new(_byDisk);
+    private readonly Lookup<(ServerId Id, DiskId Disk, ServerAddress Address), Member> _byIdentity = new(_byDisk);
     private readonly Lookup<ServerId, List<Member>> _byId = new();
     private readonly Lookup<ServerAddress, List<Member>> _byAddress = new();
 
@@ -92,7 +92,7 @@ public sealed class MemberTable
             EvictOldestIfFull();
             member = new Member(id, disk, address, now);
             _members.Add(member);
-            _known[(id, disk, address)] = member;
+            _byIdentity[(id, disk, address)] = member;
             AddToIndex(_byId, id, member);
             AddToIndex(_byAddress, address, member);
         }
@@ -110,7 +110,7 @@ public sealed class MemberTable
     public Member? Find(ServerId id, DiskId disk)
     {
         // Fast path: most responses go to the server just heard from, and usually no two members share an id.
-        if (_byId.Count == _known.Count && _lastHeard is { } last && last.Disk == disk && last.Id == id)
+        if (_byId.Count == _byIdentity.Count && _lastHeard is { } last && last.Disk == disk && last.Id == id)
         {
             return last;
         }
@@ -135,7 +135,7 @@ public sealed class MemberTable
             return last;
         }
 
-        return _known.TryFind((id, disk, address), out Member member) ? member : null;
+        return _byIdentity.TryFind((id, disk, address), out Member member) ? member : null;
     }
 
     /// <summary>
@@ -189,7 +189,7 @@ public sealed class MemberTable
         {
             Member oldest = _members.MinBy(member => member.HeardAt)!;
             _members.Remove(oldest);
-            _known.Remove((oldest.Id, oldest.Disk, oldest.Address));
+            _byIdentity.Remove((oldest.Id, oldest.Disk, oldest.Address));
             _lastHeard = null;
             RemoveFromIndex(_byId, oldest.Id, oldest);
             RemoveFromIndex(_byAddress, oldest.Address, oldest);

@@ -18,41 +18,41 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
 
     /// <summary>Returns the servers, ordered by id, including those that others have replaced.</summary>
     /// <param name="status">The status of this server's consensus engine.</param>
-    /// <param name="leadsSince">When this server last became the leader.</param>
+    /// <param name="leaderSince">When this server last became the leader.</param>
     /// <param name="recoveredThrough">Its last log index at startup.</param>
     /// <param name="now">The current time.</param>
-    public Observation[] List(RaftStatus status, MonoTime leadsSince, LogIndex recoveredThrough, MonoTime now)
+    public Observation[] List(RaftStatus status, MonoTime leaderSince, LogIndex recoveredThrough, MonoTime now)
     {
         // A new leader, and a follower that has lost its leader, need some time to hear from the others directly.
-        bool leads = status.Role == RaftRole.Leader;
-        bool trustsLeader = (leads ? leadsSince : status.LeaderContact) is { } contact
+        bool isLeader = status.Role == RaftRole.Leader;
+        bool trustsLeader = (isLeader ? leaderSince : status.LeaderContact) is { } contact
             && IsRecent(MonoTime.Min(contact, roster.MissingSince), now);
-        SortedDictionary<ServerId, Observation> seen = [];
+        SortedDictionary<ServerId, Observation> observations = [];
         foreach ((AgentMember member, MonoTime at, _) in roster.All)
         {
-            seen[member.Id] = new(member, trustsLeader && member.Status == NodeStatus.Alive, at);
+            observations[member.Id] = new(member, trustsLeader && member.Status == NodeStatus.Alive, at);
         }
 
         foreach (Member member in members.All)
         {
             if (members.FindLatest(member.Id) == member && members.FindLatest(member.Address) == member)
             {
-                seen[member.Id] = Merge(seen.GetValueOrDefault(member.Id), member, now);
+                observations[member.Id] = Merge(observations.GetValueOrDefault(member.Id), member, now);
             }
         }
 
         foreach (ConfiguredServer server in status.Configuration.Servers)
         {
             // The entry that adds a server reaches a follower before the roster does.
-            bool isNew = !leads && trustsLeader && server.AddedAt > recoveredThrough;
-            if (!seen.ContainsKey(server.Id))
+            bool isNew = !isLeader && trustsLeader && server.AddedAt > recoveredThrough;
+            if (!observations.ContainsKey(server.Id))
             {
-                seen[server.Id] = new(Describe(server.Id, server.Address, null), isNew, now);
+                observations[server.Id] = new(Describe(server.Id, server.Address, null), isNew, now);
             }
         }
 
-        seen[status.Self] = new(DescribeSelf(status.Self), IsAlive: true, now);
-        return [.. seen.Values.Select(one => one with
+        observations[status.Self] = new(DescribeSelf(status.Self), IsAlive: true, now);
+        return [.. observations.Values.Select(one => one with
         {
             Member = one.Member with { Status = StatusOf(one, status.Configuration) },
         })];
@@ -85,8 +85,8 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
 
     private static NodeStatus StatusOf(Observation server, Configuration configuration)
     {
-        NodeStatus silent = configuration.Contains(server.Member.Id) ? NodeStatus.Failed : NodeStatus.Left;
-        return server.IsAlive ? NodeStatus.Alive : silent;
+        NodeStatus unresponsive = configuration.Contains(server.Member.Id) ? NodeStatus.Failed : NodeStatus.Left;
+        return server.IsAlive ? NodeStatus.Alive : unresponsive;
     }
 
     private AgentMember Describe(ServerId id, ServerAddress address, Announcement? announcement) =>

@@ -39,7 +39,7 @@ public sealed class NodeNames(ServerOptions options, MemberTable members)
             configured = server.Address == address ? server : configured;
         }
 
-        if (InRoster(configured.Id) is { } reported)
+        if (NameInRoster(configured.Id) is { } reported)
         {
             return reported;
         }
@@ -57,8 +57,8 @@ public sealed class NodeNames(ServerOptions options, MemberTable members)
 
     /// <summary>Returns the name of another server, wherever it runs; empty if it is not known.</summary>
     internal string Of(in ConfiguredServer server) =>
-        members.Find(server.Id, server.Disk)?.Announcement?.MemberName ?? InRoster(server.Id) ?? server.JoinedAs;
+        members.Find(server.Id, server.Disk)?.Announcement?.MemberName ?? NameInRoster(server.Id) ?? server.JoinedAs;
 
     // An entry without a version does not come from an announcement, so its name is only the leader's guess.
-    private string? InRoster(ServerId id) => Roster?.Find(id)?.Member is { Version.Length: > 0 } member ? member.Node : null;
+    private string? NameInRoster(ServerId id) => Roster?.Find(id)?.Member is { Version.Length: > 0 } member ? member.Node : null;
 }

@@ -35,7 +35,7 @@ internal sealed class ServerSelector
     public bool IsUnknown => _matches.Length == 0;
 
     /// <summary>Why there is no <see cref="Server"/>, in one line that lists the servers to choose from.</summary>
-    public string Problem => (_matches, _servers) switch
+    public string Error => (_matches, _servers) switch
     {
         (_, []) => $"{GoText.Quote(_text)}: no server is known",
         ([], _) => $"{GoText.Quote(_text)}: no such server; the servers are " + string.Join(

@@ -24,7 +24,7 @@ internal sealed class StatusReports(
 
     /// <summary>Lists all servers, including those that others have replaced.</summary>
     public MemberView.Observation[] ListMembers(RaftStatus status, MonoTime now) =>
-        members.View.List(status, members.LeadsSince, self.RecoveredThrough, now);
+        members.View.List(status, members.LeaderSince, self.RecoveredThrough, now);
 
     /// <summary>Describes the latest Raft configuration.</summary>
     public RaftConfigurationReply DescribeConfiguration()
@@ -87,20 +87,20 @@ internal sealed class StatusReports(
     {
         // Without a leader, every server announces itself to all others, so each should have been heard from recently.
         Duration timeout = self.Options.AnnounceInterval * 3;
-        List<string> silent = [];
+        List<string> unresponsive = [];
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
         {
             bool isHeard = members.Find(server) is { } member && now - member.HeardAt <= timeout;
             if (server.Suffrage == Suffrage.Voter && server.Id != self.Id && !isHeard)
             {
-                silent.Add($"{members.DisplayName(server.Id)} ({server.Address})");
+                unresponsive.Add($"{members.DisplayName(server.Id)} ({server.Address})");
             }
         }
 
         List<string> causes = [];
-        if (silent.Count > 0)
+        if (unresponsive.Count > 0)
         {
-            causes.Add($"no response from the voters {string.Join(", ", silent)}");
+            causes.Add($"no response from the voters {string.Join(", ", unresponsive)}");
         }
 
         if (self.Raft.IsDisplaced && self.Raft.Configuration.TryFind(self.Id, out ConfiguredServer localEntry))

@@ -85,7 +85,7 @@ internal sealed class MessageGate(
         // A leader probes a former member before re-adding it. That server may have lost its cluster id in a crash.
         bool isAddressedById = envelope.Message.Kind is ServerMessageKind.Raft or ServerMessageKind.StatsRequest
             && envelope.To == self.Id && envelope.ToDisk == self.Disk && !envelope.Cluster.IsNone;
-        if (isAddressedById && self.IsEmpty)
+        if (isAddressedById && self.HasEmptyLog)
         {
             Join(envelope.Cluster);
             return true;

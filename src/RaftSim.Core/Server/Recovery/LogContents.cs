@@ -79,7 +79,7 @@ public sealed class LogContents
         {
             contents.Restore(stored);
             snapshot = stored.Snapshot.Last;
-            if (!Has(reading, snapshot))
+            if (!ContainsEntry(reading, snapshot))
             {
                 contents.IsLogReplaced = true;
                 contents.Last = snapshot;
@@ -111,14 +111,14 @@ public sealed class LogContents
         return contents;
     }
 
-    private static bool Has(LogReading reading, in LogPosition last) => last.Index >= reading.State.LogStart.Index
+    private static bool ContainsEntry(LogReading reading, in LogPosition last) => last.Index >= reading.State.LogStart.Index
         && last.Index <= reading.State.LastIndex && reading.TermAt(last.Index) == last.Term;
 
     private void Restore(SnapshotReading stored)
     {
         SnapshotManifest manifest = SnapshotMap.Decode(stored.Manifest);
         State.Restore(manifest);
-        HasStateOnDisk = manifest.IsStub;
+        HasStateOnDisk = manifest.IsMetadataOnly;
         Configuration = WireCodec.Configurations.Decode(manifest.Configuration);
         ConfigurationIndex = manifest.ConfigurationIndex;
     }

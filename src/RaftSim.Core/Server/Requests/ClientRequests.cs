@@ -1,7 +1,7 @@
 namespace RaftSim.Server;
 
 /// <summary>Holds the pending client requests, and sends exactly one reply for each.</summary>
-internal sealed class ClientRequests(Reporter events, ServerOutbox outbox, GracefulLeave departure)
+internal sealed class ClientRequests(Reporter events, ServerOutbox outbox, GracefulLeave leave)
 {
     /// <summary>
     /// The stages of requests that are executing on this server. Their outcome depends on the log, the quorum or the state
@@ -23,7 +23,7 @@ internal sealed class ClientRequests(Reporter events, ServerOutbox outbox, Grace
     public void Complete(PendingRequest pending, ServerReply reply)
     {
         Pending.Remove(pending);
-        reply = pending.IsLeave ? departure.Complete(reply) : reply;
+        reply = pending.IsLeave ? leave.Complete(reply) : reply;
         bool reportsNoEffect = reply is ErrorReply { Kind: not (ServerErrorKind.OutcomeUnknown or ServerErrorKind.SessionGone) };
         Reply(pending, pending.MayBeApplied && reportsNoEffect ? OutcomeUnknown : reply);
     }

@@ -17,12 +17,12 @@ internal sealed class FollowerReads(
     // lost.
     private static readonly Duration _batchDelayMax = Duration.Milliseconds(10);
 
-    private CommandId _latest;
+    private CommandId _latestRequest;
     private MonoTime _batchUntil;
     private bool _isRequestDue;
 
     // The lowest index that a query waits for.
-    private LogIndex? _awaited;
+    private LogIndex? _awaitedIndex;
 
     /// <summary>When <see cref="Advance"/> is due.</summary>
     public MonoTime NextDeadline => _isRequestDue ? _batchUntil : MonoTime.Never;
@@ -35,7 +35,7 @@ internal sealed class FollowerReads(
     /// replies to such a query with a read index if it can.
     /// </summary>
     public static ServerRequest ForLeader(ServerRequest request) =>
-        request is QueryRequest query ? query with { TakesReadIndex = true } : request;
+        request is QueryRequest query ? query with { PrefersReadIndex = true } : request;
 
     /// <summary>Accepts a query. Returns false for other requests, and if the leader may not support read indexes.</summary>
     public bool TryBegin(PendingRequest pending, MonoTime now)
@@ -56,7 +56,7 @@ internal sealed class FollowerReads(
     /// </summary>
     public List<PendingRequest>? QueriesFor(ForwardedReply message)
     {
-        if (message.Command == _latest)
+        if (message.Command == _latestRequest)
         {
             _batchUntil = default;
         }
@@ -81,7 +81,7 @@ internal sealed class FollowerReads(
     /// </summary>
     public void Advance(MonoTime now)
     {
-        if (_awaited <= applier.Submitted)
+        if (_awaitedIndex <= applier.Submitted)
         {
             DispatchReady();
         }
@@ -95,7 +95,7 @@ internal sealed class FollowerReads(
 
     private void DispatchReady()
     {
-        _awaited = null;
+        _awaitedIndex = null;
         foreach (PendingRequest pending in requests.Of(PendingStage.CatchingUp))
         {
             if (pending.Index <= applier.Submitted)
@@ -111,15 +111,15 @@ internal sealed class FollowerReads(
 
     private void RequestIndex(MonoTime now)
     {
-        _latest = identities.NextCommand(self.Id);
-        ForwardedRequest forwarded = new(_latest, _request) { Term = self.Raft.Term };
+        _latestRequest = identities.NextCommand(self.Id);
+        ForwardedRequest forwarded = new(_latestRequest, _request) { Term = self.Raft.Term };
         if (HasCapableLeader && outbox.SendToLeader(self.Raft.Leader, Lane.Bulk, ServerMessage.Of(forwarded)))
         {
             _batchUntil = now + _batchDelayMax;
             return;
         }
 
-        QueriesBefore(_latest).ForEach(requests.MarkWaiting);
+        QueriesBefore(_latestRequest).ForEach(requests.MarkWaiting);
     }
 
     // A read index is valid for the queries that arrived before it was requested, whichever leader issued it. A later query may
@@ -129,5 +129,5 @@ internal sealed class FollowerReads(
         pending.Request is QueryRequest && pending.Command.Incarnation == request.Incarnation
         && pending.Command.Sequence <= request.Sequence);
 
-    private void RecordAwaited(LogIndex index) => _awaited = _awaited < index ? _awaited : index;
+    private void RecordAwaited(LogIndex index) => _awaitedIndex = _awaitedIndex < index ? _awaitedIndex : index;
 }

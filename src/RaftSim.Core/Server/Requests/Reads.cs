@@ -23,7 +23,7 @@ internal sealed class Reads(ThisServer self, IdGenerator identities, MemberDirec
         {
             requests.MarkInProgress(pending, PendingStage.Reading);
             _reads.Add(number, pending);
-            if (pending is { Request: ReadIndexRequest or QueryRequest { TakesReadIndex: true }, ForwardedBy: { } follower })
+            if (pending is { Request: ReadIndexRequest or QueryRequest { PrefersReadIndex: true }, ForwardedBy: { } follower })
             {
                 // The follower's queries wait until it learns that the index is committed.
                 self.BuiltIn?.AnnounceCommit(follower.Id);
@@ -80,7 +80,7 @@ internal sealed class Reads(ThisServer self, IdGenerator identities, MemberDirec
     /// <summary>
     /// Requeues all reads. Reads have no side effects, so they can be retried on the next leader when leadership is lost.
     /// </summary>
-    public void Abandon()
+    public void RequeueAll()
     {
         requests.Of(PendingStage.Reading).ForEach(requests.MarkWaiting);
         _reads.Clear();
@@ -89,7 +89,7 @@ internal sealed class Reads(ThisServer self, IdGenerator identities, MemberDirec
     }
 
     private static bool ReadsState(ServerRequest request) =>
-        request is not (ReadIndexRequest or QueryRequest { TakesReadIndex: true } or GetRaftConfigurationRequest);
+        request is not (ReadIndexRequest or QueryRequest { PrefersReadIndex: true } or GetRaftConfigurationRequest);
 
     // As with a heartbeat response, neither a server with a new disk nor a clone may stand in for the configured server.
     private bool IsFromEffectiveAddress(in ForwardOrigin by) =>

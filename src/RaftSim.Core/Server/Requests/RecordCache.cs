@@ -48,7 +48,7 @@ internal sealed record RecordCache<T>(string Prefix, T Empty)
     public Duration LeaderTimeout { get; } = Duration.Seconds(2);
 
     /// <summary>The records as of <see cref="Index"/>.</summary>
-    public T Known { get; private init; } = Empty;
+    public T View { get; private init; } = Empty;
 
     /// <summary>The index of the entry that last changed any record.</summary>
     public LogIndex Index { get; private init; }
@@ -77,10 +77,10 @@ internal sealed record RecordCache<T>(string Prefix, T Empty)
             return cache;
         }
 
-        T kept = reply.Deleted?.Aggregate(Known, static (rest, name) => rest.Without(name)) ?? Empty;
+        T kept = reply.Deleted?.Aggregate(View, static (rest, name) => rest.Without(name)) ?? Empty;
         return cache with
         {
-            Known = reply.Records.Aggregate(kept, (all, one) => all.Without(one.Name).With(one, reply.IndexShift)),
+            View = reply.Records.Aggregate(kept, (all, one) => all.Without(one.Name).With(one, reply.IndexShift)),
             Index = reply.Index,
         };
     }
@@ -89,7 +89,7 @@ internal sealed record RecordCache<T>(string Prefix, T Empty)
     /// Whether an access decision based on this cache is valid without <see cref="CatchUp"/>. A denied token may be new, and one
     /// that allows a change may just have been deleted.
     /// </summary>
-    public bool IsSufficient(bool isAllowed, bool isChange) => IsComplete && isAllowed && !isChange;
+    public bool IsSufficient(bool isAllowed, bool isWrite) => IsComplete && isAllowed && !isWrite;
 
     /// <summary>
     /// Returns the steps that bring the cache up to date with the leader. They wait for an election only if the cache cannot be

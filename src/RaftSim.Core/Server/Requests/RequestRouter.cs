@@ -8,7 +8,7 @@ namespace RaftSim.Server;
 /// </summary>
 internal sealed class RequestRouter(
     ThisServer self, Reporter events, IdGenerator identities, ServerOutbox outbox, ClientRequests clients,
-        GracefulLeave departure,
+        GracefulLeave leave,
     DurableLog log, Applier applier, InDoubtWrites inDoubtWrites, Compatibility compatibility, Reads reads, RequestTable table,
     FollowerReads followerReads)
 {
@@ -31,7 +31,7 @@ internal sealed class RequestRouter(
             return;
         }
 
-        PendingRequest pending = new(identities.NextCommand(self.Id), request is LeaveRequest ? departure.Begin() : request)
+        PendingRequest pending = new(identities.NextCommand(self.Id), request is LeaveRequest ? leave.Begin() : request)
         {
             RequestId = requestId,
             IsLeave = request is LeaveRequest,
@@ -192,7 +192,7 @@ internal sealed class RequestRouter(
             _accepted.Begin(term);
         }
 
-        reads.Abandon();
+        reads.RequeueAll();
         RetryProposed(leads);
         if (AdvanceWaiting(now))
         {

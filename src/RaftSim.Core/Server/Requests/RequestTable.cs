@@ -6,7 +6,7 @@ namespace RaftSim.Server;
 /// <see cref="Execute"/>.
 /// </summary>
 internal sealed class RequestTable(
-    ThisServer self, ClientRequests clients, StatusReports reports, Applier applier, StateCopies copies,
+    ThisServer self, ClientRequests clients, StatusReports reports, Applier applier, SnapshotExports exports,
         Compatibility compatibility,
     Discovery discovery, Leadership leadership, Reads reads, Queries queries)
 {
@@ -102,18 +102,18 @@ internal sealed class RequestTable(
         ClusterState state = applier.State;
         switch (pending.Request)
         {
-            case ReadIndexRequest or QueryRequest { TakesReadIndex: true }:
+            case ReadIndexRequest or QueryRequest { PrefersReadIndex: true }:
                 clients.Complete(pending, new ReadIndexReply(pending.Index));
                 break;
             case QueryRequest query:
                 queries.Begin(pending, query);
                 break;
-            case SaveSnapshotRequest { Stale: false } when self.IsOutvoted:
+            case SaveSnapshotRequest { Stale: false } when self.HasDiverged:
                 clients.Complete(pending, new ErrorReply(
                     ServerErrorKind.Refused, $"the state of the leader {self.Options.Name} differs from that of the majority"));
                 break;
             case SaveSnapshotRequest save:
-                copies.Save(pending, save);
+                exports.Save(pending, save);
                 break;
             case GetRaftConfigurationRequest:
                 clients.Complete(pending, reports.DescribeConfiguration());

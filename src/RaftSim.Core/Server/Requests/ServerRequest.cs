@@ -224,7 +224,7 @@ public sealed record TransferLeadershipRequest(string? Id, string? Address) : Se
 public sealed record QueryRequest(ReadOnlyMemory<byte> Query, bool Stale = false) : ServerRequest
 {
     /// <summary>Whether the follower that has forwarded the query prefers a read index to the result.</summary>
-    internal bool TakesReadIndex { get; init; }
+    internal bool PrefersReadIndex { get; init; }
 
     /// <summary>Returns whether the client has stopped waiting. Thread-safe. It is not sent to other servers.</summary>
     internal Func<bool>? IsAbandoned { get; init; }

@@ -17,7 +17,7 @@ internal sealed class SkipLookahead
 
     /// <summary>Scans the entries of a log that was just opened.</summary>
     public void Scan(RecoveredState recovered) =>
-        _entries.AddRange(recovered.Loaded.Where(static entry => IsSkip(entry.Kind, entry.Payload.Span)));
+        _entries.AddRange(recovered.LoadedEntries.Where(static entry => IsSkip(entry.Kind, entry.Payload.Span)));
 
     /// <summary>Scans the entries of a batch.</summary>
     public void Scan(in LogBatch batch)

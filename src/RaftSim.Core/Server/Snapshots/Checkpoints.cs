@@ -24,8 +24,8 @@ internal sealed class Checkpoints(ThisServer self, IdGenerator identities, Shutd
     private readonly List<ulong> _inFlight = [];
     private (LogIndex Index, long Bytes) _latest;
     private MonoTime _dueAt = MonoTime.Never;
-    private int _size;
-    private bool _hasSavedForStop;
+    private int _checkpointBytes;
+    private bool _hasPersistedForStop;
 
     /// <summary>The latest checkpoint that is known to be durable; <see langword="null"/> for none.</summary>
     public CheckpointInfo? Durable { get; private set; }
@@ -43,14 +43,14 @@ internal sealed class Checkpoints(ThisServer self, IdGenerator identities, Shutd
     {
         NextDeadline = MonoTime.Never;
         bool hasChanged = applier.Submitted > _latest.Index && CanPersist && !applier.Gate.IsBlocked;
-        if (shutdown.IsStopping && !_hasSavedForStop)
+        if (shutdown.IsStopping && !_hasPersistedForStop)
         {
             if (hasChanged)
             {
                 Persist();
             }
 
-            (_hasSavedForStop, shutdown.IsSaving) = (true, _inFlight.Count > 0);
+            (_hasPersistedForStop, shutdown.IsPersisting) = (true, _inFlight.Count > 0);
         }
 
         if (_inFlight.Count > 0 || (!hasChanged && _pending.Count == 0))
@@ -58,7 +58,7 @@ internal sealed class Checkpoints(ThisServer self, IdGenerator identities, Shutd
             return;
         }
 
-        _dueAt = MonoTime.Min(_dueAt, now + (_period * (1 + (_size / SizeStep))));
+        _dueAt = MonoTime.Min(_dueAt, now + (_period * (1 + (_checkpointBytes / SizeStep))));
         if (hasChanged && (now >= _dueAt || IsOverThreshold()))
         {
             Persist();
@@ -92,9 +92,9 @@ internal sealed class Checkpoints(ThisServer self, IdGenerator identities, Shutd
             return false;
         }
 
-        shutdown.IsSaving &= _inFlight.Count > 0;
-        _size = result.Length > 0 ? result.Length : _size;
-        while (_pending.TryPeek(out CheckpointInfo? oldest) && oldest.Checkpoint.ShiftedIndex <= result.Durable)
+        shutdown.IsPersisting &= _inFlight.Count > 0;
+        _checkpointBytes = result.Length > 0 ? result.Length : _checkpointBytes;
+        while (_pending.TryPeek(out CheckpointInfo? oldest) && oldest.Checkpoint.ShiftedIndex <= result.DurableIndex)
         {
             Durable = _pending.Dequeue();
         }
@@ -106,7 +106,7 @@ internal sealed class Checkpoints(ThisServer self, IdGenerator identities, Shutd
     private bool IsOverThreshold()
     {
         long bytes = applier.BytesCommitted - _latest.Bytes;
-        return bytes >= _size
+        return bytes >= _checkpointBytes
             && (bytes >= Math.Min(BytesMax, self.Options.SnapshotBytes)
                 || applier.Submitted - _latest.Index >= self.Options.SnapshotEntries);
     }

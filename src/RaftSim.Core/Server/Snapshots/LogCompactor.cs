@@ -24,7 +24,7 @@ internal sealed class LogCompactor(
     SnapshotSchedule schedule, SnapshotStore store)
 {
     // The checkpoint to compact to once all followers have reached it. It stays fixed, so that they can catch up with it.
-    private Checkpoints.CheckpointInfo? _nextStub;
+    private Checkpoints.CheckpointInfo? _nextCheckpoint;
     private MonoTime _checkAt;
 
     // Whether the snapshot in progress is for a peer, and the deadline for that peer to request it.
@@ -33,26 +33,26 @@ internal sealed class LogCompactor(
 
     // The bytes committed before the stored snapshot, and the size of the latest full snapshot.
     private long _bytesAtSnapshot;
-    private long _fullBytes;
+    private long _fullSnapshotBytes;
 
     // Startup resumes from a checkpoint without knowing how much of the log precedes it.
-    private LogIndex? _startedAt;
+    private LogIndex? _startIndex;
 
     private LogIndex StoredEnd => store.Current?.Last.Index ?? LogIndex.Zero;
 
     /// <summary>Starts a metadata-only or a full snapshot if one is due. The store must be idle.</summary>
     public void BeginIfDue(MonoTime now)
     {
-        _startedAt ??= self.Raft.SnapshotEnd.Index;
+        _startIndex ??= self.Raft.SnapshotEnd.Index;
         if (sender.IsFullSnapshotNeeded && applier.Restores.Current is { } restore)
         {
             events.ReportRefusal(EventAction.TakeSnapshot, ReasonCode.None, "a server needs a snapshot, but gets none until "
                 + $"restore {restore.Id} ends: if the majority needs that server, restart {self.Options.Name}", self.Id);
         }
 
-        if (taker.IsStubPending && taker.IsIdle(now))
+        if (taker.NeedsMetadataSnapshot && taker.IsIdle(now))
         {
-            BeginStub(checkpoints.Durable!);
+            BeginMetadataSnapshot(checkpoints.Durable!);
         }
 
         if (!taker.CanBegin(now))
@@ -66,19 +66,19 @@ internal sealed class LogCompactor(
             checkpoints.Persist();
             taker.Begin();
         }
-        else if (NextStub(now) is { } stub)
+        else if (NextCheckpoint(now) is { } checkpoint)
         {
-            BeginStub(stub);
+            BeginMetadataSnapshot(checkpoint);
         }
     }
 
     /// <summary>Records that the store has finished a snapshot.</summary>
     public void HandleStored(MonoTime now)
     {
-        if (store.Current is { } current && current.Id != taker.Stub)
+        if (store.Current is { } current && current.Id != taker.MetadataSnapshotId)
         {
             _bytesAtSnapshot = applier.BytesCommitted;
-            _fullBytes = checked((long)store.CurrentChunks * current.ChunkBytes);
+            _fullSnapshotBytes = checked((long)store.CurrentChunks * current.ChunkBytes);
             _awaitedUntil = _isForPeer ? now + schedule.PeerTimeout : now;
             sender.MarkFullSnapshotStored();
         }
@@ -86,42 +86,42 @@ internal sealed class LogCompactor(
         _isForPeer = false;
     }
 
-    private void BeginStub(Checkpoints.CheckpointInfo stub)
+    private void BeginMetadataSnapshot(Checkpoints.CheckpointInfo checkpoint)
     {
-        (_nextStub, _bytesAtSnapshot) = (null, stub.Bytes);
-        sender.Withdraw();
-        taker.BeginStub(stub.Checkpoint);
+        (_nextCheckpoint, _bytesAtSnapshot) = (null, checkpoint.Bytes);
+        sender.StopServing();
+        taker.BeginMetadataSnapshot(checkpoint.Checkpoint);
     }
 
-    private Checkpoints.CheckpointInfo? NextStub(MonoTime now)
+    private Checkpoints.CheckpointInfo? NextCheckpoint(MonoTime now)
     {
         if (checkpoints.Durable is not { } durable || durable.Index < StoredEnd)
         {
             return null;
         }
 
-        if (_nextStub is null || _nextStub.Index < StoredEnd)
+        if (_nextCheckpoint is null || _nextCheckpoint.Index < StoredEnd)
         {
-            (_nextStub, _checkAt) = (IsStubWorthwhile(durable) ? durable : null, now);
+            (_nextCheckpoint, _checkAt) = (IsCompactionDue(durable) ? durable : null, now);
         }
 
-        if (_nextStub is null || now < _checkAt)
+        if (_nextCheckpoint is null || now < _checkAt)
         {
             return null;
         }
 
         _checkAt = now + self.Options.HeartbeatInterval;
-        if (!IsAnyBehind(_nextStub.Index, now))
+        if (!IsAnyBehind(_nextCheckpoint.Index, now))
         {
-            return IsAnyBehind(durable.Index, now) ? _nextStub : durable;
+            return IsAnyBehind(durable.Index, now) ? _nextCheckpoint : durable;
         }
 
         return IsLogTooLong(now) ? durable : null;
     }
 
-    private bool IsStubWorthwhile(Checkpoints.CheckpointInfo durable) =>
-        (store.Current is { } current ? current.Id != taker.Stub : _startedAt > LogIndex.Zero)
-        || (_startedAt > LogIndex.Zero && StoredEnd == _startedAt && durable.Index > StoredEnd)
+    private bool IsCompactionDue(Checkpoints.CheckpointInfo durable) =>
+        (store.Current is { } current ? current.Id != taker.MetadataSnapshotId : _startIndex > LogIndex.Zero)
+        || (_startIndex > LogIndex.Zero && StoredEnd == _startIndex && durable.Index > StoredEnd)
         || durable.Index - StoredEnd >= self.Options.SnapshotEntries
         || durable.Bytes - _bytesAtSnapshot >= self.Options.SnapshotBytes;
 
@@ -133,8 +133,8 @@ internal sealed class LogCompactor(
         // By default only bytes count, because many small entries cost far less than a full snapshot.
         bool isLong = bytes / SnapshotSchedule.LogGrowthFactorMax >= self.Options.SnapshotBytes
             || (self.Options.HasSnapshotEntries && entries / SnapshotSchedule.LogGrowthFactorMax >= self.Options.SnapshotEntries);
-        return (isLong && bytes / 2 >= _fullBytes && !schedule.MayRetainLog(entries, bytes, now))
-            || (self.HasCustomEngine && entries >= SnapshotSchedule.OtherEngineEntriesMax);
+        return (isLong && bytes / 2 >= _fullSnapshotBytes && !schedule.MayRetainLog(entries, bytes, now))
+            || (self.HasCustomEngine && entries >= SnapshotSchedule.CustomEngineEntriesMax);
     }
 
     private bool IsAnyBehind(LogIndex index, MonoTime now)
@@ -147,6 +147,6 @@ internal sealed class LogCompactor(
 
         IReadOnlyList<ProgressStatus> progress = self.Raft.GetProgress();
         return self.Raft.Configuration.Servers.ToArray().Any(
-            server => server.Id != self.Id && !progress.Any(known => known.Server == server.Id && known.Match >= index));
+            server => server.Id != self.Id && !progress.Any(peer => peer.Server == server.Id && peer.Match >= index));
     }
 }

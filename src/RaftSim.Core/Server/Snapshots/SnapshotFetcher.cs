@@ -32,7 +32,7 @@ internal sealed class SnapshotFetcher(ThisServer self, Reporter events, ServerOu
         }
         else
         {
-            Abandon();
+            Abort();
             _fetch = new SnapshotFetch(offer.From, offer.Last, self.Options.ElectionTimeout, now);
         }
 
@@ -49,7 +49,7 @@ internal sealed class SnapshotFetcher(ThisServer self, Reporter events, ServerOu
 
         if (now >= fetch.AbortAt || self.Raft.Commit >= fetch.Last.Index)
         {
-            Abandon();
+            Abort();
             return;
         }
 
@@ -69,7 +69,7 @@ internal sealed class SnapshotFetcher(ThisServer self, Reporter events, ServerOu
         if (chunk.Snapshot.Cluster != self.Cluster || !fetch.TryAccept(chunk))
         {
             // The sender has another snapshot by now, and its next offer is for that one.
-            Abandon();
+            Abort();
             return;
         }
 
@@ -134,7 +134,7 @@ internal sealed class SnapshotFetcher(ThisServer self, Reporter events, ServerOu
         }
     }
 
-    private void Abandon()
+    private void Abort()
     {
         if (_fetch is not null)
         {

@@ -19,12 +19,12 @@ internal sealed class SnapshotInstaller(
     private SnapshotRestore? _restore;
 
     // The number of the step that opens the on-disk state, the start of the log, and the state's last index.
-    private ulong _opening;
+    private ulong _openOpId;
     private LogIndex _logStart;
     private LogIndex _onDiskIndex;
 
     // The number of the restore that the apply stage is about to commit; 0 for none.
-    private ulong _committing;
+    private ulong _commitOpId;
     private LogIndex _committingThrough;
 
     public bool IsRestoring => _restore is not null;
@@ -44,8 +44,8 @@ internal sealed class SnapshotInstaller(
         _logStart = logStart;
         if (self.HasStateOnDisk)
         {
-            _opening = identities.NextNumber();
-            apply.Submit(new SnapshotOp(_opening, SnapshotOpKind.Open));
+            _openOpId = identities.NextNumber();
+            apply.Submit(new SnapshotOp(_openOpId, SnapshotOpKind.Open));
         }
         else
         {
@@ -69,7 +69,7 @@ internal sealed class SnapshotInstaller(
         SnapshotRestore restore = _restore!;
         (restore.ReadTag, restore.IsAtEnd) = (null, isLast);
         ReadOnlyMemory<byte> content = restore.Consume(chunk[SnapshotFormat.ChunkHeaderBytes..]);
-        if (restore.Manifest is { IsStub: true })
+        if (restore.Manifest is { IsMetadataOnly: true })
         {
             FailMissingState(restore.Snapshot.Last.Index);
         }
@@ -93,11 +93,11 @@ internal sealed class SnapshotInstaller(
     /// <summary>Handles the completion of a step in the apply stage; false if it belongs to something else.</summary>
     public bool TryHandleStep(ulong number, SnapshotOpResult result, MonoTime now)
     {
-        if (number == _opening)
+        if (number == _openOpId)
         {
             HandleOpened(result);
         }
-        else if (number == _committing || number == _restore?.Number)
+        else if (number == _commitOpId || number == _restore?.Number)
         {
             HandleStep(result, now);
         }
@@ -133,9 +133,9 @@ internal sealed class SnapshotInstaller(
             applier.RecordWakeAt(_onDiskIndex, result.WakeAt);
             checkpoints.Recover(checkpoint);
             (IsRecovered, Recovered, RecoveredCluster) = (applier.FatalError is null, checkpoint.Handle, checkpoint.Cluster);
-            if (applier.FatalError is { } outdated)
+            if (applier.FatalError is { } error)
             {
-                shutdown.Fail(outdated);
+                shutdown.Fail(error);
             }
         }
     }
@@ -220,7 +220,7 @@ internal sealed class SnapshotInstaller(
             return;
         }
 
-        _committing = restore.Number;
+        _commitOpId = restore.Number;
         _committingThrough = last;
         apply.Submit(new SnapshotOp(restore.Number, SnapshotOpKind.CommitRestore, last)
         {
@@ -246,7 +246,7 @@ internal sealed class SnapshotInstaller(
 
     private void FinishCommit(MonoTime now)
     {
-        _committing = 0;
+        _commitOpId = 0;
         if (self.HasConsensus)
         {
             applier.HandleApplied(_committingThrough, [], now);

@@ -42,7 +42,7 @@ public sealed record SnapshotManifest(
     /// <summary>
     /// Whether the snapshot has only this manifest, because the state machine itself stores the sessions and the state.
     /// </summary>
-    internal bool IsStub { get; init; }
+    internal bool IsMetadataOnly { get; init; }
 
     /// <inheritdoc cref="SessionUse.SessionTime"/>
     internal Duration SessionTime => ClusterTime;

@@ -13,14 +13,14 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
     public const int LogGrowthFactorMax = 4;
 
     // Custom engines may not cope with a very long log. DotNext keeps a file open for every few entries.
-    public const ulong OtherEngineEntriesMax = 250_000;
+    public const ulong CustomEngineEntriesMax = 250_000;
 
     // The servers that have requested the stored snapshot, and are not known to have caught up since.
     private readonly List<ServerId> _fetchers = [];
     private MonoTime _servedUntil;
     private MonoTime _checkAt;
     private LogIndex? _commitAtCheck;
-    private (long Bytes, MonoTime Until) _free;
+    private (long Bytes, MonoTime Until) _freeSpace;
 
     /// <summary>How long a peer may be unresponsive before the snapshot and log are no longer retained for it.</summary>
     public Duration PeerTimeout => self.Options.ElectionTimeout * 10;
@@ -33,7 +33,7 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
     public bool IsDue(ulong entries, long bytes, MonoTime now)
     {
         ServerOptions options = self.Options;
-        bool isWorthwhile = bytes >= StoredBytes || (self.HasCustomEngine && entries >= OtherEngineEntriesMax);
+        bool isWorthwhile = bytes >= StoredBytes || (self.HasCustomEngine && entries >= CustomEngineEntriesMax);
         bool isDue = (entries >= options.SnapshotEntries && (options.HasSnapshotEntries || isWorthwhile))
             || (bytes >= options.SnapshotBytes && (options.HasSnapshotBytes || bytes >= StoredBytes));
         bool isLong = bytes / LogGrowthFactorMax >= Math.Max(options.SnapshotBytes, StoredBytes);
@@ -46,14 +46,14 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
     /// </summary>
     public bool MayRetainLog(ulong entries, long bytes, MonoTime now)
     {
-        if (!IsAnyCatchingUp(now) || (self.HasCustomEngine && entries >= OtherEngineEntriesMax))
+        if (!IsAnyCatchingUp(now) || (self.HasCustomEngine && entries >= CustomEngineEntriesMax))
         {
             return false;
         }
 
         // Cached, because this runs in every round and querying the free space is slow.
-        _free = now < _free.Until ? _free : (self.FreeBytes() ?? 0, now + self.Options.HeartbeatInterval);
-        return bytes + StoredBytes < _free.Bytes;
+        _freeSpace = now < _freeSpace.Until ? _freeSpace : (self.FreeBytes() ?? 0, now + self.Options.HeartbeatInterval);
+        return bytes + StoredBytes < _freeSpace.Bytes;
     }
 
     /// <summary>Whether another server is expected to request more of the stored snapshot.</summary>

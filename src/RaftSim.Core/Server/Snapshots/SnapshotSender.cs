@@ -28,17 +28,17 @@ internal sealed class SnapshotSender(
 
     /// <summary>Whether a server waits for a snapshot that has yet to be taken, because its log ends before an index.</summary>
     public bool IsWaitingBefore(ServerId server, LogIndex index, MonoTime now) =>
-        !HasFullSnapshot && _waiting.TryGetValue(server, out (LogIndex MissingIndex, MonoTime Until) known)
-        && known.MissingIndex < index && now < known.Until;
+        !HasFullSnapshot && _waiting.TryGetValue(server, out (LogIndex MissingIndex, MonoTime Until) waiting)
+        && waiting.MissingIndex < index && now < waiting.Until;
 
     /// <summary>Stops serving the full snapshot of an on-disk state.</summary>
-    public void Withdraw() => _fullSnapshot = default;
+    public void StopServing() => _fullSnapshot = default;
 
     /// <summary>Begins to read a chunk that a peer has requested.</summary>
     public void Serve(in Envelope envelope, SnapshotRequest request, MonoTime now)
     {
         // The next leader will offer its own snapshot.
-        if (self.IsOutvoted)
+        if (self.HasDiverged)
         {
             return;
         }

@@ -25,13 +25,14 @@ internal sealed class SnapshotTaker(
     public bool IsTaking => _current is not null;
 
     /// <summary>The latest metadata-only snapshot that was begun.</summary>
-    public SnapshotId Stub { get; private set; }
+    public SnapshotId MetadataSnapshotId { get; private set; }
 
     /// <summary>Whether the log begins after the stored snapshot, because the on-disk state was ahead of both.</summary>
-    public bool IsStubPending => self.HasStateOnDisk && self.Raft.LogStart.Index > (store.Current?.Last.Index ?? LogIndex.Zero);
+    public bool NeedsMetadataSnapshot =>
+        self.HasStateOnDisk && self.Raft.LogStart.Index > (store.Current?.Last.Index ?? LogIndex.Zero);
 
     // After an operator's restore, the log contains the whole state once more.
-    private bool IsForced => _isCorrupt || applier.Restores.Completed != _restoresSaved;
+    private bool IsForced => _isCorrupt || applier.Restores.CompletedCount != _restoresSaved;
 
     private long UnsavedBytes =>
         applier.BytesSinceSnapshot + (_attempted.Snapshot == self.Raft.SnapshotEnd.Index ? _attempted.Bytes : 0);
@@ -59,11 +60,11 @@ internal sealed class SnapshotTaker(
     public bool IsIdle(MonoTime now) => _current is null && !applier.HasPendingSnapshot && now >= _notBefore;
 
     /// <summary>Begins a snapshot that has only the manifest of a durable checkpoint.</summary>
-    public void BeginStub(StateCheckpoint checkpoint)
+    public void BeginMetadataSnapshot(StateCheckpoint checkpoint)
     {
-        Stub = identities.NewSnapshotId();
-        StoredSnapshot stored = new(Stub, self.Cluster, checkpoint.Last, self.Options.SnapshotChunkBytes);
-        _current = new(identities.NextNumber(), checkpoint.Handle, stored, checkpoint.Manifest with { IsStub = true });
+        MetadataSnapshotId = identities.NewSnapshotId();
+        StoredSnapshot stored = new(MetadataSnapshotId, self.Cluster, checkpoint.Last, self.Options.SnapshotChunkBytes);
+        _current = new(identities.NextNumber(), checkpoint.Handle, stored, checkpoint.Manifest with { IsMetadataOnly = true });
         Write(_current, checksum: null);
     }
 
@@ -99,11 +100,11 @@ internal sealed class SnapshotTaker(
         SnapshotInProgress snapshot = _current!;
         apply.Submit(new SnapshotOp(snapshot.Number, SnapshotOpKind.Release));
         _current = null;
-        (_isCorrupt, _restoresSaved) = (false, applier.Restores.Completed);
+        (_isCorrupt, _restoresSaved) = (false, applier.Restores.CompletedCount);
 
         // The state is read concurrently with applying commands, so they may be reported as applied only later.
         applier.ReportSnapshot(snapshot.Handle with { Length = snapshot.Length }, now);
-        if (snapshot.Stored.Id != Stub)
+        if (snapshot.Stored.Id != MetadataSnapshotId)
         {
             events.Raise(ServerEventKind.Snapshot, new(EventAction.TakeSnapshot, EventPhase.Done),
                 $"snapshot taken at index {snapshot.Through}: {snapshot.Length} bytes");
@@ -114,8 +115,8 @@ internal sealed class SnapshotTaker(
     public void HandleFullDisk(MonoTime now)
     {
         LogIndex through = _current!.Through;
-        _notBefore = now + (IsStubPending ? DurableLog.DiskFullBackoff : _backoff);
-        Abandon();
+        _notBefore = now + (NeedsMetadataSnapshot ? DurableLog.DiskFullBackoff : _backoff);
+        Abort();
         events.Raise(ServerEventKind.Snapshot, new(EventAction.TakeSnapshot, EventPhase.Failed, ReasonCode.DiskFull),
             $"no snapshot of index {through} was taken: the disk is full");
     }
@@ -124,7 +125,7 @@ internal sealed class SnapshotTaker(
     public void MarkCorrupt() => _isCorrupt = true;
 
     /// <summary>Aborts the snapshot in progress.</summary>
-    public void Abandon()
+    public void Abort()
     {
         apply.Submit(new SnapshotOp(_current!.Number, SnapshotOpKind.Release));
         if (_current.IsCaptured)
@@ -159,7 +160,7 @@ internal sealed class SnapshotTaker(
             // succeed.
             _isUnsupported = result.Kind == SnapshotOpKind.Capture && result.Length < 0;
             _notBefore = now + _backoff;
-            Abandon();
+            Abort();
             events.Raise(ServerEventKind.Snapshot, new(EventAction.TakeSnapshot, EventPhase.Failed),
                 $"no snapshot of index {snapshot.Through} was taken: {result.Error}");
         }
@@ -183,7 +184,7 @@ internal sealed class SnapshotTaker(
     private void ReadNextChunk(SnapshotInProgress snapshot)
     {
         Memory<byte> buffer = snapshot.NextChunk();
-        if (snapshot.Stored.Id == Stub)
+        if (snapshot.Stored.Id == MetadataSnapshotId)
         {
             store.Write(snapshot.Seal(read: 0));
         }

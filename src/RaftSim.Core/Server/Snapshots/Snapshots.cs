@@ -20,7 +20,7 @@ internal sealed class Snapshots
     private readonly LogCompactor _compactor;
 
     public Snapshots(
-        ThisServer self, Reporter events, IdGenerator identities, ServerOutbox outbox, ClientRequests callers, Shutdown shutdown,
+        ThisServer self, Reporter events, IdGenerator identities, ServerOutbox outbox, ClientRequests clients, Shutdown shutdown,
         DurableLog log, Applier applier, IApplyStage apply, IDisk disk)
     {
         _self = self;
@@ -34,7 +34,7 @@ internal sealed class Snapshots
         _installer = new SnapshotInstaller(self, events, identities, shutdown, applier, apply, _store, _checkpoints);
         Fetcher = new SnapshotFetcher(self, events, outbox, _store);
         Sender = new SnapshotSender(self, identities, outbox, _store, schedule);
-        Copies = new StateCopies(self, identities, callers, applier, apply, _checkpoints);
+        Exports = new SnapshotExports(self, identities, clients, applier, apply, _checkpoints);
         _compactor = new LogCompactor(self, events, applier, _checkpoints, _taker, Sender, schedule, _store);
     }
 
@@ -42,16 +42,16 @@ internal sealed class Snapshots
 
     public SnapshotSender Sender { get; }
 
-    public StateCopies Copies { get; }
+    public SnapshotExports Exports { get; }
 
     /// <summary>The cluster of the recovered state; none if there is no such state.</summary>
     public ClusterId StoredCluster => _installer.RecoveredCluster;
 
-    /// <inheritdoc cref="SnapshotTaker.IsStubPending"/>
-    public bool IsStubPending => _taker.IsStubPending;
+    /// <inheritdoc cref="SnapshotTaker.NeedsMetadataSnapshot"/>
+    public bool NeedsMetadataSnapshot => _taker.NeedsMetadataSnapshot;
 
     public MonoTime NextDeadline =>
-        MonoTime.Min(Fetcher.NextDeadline, MonoTime.Min(Copies.NextDeadline, _checkpoints.NextDeadline));
+        MonoTime.Min(Fetcher.NextDeadline, MonoTime.Min(Exports.NextDeadline, _checkpoints.NextDeadline));
 
     /// <summary>Starts to restore the stored snapshot, once the log is open.</summary>
     public void Open() => _store.Open(_self.Id, _self.Disk);
@@ -66,7 +66,7 @@ internal sealed class Snapshots
     /// <summary>Drops idle exports, and persists the state or takes a snapshot if that is due.</summary>
     public void RunDueWork(MonoTime now)
     {
-        Copies.Expire(now);
+        Exports.Expire(now);
         bool isStoreFree = !_self.IsFailed && !Fetcher.IsFetching && !_installer.IsRestoring;
         if (_self.HasStateOnDisk && !_self.IsFailed)
         {
@@ -94,7 +94,7 @@ internal sealed class Snapshots
         if (_taker.IsTaking)
         {
             // The leader's snapshot is newer.
-            _taker.Abandon();
+            _taker.Abort();
         }
 
         Fetcher.Begin(offer, now);
@@ -106,7 +106,7 @@ internal sealed class Snapshots
         if (!_taker.TryHandleStep(number, result, now) && !_installer.TryHandleStep(number, result, now)
             && !_checkpoints.TryHandleStep(number, result))
         {
-            Copies.HandleStep(number, result);
+            Exports.HandleStep(number, result);
         }
     }
 
@@ -157,7 +157,7 @@ internal sealed class Snapshots
             case SnapshotStoreEventKind.Damaged when !_installer.OwnsRead(storeEvent.Tag):
                 // The state itself is intact.
                 Sender.SendChunk(storeEvent.Tag, default);
-                Sender.Withdraw();
+                Sender.StopServing();
                 _taker.MarkCorrupt();
                 _events.Raise(ServerEventKind.Snapshot, new(EventAction.ReadSnapshot, EventPhase.Failed),
                     $"{storeEvent.Text}; another snapshot will take its place");

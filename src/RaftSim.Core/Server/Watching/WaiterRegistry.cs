@@ -15,12 +15,13 @@ internal sealed class WaiterRegistry(ThisServer self, Reporter events, Applier a
     private LogIndex _minWatched = _never;
 
     // A partitioned server sees no events, and its watchers must not conclude that nothing happens.
-    private MonoTime _isolatedAt = MonoTime.Never;
+    private MonoTime _isolationDeadline = MonoTime.Never;
     private bool _isLeaderNeeded;
 
     /// <summary>When the next waiter times out.</summary>
     public MonoTime NextDeadline =>
-        MonoTime.Min(_waiters.Count > 0 ? _waiters[0].Deadline : MonoTime.Never, _isLeaderNeeded ? _isolatedAt : MonoTime.Never);
+        MonoTime.Min(
+            _waiters.Count > 0 ? _waiters[0].Deadline : MonoTime.Never, _isLeaderNeeded ? _isolationDeadline : MonoTime.Never);
 
     /// <summary>Accepts a request. <see cref="CompleteReady"/> must follow.</summary>
     public void Accept(ulong requestId, WaitRequest request, MonoTime now)
@@ -78,10 +79,11 @@ internal sealed class WaiterRegistry(ThisServer self, Reporter events, Applier a
     private bool IsIsolated(MonoTime now)
     {
         bool isLeaderless = self.IsStarted && self.Raft.Leader.IsNone;
-        bool isDue = isLeaderless && now >= _isolatedAt;
-        _isolatedAt = isLeaderless && !isDue ? _isolatedAt : MonoTime.Never;
-        _isolatedAt = isLeaderless ? MonoTime.Min(_isolatedAt, now + self.Options.RpcHoldTimeout) : _isolatedAt;
-        return isDue;
+        bool hasExpired = isLeaderless && now >= _isolationDeadline;
+        _isolationDeadline = isLeaderless && !hasExpired ? _isolationDeadline : MonoTime.Never;
+        _isolationDeadline =
+            isLeaderless ? MonoTime.Min(_isolationDeadline, now + self.Options.RpcHoldTimeout) : _isolationDeadline;
+        return hasExpired;
     }
 
     private void TrackIndex(WaitRequest request)

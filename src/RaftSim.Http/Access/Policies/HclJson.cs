@@ -66,7 +66,7 @@ internal static class HclJson
     {
         JsonValueKind.Object => new(Items: ItemsOf(value)),
         JsonValueKind.Array => new(List: [.. value.EnumerateArray().Select(ElementOf)]),
-        JsonValueKind.String => new(GoJsonWalk.Unquote(JsonMarshal.GetRawUtf8Value(value))),
+        JsonValueKind.String => new(GoJsonReader.Unquote(JsonMarshal.GetRawUtf8Value(value))),
         JsonValueKind.Null => new(""),
         _ => new(Encoding.UTF8.GetString(JsonMarshal.GetRawUtf8Value(value))),
     };
@@ -76,5 +76,5 @@ internal static class HclJson
 
     // JsonProperty.Name throws on an unpaired surrogate.
     private static string NameOf(JsonProperty member) =>
-        GoJsonWalk.Unquote([(byte)'"', .. JsonMarshal.GetRawUtf8PropertyName(member), (byte)'"']);
+        GoJsonReader.Unquote([(byte)'"', .. JsonMarshal.GetRawUtf8PropertyName(member), (byte)'"']);
 }

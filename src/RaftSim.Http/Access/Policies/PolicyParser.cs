@@ -25,7 +25,7 @@ internal static class PolicyParser
         HashSet<string> seen = new(StringComparer.Ordinal);
         foreach (HclItem block in blocks)
         {
-            BlockKind kind = BlockKind.All.FirstOrDefault(kind => IsNamed(block, kind.Type)) ?? throw new FormatException(
+            BlockKind kind = BlockKind.All.FirstOrDefault(kind => HasName(block, kind.Type)) ?? throw new FormatException(
                 $"{Quote(block.Name)} must be one of {string.Join(", ", BlockKind.All.Select(static kind => kind.Type))}");
             CheckKeys(block, kind, isRepeated: !seen.Add(kind.Type));
             rules = rules.With(RulesOf(kind, block.Value.Items ?? throw new FormatException($"{kind.Type} must be a block")));
@@ -141,7 +141,7 @@ internal static class PolicyParser
         && name.All(letter => char.IsAsciiLetterOrDigit(letter) || symbols.Contains(letter, StringComparison.Ordinal));
 
     private static IEnumerable<HclItem> Named(IReadOnlyList<HclItem> items, string name) =>
-        items.Where(item => IsNamed(item, name));
+        items.Where(item => HasName(item, name));
 
-    private static bool IsNamed(HclItem item, string name) => string.Equals(item.Name, name, StringComparison.OrdinalIgnoreCase);
+    private static bool HasName(HclItem item, string name) => string.Equals(item.Name, name, StringComparison.OrdinalIgnoreCase);
 }

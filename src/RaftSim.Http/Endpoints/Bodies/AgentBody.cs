@@ -68,12 +68,12 @@ internal static class AgentBody
             json.BeginObject();
             if (checksClient)
             {
-                WritePart(json, "client", "client not enabled", isOk);
+                WriteCheck(json, "client", "client not enabled", isOk);
             }
 
             if (problem is not null)
             {
-                WritePart(json, "server", problem, isOk);
+                WriteCheck(json, "server", problem, isOk);
             }
 
             json.EndObject();
@@ -82,7 +82,7 @@ internal static class AgentBody
             StatusCodes.Status500InternalServerError, "text/plain; charset=utf-8", body);
     }
 
-    private static void WritePart(NomadJson json, string name, string problem, bool isAlphabetical)
+    private static void WriteCheck(NomadJson json, string name, string problem, bool isAlphabetical)
     {
         json.Name(name);
         json.BeginObject();
@@ -183,29 +183,29 @@ internal static class AgentBody
     private static SortedDictionary<string, string> RaftStats(AgentReply reply, AgentMember self)
     {
         RaftStatus status = reply.Status;
-        string contact = reply.LeaderContact?.ToString() ?? "never";
-        bool votes = status.Configuration.IsVoter(status.Self);
+        string lastContact = reply.LeaderContact?.ToString() ?? "never";
+        bool isVoter = status.Configuration.IsVoter(status.Self);
         return new(StringComparer.Ordinal)
         {
             ["applied_index"] = status.Applied.ToString(),
             ["commit_index"] = status.Commit.ToString(),
             ["fsm_pending"] = (status.Commit.Value - Math.Min(status.Commit.Value, status.Applied.Value))
                 .ToString(CultureInfo.InvariantCulture),
-            ["last_contact"] = status.Role == RaftRole.Leader ? "0" : contact,
+            ["last_contact"] = status.Role == RaftRole.Leader ? "0" : lastContact,
             ["last_log_index"] = status.LastIndex.ToString(),
             ["last_log_term"] = status.LastTerm.ToString(),
             ["last_snapshot_index"] = status.Snapshot.Index.ToString(),
             ["last_snapshot_term"] = status.Snapshot.Term.ToString(),
             ["latest_configuration"] = $"[{string.Join(' ', status.Configuration.Servers.ToArray().Select(GoStructOf))}]",
             ["latest_configuration_index"] = status.ConfigurationIndex.ToString(),
-            ["num_peers"] = (status.Configuration.VoterCount - (votes ? 1 : 0)).ToString(CultureInfo.InvariantCulture),
+            ["num_peers"] = (status.Configuration.VoterCount - (isVoter ? 1 : 0)).ToString(CultureInfo.InvariantCulture),
             ["protocol_version"] = self.RaftProtocol.ToString(CultureInfo.InvariantCulture),
 
             // Nomad also counts the time of pre-votes, which not every engine reports.
             ["state"] = status.Role switch
             {
                 RaftRole.Leader => "Leader",
-                _ when votes && status.Leader.IsNone => "Candidate",
+                _ when isVoter && status.Leader.IsNone => "Candidate",
                 _ => "Follower",
             },
             ["term"] = status.Term.ToString(),

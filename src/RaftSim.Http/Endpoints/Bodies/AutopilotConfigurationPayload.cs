@@ -37,61 +37,61 @@ internal sealed class AutopilotConfigurationPayload
         }
 
         // A body of null sets nothing, so the configuration is all zeros.
-        if (GoJsonWalk.KindOf(value) is "null")
+        if (GoJsonReader.KindOf(value) is "null")
         {
             return true;
         }
 
-        if (GoJsonWalk.KindOf(value) is not "object")
+        if (GoJsonReader.KindOf(value) is not "object")
         {
-            error = $"json: cannot unmarshal {GoJsonWalk.KindOf(value)} into Go value of type {GoType}";
+            error = $"json: cannot unmarshal {GoJsonReader.KindOf(value)} into Go value of type {GoType}";
             return false;
         }
 
         AutopilotConfigurationPayload payload = new();
-        payload.Read(new GoJsonWalk(value));
+        payload.Read(new GoJsonReader(value));
         config = payload.ToConfig();
         error = payload._error;
         return error.Length == 0;
     }
 
-    private void Read(GoJsonWalk members)
+    private void Read(GoJsonReader members)
     {
         // The indexes must be numbers, but their values are ignored: the cluster determines them.
         ulong ignored = 0;
         while (members.MoveNext())
         {
-            switch (Field(members.Name))
+            switch (FoldName(members.Name))
             {
                 case "LASTCONTACTTHRESHOLD":
-                    Text("LastContactThreshold", members.Value, ref _lastContactThreshold);
+                    ReadString("LastContactThreshold", members.Value, ref _lastContactThreshold);
                     break;
                 case "SERVERSTABILIZATIONTIME":
-                    Text("ServerStabilizationTime", members.Value, ref _serverStabilizationTime);
+                    ReadString("ServerStabilizationTime", members.Value, ref _serverStabilizationTime);
                     break;
                 case "CLEANUPDEADSERVERS":
-                    Bool("CleanupDeadServers", members.Value, ref _cleanupDeadServers);
+                    ReadBool("CleanupDeadServers", members.Value, ref _cleanupDeadServers);
                     break;
                 case "MAXTRAILINGLOGS":
-                    Count("MaxTrailingLogs", "uint64", members.Value, ref _maxTrailingLogs);
+                    ReadUInt("MaxTrailingLogs", "uint64", members.Value, ref _maxTrailingLogs);
                     break;
                 case "MINQUORUM":
-                    Count("MinQuorum", "uint", members.Value, ref _minQuorum);
+                    ReadUInt("MinQuorum", "uint", members.Value, ref _minQuorum);
                     break;
                 case "ENABLEREDUNDANCYZONES":
-                    Bool("EnableRedundancyZones", members.Value, ref _enableRedundancyZones);
+                    ReadBool("EnableRedundancyZones", members.Value, ref _enableRedundancyZones);
                     break;
                 case "DISABLEUPGRADEMIGRATION":
-                    Bool("DisableUpgradeMigration", members.Value, ref _disableUpgradeMigration);
+                    ReadBool("DisableUpgradeMigration", members.Value, ref _disableUpgradeMigration);
                     break;
                 case "ENABLECUSTOMUPGRADES":
-                    Bool("EnableCustomUpgrades", members.Value, ref _enableCustomUpgrades);
+                    ReadBool("EnableCustomUpgrades", members.Value, ref _enableCustomUpgrades);
                     break;
                 case "CREATEINDEX":
-                    Count("CreateIndex", "uint64", members.Value, ref ignored);
+                    ReadUInt("CreateIndex", "uint64", members.Value, ref ignored);
                     break;
                 case "MODIFYINDEX":
-                    Count("ModifyIndex", "uint64", members.Value, ref ignored);
+                    ReadUInt("ModifyIndex", "uint64", members.Value, ref ignored);
                     break;
             }
         }
@@ -122,24 +122,24 @@ internal sealed class AutopilotConfigurationPayload
         return duration;
     }
 
-    private void Text(string field, ReadOnlySpan<byte> value, ref string text)
+    private void ReadString(string field, ReadOnlySpan<byte> value, ref string text)
     {
-        switch (GoJsonWalk.KindOf(value))
+        switch (GoJsonReader.KindOf(value))
         {
             case "string":
-                text = GoJsonWalk.Unquote(value);
+                text = GoJsonReader.Unquote(value);
                 break;
             case "null":
                 break;
             default:
-                Mismatch(GoJsonWalk.KindOf(value), field, "string");
+                TypeMismatch(GoJsonReader.KindOf(value), field, "string");
                 break;
         }
     }
 
-    private void Bool(string field, ReadOnlySpan<byte> value, ref bool flag)
+    private void ReadBool(string field, ReadOnlySpan<byte> value, ref bool flag)
     {
-        switch (GoJsonWalk.KindOf(value))
+        switch (GoJsonReader.KindOf(value))
         {
             case "bool":
                 flag = value[0] == 't';
@@ -147,14 +147,14 @@ internal sealed class AutopilotConfigurationPayload
             case "null":
                 break;
             default:
-                Mismatch(GoJsonWalk.KindOf(value), "Alias." + field, "bool");
+                TypeMismatch(GoJsonReader.KindOf(value), "Alias." + field, "bool");
                 break;
         }
     }
 
-    private void Count(string field, string type, ReadOnlySpan<byte> value, ref ulong count)
+    private void ReadUInt(string field, string type, ReadOnlySpan<byte> value, ref ulong count)
     {
-        switch (GoJsonWalk.KindOf(value))
+        switch (GoJsonReader.KindOf(value))
         {
             case "number":
                 string digits = Encoding.ASCII.GetString(value);
@@ -165,19 +165,19 @@ internal sealed class AutopilotConfigurationPayload
                 else
                 {
                     // The number is negative, fractional, too large, or has an exponent.
-                    Mismatch("number " + digits, "Alias." + field, type);
+                    TypeMismatch("number " + digits, "Alias." + field, type);
                 }
 
                 break;
             case "null":
                 break;
             default:
-                Mismatch(GoJsonWalk.KindOf(value), "Alias." + field, type);
+                TypeMismatch(GoJsonReader.KindOf(value), "Alias." + field, type);
                 break;
         }
     }
 
-    private void Mismatch(string kind, string field, string type) =>
+    private void TypeMismatch(string kind, string field, string type) =>
         Fail($"json: cannot unmarshal {kind} into Go struct field .{field} of type {type}");
 
     // Keeps the first error, which is the one reported, while decoding continues.
@@ -185,6 +185,6 @@ internal sealed class AutopilotConfigurationPayload
 
     // Go compares names with Unicode's simple case folding, in which two letters outside ASCII equal ASCII letters: ſ
     // is s, K (Kelvin) is k.
-    private static string Field(string name) =>
+    private static string FoldName(string name) =>
         name.Replace('\u017f', 's').Replace('\u212a', 'k').ToUpperInvariant();
 }

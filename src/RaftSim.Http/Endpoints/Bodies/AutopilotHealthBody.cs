@@ -7,15 +7,15 @@ namespace RaftSim.Http.Bodies;
 internal static class AutopilotHealthBody
 {
     /// <summary>The state before the leader has computed one: not healthy, and with empty lists.</summary>
-    internal static readonly AutopilotState Unknown = new();
+    internal static readonly AutopilotState EmptyState = new();
 
     /// <summary>
     /// Returns the body. Top-level keys are in alphabetical order, servers are ordered by id, and voters keep the order
     /// of the state.
     /// </summary>
-    public static byte[] Encode(AutopilotState? known, bool pretty)
+    public static byte[] Encode(AutopilotState? computed, bool pretty)
     {
-        AutopilotState state = known ?? Unknown;
+        AutopilotState state = computed ?? EmptyState;
         return NomadJson.Encode(pretty, json =>
         {
             json.BeginObject();

@@ -11,9 +11,9 @@ namespace RaftSim.Http.Bodies;
 internal static class AutopilotStateBody
 {
     /// <summary>Returns the body. Keys are in alphabetical order, and servers are ordered by id.</summary>
-    public static byte[] Encode(AutopilotState? known, bool pretty)
+    public static byte[] Encode(AutopilotState? computed, bool pretty)
     {
-        AutopilotState state = known ?? AutopilotHealthBody.Unknown;
+        AutopilotState state = computed ?? AutopilotHealthBody.EmptyState;
         return NomadJson.Encode(pretty, json =>
         {
             json.BeginObject();

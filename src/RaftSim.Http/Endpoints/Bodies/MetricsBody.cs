@@ -15,7 +15,7 @@ internal static class MetricsBody
         if (metrics.Leader is { RecentEntries: > 0 and long entries })
         {
             // Each entry increments the counter by one.
-            WriteSample(json, MetricsSnapshot.AppliedName, new(entries, entries, Min: 1, Max: 1, Deviation: 0));
+            WriteSample(json, MetricsSnapshot.ApplyCounterName, new(entries, entries, Min: 1, Max: 1, Deviation: 0));
         }
 
         json.EndArray();
@@ -25,7 +25,7 @@ internal static class MetricsBody
             json.BeginObject();
             WriteLabels(json);
             json.Text("Name", gauge.Key);
-            json.Real("Value", gauge.Value);
+            json.Float("Value", gauge.Value);
             json.EndObject();
         });
         json.Name("Points");
@@ -38,7 +38,7 @@ internal static class MetricsBody
         json.BeginArray();
         if (metrics.Leader is { RecentContacts: [_, ..] contacts })
         {
-            WriteSample(json, MetricsSnapshot.ContactsName, Aggregate.Of(contacts));
+            WriteSample(json, MetricsSnapshot.LastContactName, Aggregate.Of(contacts));
         }
 
         json.EndArray();
@@ -53,13 +53,13 @@ internal static class MetricsBody
         json.BeginObject();
         json.Number("Count", values.Count);
         WriteLabels(json);
-        json.Real("Max", values.Max);
-        json.Real("Mean", values.Sum / values.Count);
-        json.Real("Min", values.Min);
+        json.Float("Max", values.Max);
+        json.Float("Mean", values.Sum / values.Count);
+        json.Float("Min", values.Min);
         json.Text("Name", name);
-        json.Real("Rate", values.Sum / LeaderStats.IntervalSeconds);
-        json.Real("Stddev", values.Deviation);
-        json.Real("Sum", values.Sum);
+        json.Float("Rate", values.Sum / LeaderStats.IntervalSeconds);
+        json.Float("Stddev", values.Deviation);
+        json.Float("Sum", values.Sum);
         json.EndObject();
     }
 

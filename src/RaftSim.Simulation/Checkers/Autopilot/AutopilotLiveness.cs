@@ -28,7 +28,7 @@ internal sealed class AutopilotLiveness(AutopilotModel model, Contacts contacts,
         if (raised.Code.Action == EventAction.Contact
             || (raised.Code.Phase == EventPhase.Issued && AutopilotModel.IsAction(raised)))
         {
-            (_leaders[server].Since, _leaders[server].Dead) = (null, null);
+            (_leaders[server].Since, _leaders[server].DueRemoval) = (null, null);
         }
         else if (raised.Code is { Action: EventAction.AddServer, Phase: EventPhase.Issued })
         {
@@ -42,7 +42,7 @@ internal sealed class AutopilotLiveness(AutopilotModel model, Contacts contacts,
         RecordAdmission(_leaders[observation.Server], observation);
 
         // An immediate promotion also counts as coverage.
-        if (HasJudged == false && model.Step is { Act: AutopilotAct.Promotion, Views: [var view] })
+        if (HasJudged == false && model.Step is { Kind: AutopilotStepKind.Promotion, Views: [var view] })
         {
             HasJudged = ExpectedChange.MissingVoter(view) is not null;
         }
@@ -59,8 +59,8 @@ internal sealed class AutopilotLiveness(AutopilotModel model, Contacts contacts,
                 AutopilotModel.IsWarmingUp(current.State, current.Config, clocks.Wall));
         bool isSame = expected == state.Expected && epoch == state.Epoch && ReferenceEquals(current.Config, state.View?.Config);
         bool isBusy = current.Status.ConfigurationIndex > current.Status.Commit || !current.Status.TransferTarget.IsNone;
-        string? dead = ReferenceEquals(current.Config, state.View?.Config) && !isBusy ? state.Dead : null;
-        (state.View, state.Expected, state.Epoch, state.Dead) = (view, expected, epoch, null);
+        string? dead = ReferenceEquals(current.Config, state.View?.Config) && !isBusy ? state.DueRemoval : null;
+        (state.View, state.Expected, state.Epoch, state.DueRemoval) = (view, expected, epoch, null);
         if (expected is null || isBusy || intervalOf(current.Server) is not { } interval)
         {
             state.Since = null;
@@ -96,7 +96,7 @@ internal sealed class AutopilotLiveness(AutopilotModel model, Contacts contacts,
         else if (state.Admission == (now.Term, now.ConfigurationIndex) && now.TransferTarget.IsNone
             && observation.Before.Commit < now.ConfigurationIndex && now.ConfigurationIndex <= now.Commit)
         {
-            state.Dead = ExpectedChange.DeadServer(state.View!);
+            state.DueRemoval = ExpectedChange.DeadServer(state.View!);
         }
     }
 
@@ -107,7 +107,7 @@ internal sealed class AutopilotLiveness(AutopilotModel model, Contacts contacts,
 
         public ExpectedChange? Expected { get; set; }
 
-        public (Term Term, LogIndex Configuration, bool IsYoung) Epoch { get; set; }
+        public (Term Term, LogIndex Configuration, bool IsNew) Epoch { get; set; }
 
         public MonoTime? Since { get; set; }
 
@@ -116,6 +116,6 @@ internal sealed class AutopilotLiveness(AutopilotModel model, Contacts contacts,
         // The entry that has admitted a server, and the removal that was expected when it was committed.
         public (Term Term, LogIndex Index)? Admission { get; set; }
 
-        public string? Dead { get; set; }
+        public string? DueRemoval { get; set; }
     }
 }

@@ -20,7 +20,7 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
     public string Name => "autopilot";
 
     /// <summary>Tracks the number of voters that an upgrade must keep.</summary>
-    public VoterTargetTracker Census { get; } = new(registry);
+    public VoterTargetTracker VoterTargets { get; } = new(registry);
 
     /// <summary>What autopilot did in the step that is being observed; <see langword="null"/> for nothing.</summary>
     public AutopilotStep? Step { get; private set; }
@@ -44,7 +44,7 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
         return HealthRules.SortVoters(state.Servers).Select(one =>
             ModelMember.Of(one.Server.Id, ServerMetadata.Of(one.Server), config) with
             {
-                IsVoter = ReferenceRules.Votes(one),
+                IsVoter = ReferenceRules.IsVoter(one),
                 IsAlive = one.Server.NodeStatus == NodeStatus.Alive,
                 IsHealthy = one.Health.Healthy,
                 IsStable = isWarmingUp || now - one.Health.StableSince >= config.ServerStabilizationTime,
@@ -64,11 +64,11 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
         MonoTime now = contacts.ViewOf(server).Now;
         if (raised.Code.Phase == EventPhase.Issued)
         {
-            leader.Announced = new(raised.Subject, now, StateOf(server), leader.EndedAt != now);
+            leader.Issued = new(raised.Subject, now, StateOf(server), leader.EndedAt != now);
         }
         else if (raised.Code.Phase is EventPhase.Done or EventPhase.Failed)
         {
-            (leader.Announced, leader.EndedAt) = (null, now);
+            (leader.Issued, leader.EndedAt) = (null, now);
         }
     }
 
@@ -79,30 +79,30 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
     public void Observe(in ServerObservation observation)
     {
         Step = null;
-        bool isChange = observation.Before.ConfigurationIndex != observation.Now.ConfigurationIndex;
+        bool isConfigChange = observation.Before.ConfigurationIndex != observation.Now.ConfigurationIndex;
         if (observation.Now.Role != RaftRole.Leader || observation.BecameLeader
-            || (!isChange && observation.Before.TransferTarget == observation.Now.TransferTarget))
+            || (!isConfigChange && observation.Before.TransferTarget == observation.Now.TransferTarget))
         {
             return;
         }
 
-        Announcement? issued = _leaders[observation.Server].Announced;
+        IssuedAction? issued = _leaders[observation.Server].Issued;
         ConfiguredServer subject = default;
-        AutopilotAct act = issued?.At == contacts.ViewOf(observation.Server).Now
+        AutopilotStepKind kind = issued?.At == contacts.ViewOf(observation.Server).Now
             && observation.Before.Configuration.TryFind(issued.Subject, out subject)
-            ? ActOn(subject, observation.Now, isChange)
-            : AutopilotAct.None;
-        if (act != AutopilotAct.None)
+            ? KindOf(subject, observation.Now, isConfigChange)
+            : AutopilotStepKind.None;
+        if (kind != AutopilotStepKind.None)
         {
             Step = new(
-                observation.Server, observation.Now.Term, act, subject, ViewsOf(observation, issued!.State), issued.IsFirst);
-            _leaders[observation.Server].Announced = null;
+                observation.Server, observation.Now.Term, kind, subject, ViewsOf(observation, issued!.State), issued.IsFirst);
+            _leaders[observation.Server].Issued = null;
         }
 
-        if (isChange && observation.Before.Configuration.VoterCount > 0)
+        if (isConfigChange && observation.Before.Configuration.VoterCount > 0)
         {
             ModelCluster[] views = Step?.Views ?? ViewsOf(observation, StateOf(observation.Server));
-            Census.RecordChange(observation, act, subject.Id, views is [var only] ? only : null);
+            VoterTargets.RecordChange(observation, kind, subject.Id, views is [var only] ? only : null);
         }
     }
 
@@ -115,24 +115,24 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
 
         // An uncommitted configuration change may be newer than the state.
         bool isPending = current.Status.ConfigurationIndex > current.Status.Commit;
-        VoterBounds count = isPending ? VoterBounds.Unknown : Census.Of(current.Status, current.Log);
-        if (leader.LastView is not { } last || !ReferenceEquals(last.View.Config, current.Config) || last.Count != count
+        VoterBounds bounds = isPending ? VoterBounds.Unknown : VoterTargets.Of(current.Status, current.Log);
+        if (leader.LastView is not { } last || !ReferenceEquals(last.View.Config, current.Config) || last.Count != bounds
             || !last.Members.SequenceEqual(members))
         {
-            last = (members, count, new ModelCluster(members, current.Status.Self, current.Config, count));
+            last = (members, bounds, new ModelCluster(members, current.Status.Self, current.Config, bounds));
             leader.LastView = last;
         }
 
         return last.View;
     }
 
-    private static AutopilotAct ActOn(in ConfiguredServer subject, in RaftStatus now, bool isChange) =>
+    private static AutopilotStepKind KindOf(in ConfiguredServer subject, in RaftStatus now, bool isConfigChange) =>
         (now.Configuration.Contains(subject.Id), subject.Suffrage == Suffrage.Voter, now.Configuration.IsVoter(subject.Id)) switch
         {
-            (false, _, _) => AutopilotAct.Removal,
-            (_, false, true) => AutopilotAct.Promotion,
-            (_, true, false) => AutopilotAct.Demotion,
-            _ => !isChange && now.TransferTarget == subject.Id ? AutopilotAct.Transfer : AutopilotAct.None,
+            (false, _, _) => AutopilotStepKind.Removal,
+            (_, false, true) => AutopilotStepKind.Promotion,
+            (_, true, false) => AutopilotStepKind.Demotion,
+            _ => !isConfigChange && now.TransferTarget == subject.Id ? AutopilotStepKind.Transfer : AutopilotStepKind.None,
         };
 
     private AutopilotState? StateOf(int leader) => contacts.StateOf(leader) ?? contacts.ViewOf(leader).State;
@@ -146,12 +146,12 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
 
         (int leader, ServerId self, Configuration before) =
             (observation.Server, observation.Now.Self, observation.Before.Configuration);
-        VoterBounds count = Census.Of(observation.Before, observation.Log);
+        VoterBounds bounds = VoterTargets.Of(observation.Before, observation.Log);
         return
         [
             .. settings.Between(observation.Before.Commit, observation.Now.Commit).Select(config => new ModelCluster(
                 [.. MembersOf(state, config, contacts.ViewOf(leader).Wall).Select(Corrected).OfType<ModelMember>()],
-                self, config, count)),
+                self, config, bounds)),
         ];
 
         // No checker has seen this state, so suffrage comes from the configuration, and liveness from the network.
@@ -168,11 +168,11 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
     }
 
     // An action that autopilot has issued. It is the first of its round unless another one ended at the same moment.
-    private sealed record Announcement(ServerId Subject, MonoTime At, AutopilotState? State, bool IsFirst);
+    private sealed record IssuedAction(ServerId Subject, MonoTime At, AutopilotState? State, bool IsFirst);
 
     private sealed class LeaderState
     {
-        public Announcement? Announced { get; set; }
+        public IssuedAction? Issued { get; set; }
 
         public MonoTime? EndedAt { get; set; }
 

@@ -33,11 +33,11 @@ internal sealed class AutopilotSafety(
         }
 
         HasJudged = true;
-        string? reason = step.Act switch
+        string? reason = step.Kind switch
         {
-            AutopilotAct.Removal => RemovalViolation(observation, step.Subject),
-            AutopilotAct.Promotion => PromotionViolation(observation, step.Subject.Id),
-            AutopilotAct.Demotion =>
+            AutopilotStepKind.Removal => RemovalViolation(observation, step.Subject),
+            AutopilotStepKind.Promotion => PromotionViolation(observation, step.Subject.Id),
+            AutopilotStepKind.Demotion =>
                 step.Subject.Id == observation.Now.Self ? "which is the leader" : QuorumViolation(observation),
             _ => null,
         };
@@ -46,7 +46,7 @@ internal sealed class AutopilotSafety(
             throw step.Violation(Name, reason);
         }
 
-        if (step.Act == AutopilotAct.Removal)
+        if (step.Kind == AutopilotStepKind.Removal)
         {
             step.Require(Name, LastInZoneViolation);
         }
@@ -54,7 +54,7 @@ internal sealed class AutopilotSafety(
 
     // A server that the leader has not heard from may be in any zone.
     private static string? LastInZoneViolation(ModelCluster view, ModelMember removed) =>
-        !removed.IsReplica && view.ZoneOf(removed).Length == 1 && Array.TrueForAll(view.Members, static one => one.IsKnown)
+        !removed.IsReadReplica && view.ZoneOf(removed).Length == 1 && Array.TrueForAll(view.Members, static one => one.HasVersion)
             ? $"the last server of zone {removed.Zone}"
             : null;
 
@@ -93,7 +93,7 @@ internal sealed class AutopilotSafety(
 
     private string? PromotionViolation(in ServerObservation observation, ServerId promoted)
     {
-        if (registry.Find(promoted) is { IsReplica: true })
+        if (registry.Find(promoted) is { IsReadReplica: true })
         {
             return "which is a read replica";
         }

@@ -3,7 +3,7 @@ using RaftSim.Raft;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>The kinds of autopilot action.</summary>
-internal enum AutopilotAct : byte
+internal enum AutopilotStepKind : byte
 {
     /// <summary>It did nothing.</summary>
     None,
@@ -24,14 +24,14 @@ internal enum AutopilotAct : byte
 /// <summary>One action by a leader's autopilot.</summary>
 /// <param name="Leader">The number of the leader.</param>
 /// <param name="Term">Its term.</param>
-/// <param name="Act">The kind of action.</param>
+/// <param name="Kind">The kind of action.</param>
 /// <param name="Subject">The affected server, as it was configured before.</param>
 /// <param name="Views">
 /// The leader's view of the members before the action, once for each version of the settings that it may have used.
 /// </param>
 /// <param name="BeginsRound">Whether this is certainly the first action of its round.</param>
 internal sealed record AutopilotStep(
-    int Leader, Term Term, AutopilotAct Act, ConfiguredServer Subject, ModelCluster[] Views, bool BeginsRound)
+    int Leader, Term Term, AutopilotStepKind Kind, ConfiguredServer Subject, ModelCluster[] Views, bool BeginsRound)
 {
     /// <summary>Throws if this step violates a rule under every version of the settings that the leader may have used.</summary>
     /// <param name="checker">The name of the checker.</param>
@@ -50,11 +50,11 @@ internal sealed record AutopilotStep(
     /// <summary>Returns a violation. The reason continues a sentence that ends with the subject.</summary>
     public ViolationException Violation(string checker, string reason)
     {
-        string verb = Act switch
+        string verb = Kind switch
         {
-            AutopilotAct.Removal => "removed",
-            AutopilotAct.Promotion => "promoted",
-            AutopilotAct.Demotion => "demoted",
+            AutopilotStepKind.Removal => "removed",
+            AutopilotStepKind.Promotion => "promoted",
+            AutopilotStepKind.Demotion => "demoted",
             _ => "transferred leadership to",
         };
         return new(checker, $"the autopilot of server {Leader}, leader of term {Term}, {verb} {Subject.Id}, {reason}");

@@ -17,7 +17,7 @@ internal sealed class AutopilotStepOrder(AutopilotModel model) : IChecker
     /// <inheritdoc/>
     public void Observe(in ServerObservation observation)
     {
-        if (model.Step is not { Act: not AutopilotAct.Removal } step)
+        if (model.Step is not { Kind: not AutopilotStepKind.Removal } step)
         {
             return;
         }
@@ -26,12 +26,13 @@ internal sealed class AutopilotStepOrder(AutopilotModel model) : IChecker
         step.Require(Name, (view, subject) =>
         {
             bool isOdd = view.Voters.Length % 2 == 1;
-            string? error = step.Act switch
+            string? error = step.Kind switch
             {
-                AutopilotAct.Promotion => isOdd && step.BeginsRound ? ExpectedChange.UnhealthyVoter(view) : null,
-                AutopilotAct.Demotion when !subject.IsHealthy => isOdd ? null : ExpectedChange.MissingVoter(view),
-                AutopilotAct.Demotion => ExpectedChange.MissingVoter(view) ?? ExpectedChange.UnhealthyVoter(view)
-                    ?? (subject.Zone.Length == 0 && view.IsOlder(subject) && !subject.IsReplica ? UnhealthyOlder(view) : null),
+                AutopilotStepKind.Promotion => isOdd && step.BeginsRound ? ExpectedChange.UnhealthyVoter(view) : null,
+                AutopilotStepKind.Demotion when !subject.IsHealthy => isOdd ? null : ExpectedChange.MissingVoter(view),
+                AutopilotStepKind.Demotion => ExpectedChange.MissingVoter(view) ?? ExpectedChange.UnhealthyVoter(view)
+                    ?? (subject.Zone.Length == 0 && view.IsOlder(subject)
+                        && !subject.IsReadReplica ? UnhealthyOlder(view) : null),
                 _ => TransferError(view, subject) ?? ExpectedChange.MissingVoter(view),
             };
             return error is null ? null : $"although {error}";
@@ -45,17 +46,17 @@ internal sealed class AutopilotStepOrder(AutopilotModel model) : IChecker
 
     private static string? TransferError(ModelCluster view, ModelMember successor)
     {
-        if (!successor.IsHealthyVoter || successor.IsReplica)
+        if (!successor.IsHealthyVoter || successor.IsReadReplica)
         {
             return "that server is not eligible to lead";
         }
 
-        if (view.Leader is not { IsReplica: false } leader)
+        if (view.Leader is not { IsReadReplica: false } leader)
         {
             return null;
         }
 
-        if (!view.IsOlder(leader) || view.IsOlder(successor) || !successor.IsKnown)
+        if (!view.IsOlder(leader) || view.IsOlder(successor) || !successor.HasVersion)
         {
             return "that server runs no newer version";
         }
@@ -65,6 +66,6 @@ internal sealed class AutopilotStepOrder(AutopilotModel model) : IChecker
             return "the newer servers are too few to take over";
         }
 
-        return view.IsLeaderNext ? null : "other older servers still vote";
+        return view.MayTransfer ? null : "other older servers still vote";
     }
 }

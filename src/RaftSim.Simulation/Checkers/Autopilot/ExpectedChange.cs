@@ -35,7 +35,7 @@ internal sealed record ExpectedChange(string Checker, string Reason)
     }
 
     /// <summary>Returns why a server must be promoted; <see langword="null"/> if none must.</summary>
-    public static string? MissingVoter(ModelCluster view) => view.Eligible.Where(static one => one.IsCandidate)
+    public static string? MissingVoter(ModelCluster view) => view.Eligible.Where(static one => one.IsPromotable)
         .Select(one => PromotionReason(view, one) is { } reason ? $"{one.Id} is stable and {reason}" : null)
         .FirstOrDefault(static reason => reason is not null);
 
@@ -49,13 +49,14 @@ internal sealed record ExpectedChange(string Checker, string Reason)
             : null;
 
         bool MustDemote(ModelMember one, ModelMember[] zone) =>
-            one.IsReplica || Array.Exists(zone, static other => other.IsHealthyVoter)
-            || (NeedsVoter(zone) && Array.Exists(zone, static other => other.IsCandidate))
+            one.IsReadReplica || Array.Exists(zone, static other => other.IsHealthyVoter)
+            || (NeedsVoter(zone) && Array.Exists(zone, static other => other.IsPromotable))
             || (zone.Length > 0 && ModelCluster.IsLost(zone) && !one.IsAlive && view.Config.CleanupDeadServers);
     }
 
     // Whether a zone without a healthy voter must get one, whichever version autopilot prefers.
-    private static bool NeedsVoter(ModelMember[] zone) => Array.TrueForAll(zone, static one => one.IsCandidate || !one.IsHealthy);
+    private static bool NeedsVoter(ModelMember[] zone) =>
+        Array.TrueForAll(zone, static one => one.IsPromotable || !one.IsHealthy);
 
     private static string? PromotionReason(ModelCluster view, ModelMember candidate)
     {
@@ -77,22 +78,22 @@ internal sealed record ExpectedChange(string Checker, string Reason)
             return $"zone {candidate.Zone} has no healthy voter" + (view.Older.Length > 0 && !isOlder ? " of its version" : "");
         }
 
-        return view.LostZones > view.Substitutes && (!isOlder || isPreferred)
+        return view.LostZones > view.ExtraVoters && (!isOlder || isPreferred)
             ? $"zone {view.Zones.First(ModelCluster.IsLost).Key} is lost and has no substitute"
             : null;
     }
 
     private static string? ExtraVoter(ModelCluster view)
     {
-        if (Array.Find(view.Voters, static one => one is { IsReplica: true, IsHealthy: true }) is { } replica
+        if (Array.Find(view.Voters, static one => one is { IsReadReplica: true, IsHealthy: true }) is { } replica
             && view.CanDemote(replica) && Array.Exists(view.Eligible, static one => one.IsHealthyVoter))
         {
             return $"{replica.Id} is a read replica and votes";
         }
 
         // A server that the leader has not heard from yet may turn out to be another zone without a healthy voter.
-        int unknown = view.Members.Count(static one => !one.IsKnown);
-        if (view.IsMigrating || view.Substitutes <= view.ZonesWithoutVoter + unknown)
+        int unknown = view.Members.Count(static one => !one.HasVersion);
+        if (view.IsMigrating || view.ExtraVoters <= view.ZonesWithoutVoter + unknown)
         {
             return null;
         }
@@ -106,7 +107,7 @@ internal sealed record ExpectedChange(string Checker, string Reason)
     private static string? OlderVoter(ModelCluster view)
     {
         if (Array.Find(view.Older, static one => one.IsVoter) is not { } older || !view.HasEnoughNewer
-            || !Array.TrueForAll(view.Members, static one => one.IsKnown))
+            || !Array.TrueForAll(view.Members, static one => one.HasVersion))
         {
             return null;
         }
@@ -129,7 +130,7 @@ internal sealed record ExpectedChange(string Checker, string Reason)
             && view.Voters.Count(static one => one.IsAlive) >= ReferenceRules.Majority(view.Voters.Length - 1);
         return view.Config.CleanupDeadServers && Array.Find(
             view.Members, one =>
-                !one.IsAlive && (mayRemoveVoter || !one.IsVoter) && (one.IsReplica || view.ZoneOf(one).Length != 1))
+                !one.IsAlive && (mayRemoveVoter || !one.IsVoter) && (one.IsReadReplica || view.ZoneOf(one).Length != 1))
             is { } dead
             ? $"{dead.Id} is dead and may be removed"
             : null;

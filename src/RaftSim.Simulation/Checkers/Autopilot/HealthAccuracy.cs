@@ -39,7 +39,7 @@ internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts
         _histories[leader] is { } history && history.HealthySince.TryGetValue(server, out MonoTime since) ? since : null;
 
     /// <summary>Returns when a leader computed its first state; null if it has none.</summary>
-    public MonoTime? FirstState(int leader) => _histories[leader]?.First;
+    public MonoTime? FirstState(int leader) => _histories[leader]?.FirstStateAt;
 
     /// <summary>
     /// Records the stats that a server reports about itself. For a clone of a server, also pass the clone's address.
@@ -71,7 +71,7 @@ internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts
         if (observation.BecameLeader)
         {
             contacts.RecordLeadership(observation.Server, observation.Now.Term);
-            _leading[observation.Server] = new LeaderTerm(_steps) { Kept = observation.SharedBefore };
+            _leading[observation.Server] = new LeaderTerm(_steps) { LastStatus = observation.SharedBefore };
         }
         else if (observation.Now.Role == RaftRole.Leader)
         {
@@ -81,7 +81,7 @@ internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts
         CheckLeader(observation.Server, observation.Now, observation.Log);
         if (observation.Now.Role == RaftRole.Leader)
         {
-            _leading[observation.Server]!.Kept = observation.SharedNow;
+            _leading[observation.Server]!.LastStatus = observation.SharedNow;
         }
     }
 
@@ -158,7 +158,7 @@ internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts
             return;
         }
 
-        history.First = view.Now + (state.FirstStateTime - view.Wall);
+        history.FirstStateAt = view.Now + (state.FirstStateTime - view.Wall);
         foreach (AutopilotServerState one in state.Servers.Where(one => history.HealthySince.ContainsKey(one.Server.Id)))
         {
             history.HealthySince[one.Server.Id] = view.Now + (one.Health.StableSince - view.Wall);
@@ -200,8 +200,8 @@ internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts
     private void CheckState(int server, AutopilotState state, AutopilotState? earlier, in RaftStatus status, ReplicaLog log)
     {
         StateHistory? history = _histories[server];
-        bool isKnown = history is not null && history.State.FirstStateTime == state.FirstStateTime;
-        if (!isKnown)
+        bool hasHistory = history is not null && history.State.FirstStateTime == state.FirstStateTime;
+        if (!hasHistory)
         {
             EndHistory(server);
             history = new StateHistory(contacts.ViewOf(server).Now);
@@ -210,7 +210,7 @@ internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts
 
         // A server that left in this very step may have left before or after the state was computed.
         WallTime wall = contacts.ViewOf(server).Wall;
-        AutopilotState? before = isKnown ? earlier : null;
+        AutopilotState? before = hasHistory ? earlier : null;
         if (!HealthRules.IsConsistent(state, before, wall) && !HealthRules.IsConsistent(state, history!.RetainedState, wall))
         {
             throw NewViolation(server, "is inconsistent");
@@ -376,15 +376,15 @@ internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts
     {
         public long Since { get; } = since;
 
-        public required SharedStatus Kept { get; set; }
+        public required SharedStatus LastStatus { get; set; }
 
-        public ref readonly RaftStatus Status => ref Kept.Value;
+        public ref readonly RaftStatus Status => ref LastStatus.Value;
     }
 
     // The autopilot states of one leader, from the first to the last.
     private sealed class StateHistory(MonoTime first)
     {
-        public MonoTime First { get; set; } = first;
+        public MonoTime FirstStateAt { get; set; } = first;
 
         public AutopilotState State { get; private set; } = new();
 

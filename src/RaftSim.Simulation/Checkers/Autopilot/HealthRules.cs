@@ -27,7 +27,7 @@ internal static class HealthRules
     /// <summary>Returns servers in the documented order of voters.</summary>
     public static IEnumerable<AutopilotServerState> SortVoters(IEnumerable<AutopilotServerState> servers) => servers
         .OrderByDescending(one => one.State == RaftState.Leader)
-        .ThenByDescending(ReferenceRules.Votes)
+        .ThenByDescending(ReferenceRules.IsVoter)
         .ThenByDescending(one => one.Health.Healthy)
         .ThenBy(one => one.Health.Healthy ? one.Health.StableSince.UnixNanos : -one.Health.StableSince.UnixNanos)
         .ThenBy(one => one.Server.Id);
@@ -49,7 +49,7 @@ internal static class HealthRules
         return leader.LastIndex > LogIndex.Zero
             && leader.LastTerm > Term.Zero
             && one.Server.NodeStatus == NodeStatus.Alive
-            && stats.Divergence.At == LogIndex.Zero
+            && stats.Divergence.Index == LogIndex.Zero
             && stats.StalledFor == Duration.Zero
             && stats.LastContact >= Duration.Zero
             && stats.LastContact <= config.LastContactThreshold

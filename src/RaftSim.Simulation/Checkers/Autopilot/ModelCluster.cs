@@ -8,8 +8,8 @@ namespace RaftSim.Simulation.Checkers;
 /// The version used for upgrade migration; empty if the leader has not received the server's metadata.
 /// </param>
 /// <param name="Zone">Its zone; empty if it has none, or if zones are off.</param>
-/// <param name="IsReplica">Whether it is a read replica, which must never vote.</param>
-internal sealed record ModelMember(ServerId Id, string Version, string Zone, bool IsReplica)
+/// <param name="IsReadReplica">Whether it is a read replica, which must never vote.</param>
+internal sealed record ModelMember(ServerId Id, string Version, string Zone, bool IsReadReplica)
 {
     public bool IsVoter { get; init; }
 
@@ -23,19 +23,19 @@ internal sealed record ModelMember(ServerId Id, string Version, string Zone, boo
     /// <summary>Whether another member runs a newer version. <see cref="ModelCluster"/> sets this.</summary>
     public bool IsOutdated { get; init; }
 
-    public bool IsKnown => Version.Length > 0;
+    public bool HasVersion => Version.Length > 0;
 
     public bool IsHealthyVoter => IsVoter && IsHealthy;
 
     public bool IsUnhealthyVoter => IsVoter && !IsHealthy;
 
-    public bool IsCandidate => !IsVoter && IsHealthy && IsStable && IsKnown && !IsReplica;
+    public bool IsPromotable => !IsVoter && IsHealthy && IsStable && HasVersion && !IsReadReplica;
 
-    public bool IsReady => IsHealthyVoter || IsCandidate;
+    public bool IsReady => IsHealthyVoter || IsPromotable;
 
     /// <summary>Returns a healthy, stable non-voter.</summary>
     public static ModelMember Of(ServerId id, ServerMetadata metadata, AutopilotConfig config) =>
-        new(id, metadata.GetVersion(config), metadata.GetZone(config), metadata.IsReplica);
+        new(id, metadata.GetVersion(config), metadata.GetZone(config), metadata.IsReadReplica);
 }
 
 /// <summary>
@@ -53,23 +53,23 @@ internal sealed class ModelCluster
     {
         string[] versions =
         [
-            .. members.Where(static one => one.IsKnown).Select(static one => one.Version).Distinct(StringComparer.Ordinal)
+            .. members.Where(static one => one.HasVersion).Select(static one => one.Version).Distinct(StringComparer.Ordinal)
                 .Order(Comparer<string>.Create(ReferenceRules.CompareVersions)),
         ];
-        Newest = versions.LastOrDefault("");
-        string[] outdated = Array.FindAll(versions, version => ReferenceRules.CompareVersions(version, Newest) < 0);
+        NewestVersion = versions.LastOrDefault("");
+        string[] outdated = Array.FindAll(versions, version => ReferenceRules.CompareVersions(version, NewestVersion) < 0);
         Config = config;
         Members = [.. members.Select(one => one with { IsOutdated = outdated.Contains(one.Version, StringComparer.Ordinal) })];
         Leader = Find(leader);
         Voters = Array.FindAll(Members, static one => one.IsVoter);
-        Eligible = Array.FindAll(Members, static one => !one.IsReplica);
+        Eligible = Array.FindAll(Members, static one => !one.IsReadReplica);
         Older = Array.FindAll(Eligible, IsOlder);
         Newer = Array.FindAll(Eligible, one => !IsOlder(one));
         Zones = [.. ByZone(Eligible)];
 
         // A voter of unknown version may keep an earlier upgrade going, so that the current one starts later.
-        bool isCertain = outdated.Length > 0 && Array.TrueForAll(Voters, static one => one.IsKnown);
-        VoterTarget = voterTarget.Advance(isCertain ? $"{outdated[0]} {Newest}" : null, Voters.Length);
+        bool isCertain = outdated.Length > 0 && Array.TrueForAll(Voters, static one => one.HasVersion);
+        VoterTarget = voterTarget.Advance(isCertain ? $"{outdated[0]} {NewestVersion}" : null, Voters.Length);
     }
 
     public AutopilotConfig Config { get; }
@@ -94,7 +94,7 @@ internal sealed class ModelCluster
     public IGrouping<string, ModelMember>[] Zones { get; }
 
     /// <summary>The newest version, even if only a read replica runs it.</summary>
-    public string Newest { get; }
+    public string NewestVersion { get; }
 
     /// <summary>The bounds on the number of voters that an upgrade must keep.</summary>
     public VoterBounds VoterTarget { get; }
@@ -108,7 +108,7 @@ internal sealed class ModelCluster
     public int ReadyNewer => Newer.Count(static one => one.IsReady);
 
     /// <summary>The number of healthy voters beyond one per zone.</summary>
-    public int Substitutes => Zones.Sum(static zone => Math.Max(0, zone.Count(static one => one.IsHealthyVoter) - 1));
+    public int ExtraVoters => Zones.Sum(static zone => Math.Max(0, zone.Count(static one => one.IsHealthyVoter) - 1));
 
     public int LostZones => Zones.Count(IsLost);
 
@@ -133,7 +133,7 @@ internal sealed class ModelCluster
     public bool IsMigrating => OlderVoters > 0 && MayTakeOver;
 
     /// <summary>Whether the leader may transfer leadership: it is older, and no other older voter can be demoted.</summary>
-    public bool IsLeaderNext => Leader is { IsReplica: false, IsOutdated: true } && !Array.Exists(
+    public bool MayTransfer => Leader is { IsReadReplica: false, IsOutdated: true } && !Array.Exists(
         Older, one => one.IsVoter && one != Leader && (IsAboveMinQuorum || (one.IsHealthy && Config.EnableRedundancyZones)));
 
     public bool HaveNewerMajority =>

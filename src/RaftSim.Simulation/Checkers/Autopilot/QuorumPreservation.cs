@@ -21,7 +21,7 @@ internal sealed class QuorumPreservation(AutopilotModel model, Contacts contacts
     /// <inheritdoc/>
     public void Observe(in ServerObservation observation)
     {
-        if (model.Step is not { Act: not AutopilotAct.Transfer } step)
+        if (model.Step is not { Kind: not AutopilotStepKind.Transfer } step)
         {
             return;
         }

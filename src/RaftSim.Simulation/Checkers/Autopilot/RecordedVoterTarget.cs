@@ -27,7 +27,7 @@ internal sealed class RecordedVoterTarget(AutopilotModel model) : IChecker
 
         HasJudged = true;
         int recorded = now.Configuration.Upgrade.Voters > 0 ? now.Configuration.Upgrade.Voters : now.Configuration.VoterCount;
-        int min = model.Census.Of(now, observation.Log).Min;
+        int min = model.VoterTargets.Of(now, observation.Log).Min;
         if (recorded < min)
         {
             throw new ViolationException(Name, $"configuration {now.ConfigurationIndex} of server {observation.Server} says "

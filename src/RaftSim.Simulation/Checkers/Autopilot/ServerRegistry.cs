@@ -13,7 +13,7 @@ internal sealed record ServerMetadata(int Number, string Version, IReadOnlyDicti
     public static ServerMetadata Of(AutopilotServer announced) => new(0, announced.Version, announced.Meta);
 
     /// <summary>Whether the server must never vote.</summary>
-    public bool IsReplica => ReferenceRules.IsReplica(Meta);
+    public bool IsReadReplica => ReferenceRules.IsReadReplica(Meta);
 
     /// <summary>Whether the server has a redundancy zone, even if zones are off.</summary>
     public bool HasZone => ReferenceRules.HasZone(Meta);

@@ -17,7 +17,7 @@ internal sealed class TolerancePreservation(AutopilotModel model) : IChecker
     /// <inheritdoc/>
     public void Observe(in ServerObservation observation)
     {
-        if (model.Step is { Act: AutopilotAct.Demotion } step)
+        if (model.Step is { Kind: AutopilotStepKind.Demotion } step)
         {
             HasJudged = true;
             step.Require(Name, DemotionError);
@@ -40,7 +40,7 @@ internal sealed class TolerancePreservation(AutopilotModel model) : IChecker
     private static int FinalVoters(ModelCluster view)
     {
         ModelMember[] zoneless =
-            [.. ModelCluster.InZone(view.Eligible, "").Where(static one => one.IsHealthy && (one.IsVoter || one.IsKnown))];
+            [.. ModelCluster.InZone(view.Eligible, "").Where(static one => one.IsHealthy && (one.IsVoter || one.HasVersion))];
         int newer = zoneless.Count(one => !view.IsOlder(one));
         int waiting = view.MustTakeOver ? newer : zoneless.Count(one => view.IsOlder(one) || one.IsVoter);
         int standbys = view.Zones.Sum(zone => Math.Max(0, zone.Count(one => one.IsHealthy && !view.IsOlder(one)) - 1));

@@ -17,13 +17,13 @@ internal sealed class VoterReplacement(AutopilotModel model) : IChecker
     /// <inheritdoc/>
     public void Observe(in ServerObservation observation)
     {
-        if (model.Step is { Act: AutopilotAct.Promotion or AutopilotAct.Demotion } step)
+        if (model.Step is { Kind: AutopilotStepKind.Promotion or AutopilotStepKind.Demotion } step)
         {
             HasJudged = true;
-            step.Require(Name, (view, subject) => (subject.IsKnown, step.Act) switch
+            step.Require(Name, (view, subject) => (subject.HasVersion, step.Kind) switch
             {
                 (false, _) => "although it does not know the version of that server",
-                (_, AutopilotAct.Promotion) => PromotionError(view, subject),
+                (_, AutopilotStepKind.Promotion) => PromotionError(view, subject),
                 _ => DemotionError(view, subject) ?? QuorumError(view, subject),
             });
         }
@@ -35,7 +35,7 @@ internal sealed class VoterReplacement(AutopilotModel model) : IChecker
         ModelMember[] zone = view.ZoneOf(promoted);
         bool isOlder = view.IsOlder(promoted);
         bool hasVoter = Array.Exists(zone, one => one.IsHealthyVoter && (isOlder || !view.IsOlder(one)));
-        if (hasVoter && view.LostZones <= (view.IsMigrating ? 0 : view.Substitutes))
+        if (hasVoter && view.LostZones <= (view.IsMigrating ? 0 : view.ExtraVoters))
         {
             return $"although zone {promoted.Zone} has a healthy voter, and no lost zone needs a substitute";
         }
@@ -56,7 +56,7 @@ internal sealed class VoterReplacement(AutopilotModel model) : IChecker
     private static string? DemotionError(ModelCluster view, ModelMember demoted)
     {
         ModelMember[] zone = view.ZoneOf(demoted);
-        if (demoted.IsReplica)
+        if (demoted.IsReadReplica)
         {
             return null;
         }
@@ -67,7 +67,7 @@ internal sealed class VoterReplacement(AutopilotModel model) : IChecker
         }
 
         bool isSpareInZone = zone.Length > 0 && (demoted.IsHealthy
-            ? view.Substitutes > view.ZonesWithoutVoter
+            ? view.ExtraVoters > view.ZonesWithoutVoter
             : Array.Exists(zone, static one => one.IsReady)
                 || (ModelCluster.IsLost(zone) && !demoted.IsAlive && view.Config.CleanupDeadServers));
         if (isSpareInZone)
@@ -93,8 +93,8 @@ internal sealed class VoterReplacement(AutopilotModel model) : IChecker
     // An unhealthy voter may be demoted before its successor is promoted.
     private static string? QuorumError(ModelCluster view, ModelMember demoted)
     {
-        int remaining = view.Voters.Length - 1 + (demoted.IsHealthy ? 0 : view.Members.Count(static one => one.IsCandidate));
-        bool isProtected = !demoted.IsHealthy || !(demoted.IsReplica || view.Config.EnableRedundancyZones);
+        int remaining = view.Voters.Length - 1 + (demoted.IsHealthy ? 0 : view.Members.Count(static one => one.IsPromotable));
+        bool isProtected = !demoted.IsHealthy || !(demoted.IsReadReplica || view.Config.EnableRedundancyZones);
         if (!view.CanDemote(demoted))
         {
             return "and left no healthy majority";

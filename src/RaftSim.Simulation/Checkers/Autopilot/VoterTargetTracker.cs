@@ -5,7 +5,7 @@ namespace RaftSim.Simulation.Checkers;
 /// <summary>
 /// Bounds the number of voters that an upgrade must keep. The exact number depends on what each leader knew.
 /// </summary>
-/// <param name="Min">The lower bound. With fewer successors, older servers must remain voters.</param>
+/// <param name="Min">The lower bound. With fewer servers of the target version, older ones must remain voters.</param>
 /// <param name="Max">The upper bound. With that many, they must be demoted.</param>
 /// <param name="Upgrade">The oldest and the newest version; <see langword="null"/> if they are the same.</param>
 internal readonly record struct VoterBounds(int Min, int Max, string? Upgrade = null)
@@ -28,7 +28,7 @@ internal readonly record struct VoterBounds(int Min, int Max, string? Upgrade = 
 /// <param name="registry">The actual properties of the servers.</param>
 internal sealed class VoterTargetTracker(ServerRegistry registry)
 {
-    private readonly Lookup<(LogIndex Index, Term Term), VoterBounds> _counts = new();
+    private readonly Lookup<(LogIndex Index, Term Term), VoterBounds> _bounds = new();
     private bool _isInitialized;
 
     /// <summary>Returns the bounds for the configuration of a leader.</summary>
@@ -38,10 +38,10 @@ internal sealed class VoterTargetTracker(ServerRegistry registry)
         {
             _isInitialized = true;
             int voters = status.Configuration.VoterCount;
-            _counts[KeyOf(status, log)] = new(HasVotingReplica(status.Configuration) ? 0 : voters, voters);
+            _bounds[KeyOf(status, log)] = new(HasVotingReplica(status.Configuration) ? 0 : voters, voters);
         }
 
-        return _counts.TryFind(KeyOf(status, log), out VoterBounds count) ? count : VoterBounds.Unknown;
+        return _bounds.TryFind(KeyOf(status, log), out VoterBounds bounds) ? bounds : VoterBounds.Unknown;
     }
 
     /// <summary>Records a configuration change that a leader has made.</summary>
@@ -49,31 +49,33 @@ internal sealed class VoterTargetTracker(ServerRegistry registry)
     /// <param name="action">Autopilot's action.</param>
     /// <param name="subject">The target of the action.</param>
     /// <param name="before">The members before the change; <see langword="null"/> if the leader's view is uncertain.</param>
-    public void RecordChange(in ServerObservation observation, AutopilotAct action, ServerId subject, ModelCluster? before)
+    public void RecordChange(in ServerObservation observation, AutopilotStepKind action, ServerId subject, ModelCluster? before)
     {
         (Configuration old, Configuration now) = (observation.Before.Configuration, observation.Now.Configuration);
 
         // The voters come from the configuration, because the leader's state may already lack a server that this change removes.
-        VoterBounds count = Of(observation.Before, observation.Log).Advance(before?.VoterTarget.Upgrade, old.VoterCount);
+        VoterBounds bounds = Of(observation.Before, observation.Log).Advance(before?.VoterTarget.Upgrade, old.VoterCount);
         int min = action switch
         {
             _ when HasVotingReplica(old) => 0,
 
             // A zone needs only one voter, so demotions within a zone lower the bound.
-            AutopilotAct.Demotion when registry.Find(subject) is not { HasZone: false } => Math.Min(count.Min, now.VoterCount),
+            AutopilotStepKind.Demotion when registry.Find(subject) is not { HasZone: false } =>
+                Math.Min(bounds.Min, now.VoterCount),
 
             // A server has left, or an operator has removed it (or its absent-server record), and no other server can replace
             // it.
-            AutopilotAct.None when Eligible(now) + AbsentVoters(now) < Eligible(old) + AbsentVoters(old)
-                && Eligible(now) < count.Min =>
-                count.Min - 1,
-            _ => count.Min,
+            AutopilotStepKind.None when Eligible(now) + AbsentVoters(now) < Eligible(old) + AbsentVoters(old)
+                && Eligible(now) < bounds.Min =>
+                bounds.Min - 1,
+            _ => bounds.Min,
         };
 
         // Outside of an upgrade, every voter counts. Only for autopilot's own steps is it certain what the leader knew.
-        bool isSteadyState = action != AutopilotAct.None && !HasVotingReplica(now)
-            && before?.Members.All(static one => one is { IsKnown: true, IsOutdated: false }) == true;
-        _counts[KeyOf(observation.Now, observation.Log)] = count with { Min = Math.Max(min, isSteadyState ? now.VoterCount : 0) };
+        bool isSteadyState = action != AutopilotStepKind.None && !HasVotingReplica(now)
+            && before?.Members.All(static one => one is { HasVersion: true, IsOutdated: false }) == true;
+        _bounds[KeyOf(observation.Now, observation.Log)] =
+            bounds with { Min = Math.Max(min, isSteadyState ? now.VoterCount : 0) };
     }
 
     private static (LogIndex, Term) KeyOf(in RaftStatus status, ReplicaLog log) =>
@@ -81,10 +83,10 @@ internal sealed class VoterTargetTracker(ServerRegistry registry)
 
     private static int AbsentVoters(Configuration configuration) => configuration.Absent.Count(static one => one.IsMissed);
 
-    private int Eligible(Configuration configuration) => configuration.Servers.ToArray().Count(one => !IsReplica(one));
+    private int Eligible(Configuration configuration) => configuration.Servers.ToArray().Count(one => !IsReadReplica(one));
 
     private bool HasVotingReplica(Configuration configuration) =>
-        configuration.Servers.ToArray().Any(one => one.Suffrage == Suffrage.Voter && IsReplica(one));
+        configuration.Servers.ToArray().Any(one => one.Suffrage == Suffrage.Voter && IsReadReplica(one));
 
-    private bool IsReplica(ConfiguredServer server) => registry.Find(server.Id) is { IsReplica: true };
+    private bool IsReadReplica(ConfiguredServer server) => registry.Find(server.Id) is { IsReadReplica: true };
 }

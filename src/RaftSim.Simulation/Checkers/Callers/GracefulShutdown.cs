@@ -26,7 +26,7 @@ internal sealed class GracefulShutdown(
     public void Begin(int server, MonoTime now) => _shutdowns[server] ??= new PendingShutdown(now);
 
     /// <inheritdoc/>
-    public string? Delivered(TrackedCall call, ServerReply reply)
+    public string? CheckDelivered(TrackedCall call, ServerReply reply)
     {
         if (reply is DoneReply)
         {
@@ -77,7 +77,7 @@ internal sealed class GracefulShutdown(
             return "stops before its successor leads, although there is time left";
         }
 
-        bool canReply = leads ? ReferenceRules.Voters(status.Configuration) == 1 : !status.Leader.IsNone;
+        bool canReply = leads ? ReferenceRules.VoterCount(status.Configuration) == 1 : !status.Leader.IsNone;
         return isStopping && canReply
             && server.PendingRequests.Find(open => open.Request is not WaitRequest && isAccepted(open.Id)) is { } pending
             ? $"stops before it has replied to request {pending.Id}, although there is time left"

@@ -113,7 +113,7 @@ public static class HistorySearch
 
         public HistoryVerdict Run()
         {
-            int stuck = 0;
+            int failedOperation = 0;
             int furthest = -1;
             int at = _next[_head];
             bool isUnknownPass = false;
@@ -121,7 +121,7 @@ public static class HistorySearch
             {
                 if (TriesLeft == 0)
                 {
-                    return new HistoryVerdict(IsDecided: false, stuck);
+                    return new HistoryVerdict(IsDecided: false, failedOperation);
                 }
 
                 if (at < _operations.Length)
@@ -143,23 +143,23 @@ public static class HistorySearch
 
                 if (_order.Count > furthest)
                 {
-                    (furthest, stuck) = (_order.Count, at - _operations.Length);
+                    (furthest, failedOperation) = (_order.Count, at - _operations.Length);
                 }
 
                 // Backtracks up to and including the last operation that changed the state. An operation without effect is
                 // best linearized as early as possible, so other positions need not be tried.
                 int last;
-                bool isChange;
+                bool changedState;
                 do
                 {
                     if (_order.Count == 0)
                     {
-                        return new HistoryVerdict(IsDecided: true, stuck);
+                        return new HistoryVerdict(IsDecided: true, failedOperation);
                     }
 
-                    last = Backtrack(out isChange);
+                    last = Backtrack(out changedState);
                 }
-                while (!isChange);
+                while (!changedState);
 
                 isUnknownPass = IsUnknown(last);
                 at = _next[last];
@@ -222,10 +222,10 @@ public static class HistorySearch
             return true;
         }
 
-        private int Backtrack(out bool isChange)
+        private int Backtrack(out bool changedState)
         {
             (int operation, TState before) = _order.Pop();
-            isChange = !EqualityComparer<TState>.Default.Equals(before, _state);
+            changedState = !EqualityComparer<TState>.Default.Equals(before, _state);
             _state = before;
             Flip(operation);
             if (!IsUnknown(operation))

@@ -13,8 +13,8 @@ internal interface IReplyChecker : IChecker
     void Incoming(TrackedCall call) { }
 
     /// <summary>Checks a reply that this server produced itself, at the moment it does so.</summary>
-    string? Decided(TrackedCall call, ServerReply reply) => null;
+    string? CheckProduced(TrackedCall call, ServerReply reply) => null;
 
     /// <summary>Checks a reply delivered to a client, whichever server produced it.</summary>
-    string? Delivered(TrackedCall call, ServerReply reply) => null;
+    string? CheckDelivered(TrackedCall call, ServerReply reply) => null;
 }

@@ -43,7 +43,7 @@ internal sealed class JoinReplyChecker : IReplyChecker
     }
 
     /// <inheritdoc/>
-    public string? Decided(TrackedCall call, ServerReply reply)
+    public string? CheckProduced(TrackedCall call, ServerReply reply)
     {
         HasJudged = true;
         Join join = _joins.Find(one => one.Incoming == call)!;

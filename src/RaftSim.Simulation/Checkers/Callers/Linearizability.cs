@@ -19,8 +19,8 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex o
     private readonly Lookup<(LogIndex Session, ulong Command), Operation> _operations = new();
     private readonly Lookup<LogIndex, AppliedCommand> _applied = new();
     private readonly List<LogIndex> _order = [];
-    private readonly Lookup<(ulong Query, ulong Result, LogIndex Index), bool> _seen = new();
-    private readonly Lookup<LogIndex, bool> _opened = new();
+    private readonly Lookup<(ulong Query, ulong Result, LogIndex Index), bool> _queryResults = new();
+    private readonly Lookup<LogIndex, bool> _openedSessions = new();
     private readonly TallyMachine _tally = new();
     private readonly ArrayBufferWriter<byte> _result = new();
     private int _restored;
@@ -97,7 +97,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex o
         ApplyRestores(observation.Applied);
         LogIndex point = LastCommandAt(observation.Applied);
         ulong result = TraceHash.Of(observation.Result.Span, 0);
-        _seen.Add((TraceHash.Of(observation.Query.Span, 0), result, point), true);
+        _queryResults.Add((TraceHash.Of(observation.Query.Span, 0), result, point), true);
         if (KnowsResults && result != ResultAt(point, observation.Result.Length))
         {
             throw new ViolationException(Name, $"server {observation.Server} lets a query see a state other than that of index "
@@ -165,7 +165,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex o
             case ErrorReply { Kind: ServerErrorKind.OutcomeUnknown or ServerErrorKind.SessionGone }:
                 break;
             case ErrorReply error:
-                operation.Refused++;
+                operation.Rejected++;
                 if (IsAppliedTooOften(operation, isDeduplicated: false))
                 {
                     throw AppliedTooOften(operation, $"when server {observation.Server} replied \"{error.Text}\"");
@@ -182,7 +182,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex o
     {
         (ulong, ulong, LogIndex) claimed =
             (TraceHash.Of(query.Query.Span, 0), TraceHash.Of(reply.Result.Span, 0), LastCommandAt(reply.Index));
-        if (!_seen.Contains(claimed))
+        if (!_queryResults.Contains(claimed))
         {
             throw new ViolationException(Name, $"server {observation.Server} served a query as of index {reply.Index} with a "
                 + "result that no state machine gave at that index");
@@ -225,7 +225,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex o
         bool isCommitted = session > LogIndex.Zero && session <= history.Last
             && history.EntryAt(session) is { Kind: EntryKind.Command } entry
             && WireCodec.DecodeCommand(entry.Payload) is SessionCommand { Use.Verb: SessionVerb.Open };
-        if (!isCommitted || !_opened.Add(session, true))
+        if (!isCommitted || !_openedSessions.Add(session, true))
         {
             throw new ViolationException(Name, $"server {observation.Server} replied that session {session} was opened, but "
                 + (isCommitted ? "had already reported that" : "no such entry was committed"));
@@ -248,10 +248,10 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex o
     // Bounds how often a command is applied. If clients sent identical commands without a session, it is unknown whose
     // command was applied, but the maximum count is still known.
     private static bool IsAppliedTooOften(Operation operation, bool isDeduplicated) =>
-        operation.Applied > operation.Calls - operation.Refused || (isDeduplicated && operation.Applied > 1);
+        operation.Applied > operation.Calls - operation.Rejected || (isDeduplicated && operation.Applied > 1);
 
     private ViolationException AppliedTooOften(Operation operation, string when) => new(
-        Name, $"a command was sent {operation.Calls} times and refused {operation.Refused} times, but applied "
+        Name, $"a command was sent {operation.Calls} times and refused {operation.Rejected} times, but applied "
         + $"{operation.Applied} times {when}");
 
     private void CheckTallyResult(in AppliedObservation observation)
@@ -287,7 +287,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex o
 
         public int Calls { get; set; }
 
-        public int Refused { get; set; }
+        public int Rejected { get; set; }
 
         public int Applied { get; set; }
 

@@ -34,7 +34,7 @@ internal sealed class ReadQuorum(SimWorld world) : IChecker
         if (envelope.Message is { Kind: ServerMessageKind.Raft, Raft.Kind: RaftMessageKind.Heartbeat }
             && world.At(server) is { Options: { ReadLease: true } options } follower)
         {
-            Confirm(server, follower.Clock.WorldTimeOf(follower.TimeAt(world.Now.Nanos) + options.ElectionTimeout));
+            Confirm(server, follower.Clock.SimTimeOf(follower.TimeAt(world.Now.Nanos) + options.ElectionTimeout));
         }
     }
 
@@ -85,7 +85,7 @@ internal sealed class ReadQuorum(SimWorld world) : IChecker
 
     private void Confirm(int server, long until)
     {
-        if (world.IsCopy(server))
+        if (world.IsClone(server))
         {
             _ambiguousAt = Math.Max(_ambiguousAt, until);
         }

@@ -39,7 +39,7 @@ internal sealed class RecordHistory(SimWorld world, CommitHistory history) : ICh
         if (request is GetRecordsRequest or WriteRecordsRequest)
         {
             bool isStale = request is GetRecordsRequest { Stale: true };
-            _lowerBounds.Add(request, isStale ? world.At(server).Current.HandedOut : history.Last);
+            _lowerBounds.Add(request, isStale ? world.At(server).CurrentStatus.HandedOut : history.Last);
         }
 
         if (request is WriteRecordsRequest write)

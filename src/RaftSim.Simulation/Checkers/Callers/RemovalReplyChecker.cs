@@ -36,7 +36,7 @@ internal sealed class RemovalReplyChecker(
     }
 
     /// <inheritdoc/>
-    public string? Decided(TrackedCall call, ServerReply reply)
+    public string? CheckProduced(TrackedCall call, ServerReply reply)
     {
         HasJudged = true;
         RaftStatus now = call.Status;
@@ -51,7 +51,7 @@ internal sealed class RemovalReplyChecker(
         }
 
         // A request waits for a majority, a transfer or another change, and is rejected when it times out.
-        bool isLast = target is { Suffrage: Suffrage.Voter } && ReferenceRules.Voters(now.Configuration) == 1;
+        bool isLast = target is { Suffrage: Suffrage.Voter } && ReferenceRules.VoterCount(now.Configuration) == 1;
         bool isProtected = IsForced(call) && target is { Id: var targetId }
             && (targetId == now.Self || contacts[call.Server.Number].HasHeardSince(targetId, call.At));
         return reply is DoneReply || call.IsExpired || isLast || isProtected || !call.Server.Node!.IsStarted
@@ -100,7 +100,8 @@ internal sealed class RemovalReplyChecker(
     private static bool IsAbsent(ServerId id, Configuration configuration) => configuration.Absent.Any(one => one.Id == id);
 
     private static bool Targets(ServerRequest request, ServerId self, in ConfiguredServer server) =>
-        request is RemoveServerRequest remove ? ReferenceRules.IsNamed(server, remove.Id, remove.Address) : server.Id == self;
+        request is RemoveServerRequest remove ? ReferenceRules.IsIdentifiedBy(
+            server, remove.Id, remove.Address) : server.Id == self;
 
     // A server that starts in the step in which it is asked to leave had no id before.
     private static bool MayTarget(TrackedCall call, in ConfiguredServer server) =>

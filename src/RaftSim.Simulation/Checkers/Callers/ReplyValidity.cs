@@ -13,7 +13,7 @@ namespace RaftSim.Simulation.Checkers;
 internal sealed class ReplyValidity : IChecker
 {
     // A leader also limits its pending bytes, to about this many maximum-size commands.
-    private const int LongestCommandsMax = 1_000;
+    private const int FullSizeCommandsMax = 1_000;
 
     private readonly SimWorld _world;
     private readonly PerServer<LastContactTracker> _contacts = new(_ => new LastContactTracker());
@@ -165,9 +165,9 @@ internal sealed class ReplyValidity : IChecker
 
     private TrackedCall Track(TrackedCall call)
     {
-        KindState record = _kinds[call.Kind];
-        record.Coverage |= call.Before.Role == RaftRole.Leader ? RequestCoverage.AtLeader : RequestCoverage.AtFollower;
-        foreach (IReplyChecker checker in record.ReplyCheckers)
+        KindState state = _kinds[call.Kind];
+        state.Coverage |= call.Before.Role == RaftRole.Leader ? RequestCoverage.AtLeader : RequestCoverage.AtFollower;
+        foreach (IReplyChecker checker in state.ReplyCheckers)
         {
             checker.Incoming(call);
         }
@@ -187,12 +187,12 @@ internal sealed class ReplyValidity : IChecker
             return;
         }
 
-        KindState record = _kinds[call.Kind];
-        record.Coverage |= reply is ErrorReply ? RequestCoverage.Refused : RequestCoverage.Served;
-        foreach (IReplyChecker checker in record.ReplyCheckers)
+        KindState state = _kinds[call.Kind];
+        state.Coverage |= reply is ErrorReply ? RequestCoverage.Refused : RequestCoverage.Served;
+        foreach (IReplyChecker checker in state.ReplyCheckers)
         {
-            Require(checker, call, reply, isRelayed ? null : checker.Decided(call, reply));
-            Require(checker, call, reply, call.ForwardedIn is null ? checker.Delivered(call, reply) : null);
+            Require(checker, call, reply, isRelayed ? null : checker.CheckProduced(call, reply));
+            Require(checker, call, reply, call.ForwardedIn is null ? checker.CheckDelivered(call, reply) : null);
         }
     }
 
@@ -259,9 +259,9 @@ internal sealed class ReplyValidity : IChecker
     // Entries count until they are committed, applied and on the leader's own disk.
     private static bool HasBacklog(SimServer server, in RaftStatus now)
     {
-        LogIndex settled = LogIndex.Min(LogIndex.Min(now.Commit, now.Applied), now.DurableIndex);
+        LogIndex completed = LogIndex.Min(LogIndex.Min(now.Commit, now.Applied), now.DurableIndex);
         return now.Role == RaftRole.Leader
-            && now.LastIndex - settled >= (ulong)Math.Min(server.Options.UncommittedEntriesMax, LongestCommandsMax);
+            && now.LastIndex - completed >= (ulong)Math.Min(server.Options.UncommittedEntriesMax, FullSizeCommandsMax);
     }
 
     private static bool IsMalformed(ServerRequest request) => request switch

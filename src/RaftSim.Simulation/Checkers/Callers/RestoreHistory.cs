@@ -12,7 +12,7 @@ namespace RaftSim.Simulation.Checkers;
 /// </summary>
 internal sealed class RestoreHistory
 {
-    private readonly List<Restored> _committed = [];
+    private readonly List<CompletedRestore> _committed = [];
     private readonly List<Step> _steps = [];
     private ArrayBufferWriter<byte> _written = new();
     private LogIndex _restoreId;
@@ -20,19 +20,19 @@ internal sealed class RestoreHistory
     private ulong _parts;
 
     /// <summary>The completed restores, in order.</summary>
-    public IReadOnlyList<Restored> Committed => _committed;
+    public IReadOnlyList<CompletedRestore> Committed => _committed;
 
     /// <summary>The steps that were in order, of all restores.</summary>
     public IReadOnlyList<Step> Steps => _steps;
 
     /// <summary>Returns the restore that an entry has completed, if any.</summary>
-    public Restored? CompletedAt(LogIndex index) => _committed.Find(restored => restored.Index == index);
+    public CompletedRestore? CompletedAt(LogIndex index) => _committed.Find(restored => restored.Index == index);
 
     /// <summary>Returns whether a restore may have been under way after an index.</summary>
     public bool WasOpenAfter(LogIndex index) => _restoreId != LogIndex.Zero || (_steps.Count > 0 && _steps[^1].Index > index);
 
     /// <summary>Handles the next step in the committed log. Returns the restore that the step completes, if any.</summary>
-    public Restored? Replay(in LogEntry entry, RestoreCommand command)
+    public CompletedRestore? Replay(in LogEntry entry, RestoreCommand command)
     {
         RestoreStep step = command.Step;
         if (step.Verb == RestoreVerb.Begin)
@@ -52,7 +52,7 @@ internal sealed class RestoreHistory
                 _parts++;
                 break;
             case RestoreVerb.Commit:
-                _committed.Add(new Restored(_restoreId, entry.Index, _written.WrittenSpan.ToArray()));
+                _committed.Add(new CompletedRestore(_restoreId, entry.Index, _written.WrittenSpan.ToArray()));
                 _restoreId = LogIndex.Zero;
                 break;
             case RestoreVerb.Abandon:
@@ -75,7 +75,7 @@ internal sealed class RestoreHistory
     /// <param name="Id">The index of its first step.</param>
     /// <param name="Index">The index of its last step.</param>
     /// <param name="State">The saved state.</param>
-    internal sealed record Restored(LogIndex Id, LogIndex Index, byte[] State)
+    internal sealed record CompletedRestore(LogIndex Id, LogIndex Index, byte[] State)
     {
         /// <summary>The autopilot settings in the saved state.</summary>
         public AutopilotConfig? Settings => Manifest.Autopilot;

@@ -37,7 +37,7 @@ internal sealed class RestoreReplyChecker(SimWorld world, CommitHistory history,
     {
         if (request is RestoreSnapshotRequest restore)
         {
-            _calls.Add(request, (history.Last, world.At(server).Current.Term));
+            _calls.Add(request, (history.Last, world.At(server).CurrentStatus.Term));
             _counts.Sent(Describe(restore.Step, restore.Payload));
             if (restore.Step.Verb == RestoreVerb.Abandon)
             {
@@ -222,9 +222,9 @@ internal sealed class RestoreReplyChecker(SimWorld world, CommitHistory history,
         }
 
         // It can drop the restore only while it can propose.
-        ulong waiting = status.LastIndex - LogIndex.Min(status.Applied, status.DurableIndex);
+        ulong backlog = status.LastIndex - LogIndex.Min(status.Applied, status.DurableIndex);
         bool isIdle = status.Applied >= open.Steps[^1] && status.TransferTarget.IsNone
-            && waiting < (ulong)world.At(leader).Options.UncommittedEntriesMax;
+            && backlog < (ulong)world.At(leader).Options.UncommittedEntriesMax;
         open.IdleSince = isIdle ? open.IdleSince ?? world.Now : null;
         open.DropBy ??= world.Now - open.IdleSince > _idleTimeoutMax ? status.LastIndex : null;
         if (open.DropBy <= history.Last && _newestTerm == open.Term)

@@ -42,7 +42,7 @@ internal sealed class SessionReplyChecker(SimWorld world, CommitHistory history)
     }
 
     /// <inheritdoc/>
-    public string? Delivered(TrackedCall call, ServerReply reply)
+    public string? CheckDelivered(TrackedCall call, ServerReply reply)
     {
         HasJudged = true;
         Replay();

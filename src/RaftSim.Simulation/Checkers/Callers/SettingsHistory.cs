@@ -22,7 +22,7 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex o
     private readonly Lookup<(AutopilotConfig Config, ulong? Cas), Writes> _writes = new();
     private readonly List<(LogIndex Index, AutopilotConfig Config)> _versions = [];
     private readonly List<LogIndex> _configurations = [];
-    private readonly Lookup<(LogIndex Index, ulong Servers), bool> _known = new();
+    private readonly Lookup<(LogIndex Index, ulong Servers), bool> _loggedConfigs = new();
     private readonly ReplyBuffer _replies = new();
     private readonly WireDecoder _decoder = new();
 
@@ -112,7 +112,7 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex o
         {
             if (log.EntryAt(index) is { Kind: EntryKind.Configuration } entry)
             {
-                _known.Add((index, Fingerprint(Codec.Decode(entry.Payload))), true);
+                _loggedConfigs.Add((index, Fingerprint(Codec.Decode(entry.Payload))), true);
             }
         }
 
@@ -151,7 +151,7 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex o
                 }
 
                 Writes writes = WritesOf(set.Config, set.Cas);
-                writes.Done.Add((entry.Index, isApplied));
+                writes.Logged.Add((entry.Index, isApplied));
                 Require(writes, $"when index {entry.Index} was committed");
                 break;
         }
@@ -175,7 +175,7 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex o
                 CheckWrite(response.Server, WritesOf(set.Config, set.Cas), reply.Applied, lowerBound);
                 break;
             case (SetAutopilotConfigRequest set, ErrorReply { Kind: not ServerErrorKind.OutcomeUnknown }):
-                WritesOf(set.Config, set.Cas).Refused++;
+                WritesOf(set.Config, set.Cas).Rejected++;
                 Require(WritesOf(set.Config, set.Cas), $"when server {response.Server} refused it");
                 break;
             case (GetAutopilotConfigRequest get, AutopilotConfigReply reply):
@@ -200,15 +200,15 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex o
     // candidates for later replies.
     private void CheckWrite(int server, Writes writes, bool isApplied, LogIndex lowerBound)
     {
-        int at = writes.Done.FindIndex(done => done.Index > lowerBound && done.IsDone == isApplied);
+        int at = writes.Logged.FindIndex(done => done.Index > lowerBound && done.IsDone == isApplied);
         if (at < 0)
         {
             throw new ViolationException(Name, $"server {server} replied that settings were {(isApplied ? "" : "not ")}written, "
                 + $"but no write after index {lowerBound} had that result");
         }
 
-        observed.Record(writes.Done[at].Index);
-        writes.Done.RemoveAt(at);
+        observed.Record(writes.Logged[at].Index);
+        writes.Logged.RemoveAt(at);
         writes.Reported++;
     }
 
@@ -238,7 +238,7 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex o
 
     private void CheckRead(int server, RaftConfigurationReply reply, bool isStale, LogIndex lowerBound)
     {
-        bool wasInLog = reply.Index == LogIndex.Zero || _known.Contains((reply.Index, Fingerprint(reply)))
+        bool wasInLog = reply.Index == LogIndex.Zero || _loggedConfigs.Contains((reply.Index, Fingerprint(reply)))
             || _deposed.Exists(last => reply.Index > last && reply.Index <= last + UnobservedMax);
         if (!wasInLog)
         {
@@ -268,10 +268,11 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex o
 
     private void Require(Writes writes, string when)
     {
-        if (writes.Done.Count + writes.Reported > writes.Calls - writes.Refused)
+        if (writes.Logged.Count + writes.Reported > writes.Calls - writes.Rejected)
         {
-            throw new ViolationException(Name, $"settings were sent {writes.Calls} times and refused {writes.Refused} times, but "
-                + $"reached the log {writes.Done.Count + writes.Reported} times {when}");
+            throw new ViolationException(
+                Name, $"settings were sent {writes.Calls} times and refused {writes.Rejected} times, but "
+                + $"reached the log {writes.Logged.Count + writes.Reported} times {when}");
         }
     }
 
@@ -304,13 +305,13 @@ internal sealed class SettingsHistory(CommitHistory history, LastObservedIndex o
     {
         public int Calls { get; set; }
 
-        public int Refused { get; set; }
+        public int Rejected { get; set; }
 
         public int Reported { get; set; }
 
         /// <summary>
         /// The indexes of these writes in the log and whether they took effect, except those already reported to a client.
         /// </summary>
-        public List<(LogIndex Index, bool IsDone)> Done { get; } = [];
+        public List<(LogIndex Index, bool IsDone)> Logged { get; } = [];
     }
 }

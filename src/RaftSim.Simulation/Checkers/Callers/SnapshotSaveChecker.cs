@@ -14,7 +14,7 @@ internal sealed class SnapshotSaveChecker(
     SimWorld world, CommitHistory history, SettingsHistory settings, RecordHistory records,
         Linearizability linearizability) : IChecker
 {
-    private const int CopiesMax = 4;
+    private const int ExportsMax = 4;
 
     // Lower and upper bounds, in true time, for 30 s on a server's clock. The upper bound allows for a pause before the
     // server starts its timer.
@@ -23,8 +23,8 @@ internal sealed class SnapshotSaveChecker(
 
     private readonly Lookup<ServerRequest, Call> _calls = new(ReferenceEqualityComparer.Instance);
     private readonly Lookup<ulong, Save> _saves = new();
-    private readonly PerServer<StateCopyTracker> _copies = new(_ => new StateCopyTracker());
-    private readonly Lookup<Term, StateCopyTracker> _copiesOfLeaders = new();
+    private readonly PerServer<SnapshotExportTracker> _exports = new(_ => new SnapshotExportTracker());
+    private readonly Lookup<Term, SnapshotExportTracker> _exportsByTerm = new();
     private readonly List<byte[]> _completed = [];
 
     /// <inheritdoc/>
@@ -40,30 +40,30 @@ internal sealed class SnapshotSaveChecker(
     /// <summary>Records an operation that a server submits to its apply stage, or that the stage has completed.</summary>
     public void RecordOp(int server, in SnapshotOp op, bool isDone)
     {
-        _copies[server].Record(op, isDone, world.Now);
-        if (_copies[server].Count > CopiesMax)
+        _exports[server].Record(op, isDone, world.Now);
+        if (_exports[server].Count > ExportsMax)
         {
-            throw NewViolation(server, $"holds more than {CopiesMax} copies of its state");
+            throw NewViolation(server, $"holds more than {ExportsMax} copies of its state");
         }
     }
 
     /// <inheritdoc/>
     public void Observe(in ServerObservation observation)
     {
-        StateCopyTracker copies = _copies[observation.Server];
+        SnapshotExportTracker exports = _exports[observation.Server];
         if (observation.BecameLeader)
         {
-            _copiesOfLeaders[observation.Now.Term] = copies;
+            _exportsByTerm[observation.Now.Term] = exports;
         }
 
-        if (copies.Count > 0 && !world.HasUserMachine && copies.HasUnusedSince(world.Now - _idleTimeoutMax))
+        if (exports.Count > 0 && !world.HasUserMachine && exports.HasUnusedSince(world.Now - _idleTimeoutMax))
         {
             throw NewViolation(observation.Server, $"still holds a copy of its state that was not read for {_idleTimeoutMax}");
         }
     }
 
     /// <inheritdoc/>
-    public void Stopped(int server) => _copies[server] = new StateCopyTracker();
+    public void Stopped(int server) => _exports[server] = new SnapshotExportTracker();
 
     /// <inheritdoc/>
     public void Requested(int server, ServerRequest request)
@@ -73,15 +73,15 @@ internal sealed class SnapshotSaveChecker(
             return;
         }
 
-        ref readonly RaftStatus receiver = ref world.At(server).Current;
-        ulong newest = 0;
+        ref readonly RaftStatus receiver = ref world.At(server).CurrentStatus;
+        ulong lastPart = 0;
         if (_saves.TryFind(saveRequest.Save, out Save save))
         {
-            newest = save.Parts.Keys.Max();
+            lastPart = save.Parts.Keys.Max();
             save.RequestedAt.TryAdd(saveRequest.Part, world.Now);
         }
 
-        _calls[request] = new(saveRequest.Stale ? receiver.HandedOut : history.Last, receiver.Term, newest);
+        _calls[request] = new(saveRequest.Stale ? receiver.HandedOut : history.Last, receiver.Term, lastPart);
     }
 
     /// <inheritdoc/>
@@ -93,7 +93,7 @@ internal sealed class SnapshotSaveChecker(
         }
 
         Call call = _calls[request];
-        StateCopyTracker? holder = HolderOf(observation.Server, request, call);
+        SnapshotExportTracker? holder = HolderOf(observation.Server, request, call);
         if (observation.Reply is SavedPartReply part)
         {
             CheckPart(observation.Server, request, call, request.Save == 0 ? Begin(observation, call, holder) : null, part);
@@ -106,19 +106,20 @@ internal sealed class SnapshotSaveChecker(
     }
 
     // Returns the exports of the server that replied, if that is certain.
-    private StateCopyTracker? HolderOf(int server, SaveSnapshotRequest request, Call call)
+    private SnapshotExportTracker? HolderOf(int server, SaveSnapshotRequest request, Call call)
     {
         if (request.Stale)
         {
-            return _copies[server];
+            return _exports[server];
         }
 
-        return world.At(server).Current.Term == call.Term && _copiesOfLeaders.TryFind(call.Term, out StateCopyTracker copies)
-            ? copies
+        return world.At(server).CurrentStatus.Term == call.Term
+            && _exportsByTerm.TryFind(call.Term, out SnapshotExportTracker exports)
+            ? exports
             : null;
     }
 
-    private bool MustServe(in ReplyObservation observation, SaveSnapshotRequest request, Call call, StateCopyTracker holder)
+    private bool MustServe(in ReplyObservation observation, SaveSnapshotRequest request, Call call, SnapshotExportTracker holder)
     {
         // A leader may also be too old for a save, or seem so.
         bool isRefused = observation.Reply is ErrorReply { Kind: ServerErrorKind.Refused };
@@ -128,7 +129,7 @@ internal sealed class SnapshotSaveChecker(
         }
 
         // A reader that waits for an export is rejected just before the export that evicts it is captured.
-        int capacity = isRefused ? CopiesMax - 1 : CopiesMax;
+        int capacity = isRefused ? ExportsMax - 1 : ExportsMax;
         if (request.Save == 0)
         {
             bool mayBeRestoring = history.Restores.WasOpenAfter(call.LowerBound)
@@ -143,12 +144,12 @@ internal sealed class SnapshotSaveChecker(
 
         // The newest part may be requested again until the next one is requested.
         bool isExpected = !save.RequestedAt.ContainsKey(request.Part + 1)
-            && (request.Part == call.Newest || (request.Part == call.Newest + 1 && !save.Parts[call.Newest].IsLast));
-        Duration usedAt = save.RequestedAt[call.Newest];
+            && (request.Part == call.LastPart || (request.Part == call.LastPart + 1 && !save.Parts[call.LastPart].IsLast));
+        Duration usedAt = save.RequestedAt[call.LastPart];
         return isExpected && world.Now - usedAt < _idleTimeoutMin && holder.UsedSince(usedAt) <= capacity;
     }
 
-    private Save Begin(in ReplyObservation observation, Call call, StateCopyTracker? holder)
+    private Save Begin(in ReplyObservation observation, Call call, SnapshotExportTracker? holder)
     {
         SavedPartReply first = (SavedPartReply)observation.Reply;
         LogPosition last = first.Last;
@@ -174,14 +175,14 @@ internal sealed class SnapshotSaveChecker(
     private void CheckPart(int server, SaveSnapshotRequest request, Call call, Save? save, SavedPartReply part)
     {
         HasJudged = true;
-        ulong wanted = request.Save == 0 ? 0 : request.Part;
-        if ((save is null && !_saves.TryFind(request.Save, out save)) || part.Part != wanted || wanted < call.Newest
-            || (wanted > 0 && !save.RequestedAt.ContainsKey(wanted - 1))
-            || save.Parts.Values.Any(known => known.IsLast && known.Part < wanted)
+        ulong expected = request.Save == 0 ? 0 : request.Part;
+        if ((save is null && !_saves.TryFind(request.Save, out save)) || part.Part != expected || expected < call.LastPart
+            || (expected > 0 && !save.RequestedAt.ContainsKey(expected - 1))
+            || save.Parts.Values.Any(known => known.IsLast && known.Part < expected)
             || (part.Save, part.Last, part.StateMachine) != (save.First.Save, save.First.Last, save.First.StateMachine))
         {
             throw NewViolation(
-                server, $"replied to a request for part {wanted} of save {request.Save} with part {part.Part} of save "
+                server, $"replied to a request for part {expected} of save {request.Save} with part {part.Part} of save "
                 + $"{part.Save} and index {part.Last.Index}, which is neither its next part nor its latest");
         }
 
@@ -191,11 +192,11 @@ internal sealed class SnapshotSaveChecker(
                 server, $"gave a part of {part.Content.Length} bytes, which is more than a restore may write at once");
         }
 
-        if (!save.Parts.TryAdd(wanted, part))
+        if (!save.Parts.TryAdd(expected, part))
         {
-            if (save.Parts[wanted].IsLast != part.IsLast || !save.Parts[wanted].Content.Span.SequenceEqual(part.Content.Span))
+            if (save.Parts[expected].IsLast != part.IsLast || !save.Parts[expected].Content.Span.SequenceEqual(part.Content.Span))
             {
-                throw NewViolation(server, $"repeated part {wanted} of a save with another content");
+                throw NewViolation(server, $"repeated part {expected} of a save with another content");
             }
         }
         else if (save.Parts.TryGetValue((ulong)save.Parts.Count - 1, out SavedPartReply? end) && end.IsLast)
@@ -247,9 +248,9 @@ internal sealed class SnapshotSaveChecker(
     private ViolationException NewViolation(int server, string detail) => new(Name, $"server {server} {detail}");
 
     // What was known at a request: the index that a new export must include, the server's term, and the save's newest part.
-    private readonly record struct Call(LogIndex LowerBound, Term Term, ulong Newest);
+    private readonly record struct Call(LogIndex LowerBound, Term Term, ulong LastPart);
 
-    private sealed record Save(SavedPartReply First, StateCopyTracker? Holder)
+    private sealed record Save(SavedPartReply First, SnapshotExportTracker? Holder)
     {
         public SortedDictionary<ulong, SavedPartReply> Parts { get; } = [];
 

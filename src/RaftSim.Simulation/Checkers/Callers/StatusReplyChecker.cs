@@ -30,7 +30,7 @@ internal sealed class StatusReplyChecker(SettingsHistory settings) : IReplyCheck
     }
 
     /// <inheritdoc/>
-    public string? Decided(TrackedCall call, ServerReply reply)
+    public string? CheckProduced(TrackedCall call, ServerReply reply)
     {
         HasJudged = true;
         RaftStatus now = call.Status;

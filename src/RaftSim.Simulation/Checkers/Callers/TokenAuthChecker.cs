@@ -46,7 +46,7 @@ internal sealed class TokenAuthChecker(CommitHistory history, RecordHistory reco
     /// <param name="check">The check.</param>
     /// <param name="cache">The cache on which the decision was based.</param>
     /// <param name="isAllowedRead">Whether it has allowed a request that changes nothing.</param>
-    public void Decided(AuthCheck check, RecordCache<RecordSet> cache, bool isAllowedRead)
+    public void CheckDecision(AuthCheck check, RecordCache<RecordSet> cache, bool isAllowedRead)
     {
         string claim = $"the API of server {check.Server} decided about a token by";
         if (!cache.IsComplete && !check.HasFailed)
@@ -64,7 +64,7 @@ internal sealed class TokenAuthChecker(CommitHistory history, RecordHistory reco
         LogIndex floor = isAllowedRead || check.HasFailed || check.HasNoOtherLeader ? check.Delivered : check.Committed;
         floor = LogIndex.Max(floor, _servers[check.Server].Found);
         RecordModel.Version version = records.RequireVersion(cache.Index, floor, claim, Name);
-        if (RecordModel.Difference(cache.Known.Records.Values, version.WithPrefix(cache.Prefix)) is { } difference)
+        if (RecordModel.Difference(cache.View.Records.Values, version.WithPrefix(cache.Prefix)) is { } difference)
         {
             throw new ViolationException(Name, $"{claim} a copy of index {cache.Index} that has {difference}");
         }

@@ -31,7 +31,7 @@ internal sealed class TransferReplyChecker(PerServer<LastContactTracker> contact
     }
 
     /// <inheritdoc/>
-    public string? Decided(TrackedCall call, ServerReply reply)
+    public string? CheckProduced(TrackedCall call, ServerReply reply)
     {
         HasJudged = true;
         TransferLeadershipRequest request = (TransferLeadershipRequest)call.Request;
@@ -39,7 +39,8 @@ internal sealed class TransferReplyChecker(PerServer<LastContactTracker> contact
         RecordAddresses(now.Configuration);
         bool hasTarget = request is not { Id: null, Address: null };
         ConfiguredServer target =
-            Array.Find(now.Configuration.Servers.ToArray(), one => ReferenceRules.IsNamed(one, request.Id, request.Address));
+            Array.Find(
+                now.Configuration.Servers.ToArray(), one => ReferenceRules.IsIdentifiedBy(one, request.Id, request.Address));
         bool isValid = reply switch
         {
             TransferLeadershipReply result => IsAccurate(call, result, now) && request switch

@@ -26,7 +26,7 @@ internal sealed class WaitReplyChecker(CommitHistory history) : IReplyChecker
     public void Stopped(int server) => _applied[server] = default;
 
     /// <inheritdoc/>
-    public string? Decided(TrackedCall call, ServerReply reply)
+    public string? CheckProduced(TrackedCall call, ServerReply reply)
     {
         HasJudged = true;
         WatchReply watched = (WatchReply)reply;

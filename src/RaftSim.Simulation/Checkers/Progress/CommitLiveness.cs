@@ -83,14 +83,14 @@ internal sealed class CommitLiveness(Func<int, MonoTime> clock) : IChecker
         // Each membership of a server has its own entry, because replies of an earlier one can arrive at any time.
         private readonly Lookup<(ServerId Id, DiskId Disk, LogIndex AddedAt), LogIndex> _matches = new();
         private readonly List<ulong> _matchIndexes = [];
-        private SharedStatus _kept = SharedStatus.Default;
+        private SharedStatus _lastStatus = SharedStatus.Default;
         private LogIndex _quorumIndex;
         private bool _isDirty;
 
         public DiskId Disk { get; } = disk;
 
         /// <summary>The status at the last observation.</summary>
-        public ref readonly RaftStatus Status => ref _kept.Value;
+        public ref readonly RaftStatus Status => ref _lastStatus.Value;
 
         public ReplicaLog Log { get; private set; } = new();
 
@@ -105,7 +105,7 @@ internal sealed class CommitLiveness(Func<int, MonoTime> clock) : IChecker
         {
             bool isSame = observation.Now.ConfigurationIndex == Status.ConfigurationIndex;
             _isDirty |= observation.Now.DurableIndex != Status.DurableIndex;
-            (_kept, Log) = (observation.SharedNow, observation.Log);
+            (_lastStatus, Log) = (observation.SharedNow, observation.Log);
             if (!isSame)
             {
                 (_quorumIndex, _isDirty) = (QuorumIndex(), false);
@@ -123,7 +123,7 @@ internal sealed class CommitLiveness(Func<int, MonoTime> clock) : IChecker
 
         public void RecordMatch(in RaftMessage reply, DiskId from)
         {
-            if (!_matches.TryFind((reply.From, from, reply.AddedAt), out LogIndex known) || known < reply.Index)
+            if (!_matches.TryFind((reply.From, from, reply.AddedAt), out LogIndex match) || match < reply.Index)
             {
                 _matches[(reply.From, from, reply.AddedAt)] = reply.Index;
                 _isDirty = true;
@@ -148,6 +148,6 @@ internal sealed class CommitLiveness(Func<int, MonoTime> clock) : IChecker
 
         // Ignores what a server acknowledged before it was removed and added again: that was about an earlier log.
         private LogIndex MatchOf(in ConfiguredServer member) =>
-            _matches.TryFind((member.Id, member.Disk, member.AddedAt), out LogIndex known) ? known : LogIndex.Zero;
+            _matches.TryFind((member.Id, member.Disk, member.AddedAt), out LogIndex match) ? match : LogIndex.Zero;
     }
 }

@@ -76,7 +76,7 @@ public sealed class ElectionsBegin(Func<int, MonoTime> clock, Func<int, Duration
             (follower.Incarnation, follower.TimerResetAt, follower.Previous) = (observation.Incarnation, at, null);
         }
 
-        follower.Kept = observation.SharedNow;
+        follower.LastStatus = observation.SharedNow;
         follower.Disk = observation.Disk;
         follower.SteppedAt = at;
     }
@@ -126,9 +126,9 @@ public sealed class ElectionsBegin(Func<int, MonoTime> clock, Func<int, Duration
     private sealed class Follower
     {
         /// <summary>The status after the last step.</summary>
-        public SharedStatus Kept { get; set; } = SharedStatus.Default;
+        public SharedStatus LastStatus { get; set; } = SharedStatus.Default;
 
-        public ref readonly RaftStatus Status => ref Kept.Value;
+        public ref readonly RaftStatus Status => ref LastStatus.Value;
 
         /// <summary>The incarnation of the server; 0 if it is down or was not observed yet.</summary>
         public int Incarnation { get; set; }

@@ -11,7 +11,7 @@ namespace RaftSim.Simulation.Checkers;
 /// "Raft does not guarantee liveness in the face of network faults", 2020).
 /// </summary>
 /// <param name="world">
-/// The world, in which clients must be sending writes. If there is a leader with nothing left to commit, the bound starts at
+/// The world, in which clients must be sending writes. If there is a leader, the bound starts at
 /// the third write that a server of that majority received.
 /// </param>
 internal sealed class LivenessUnderFaults(SimWorld world)
@@ -29,12 +29,12 @@ internal sealed class LivenessUnderFaults(SimWorld world)
 
     private static readonly Duration _pollInterval = Duration.Milliseconds(100);
 
-    private readonly long[] _since = new long[world.ServerCount * world.ServerCount];
+    private readonly long[] _reachableSince = new long[world.ServerCount * world.ServerCount];
     private readonly ulong[] _durable = new ulong[world.ServerCount];
     private readonly long[] _stableSince = new long[world.ServerCount];
     private readonly long[] _leaderSince = new long[world.ServerCount];
     private readonly int[] _writes = new int[world.ServerCount];
-    private readonly long[] _demandAt = new long[world.ServerCount];
+    private readonly long[] _pendingSince = new long[world.ServerCount];
     private readonly ulong[] _slowest = new ulong[world.ServerCount];
     private readonly long[] _caughtUpAt = new long[world.ServerCount];
     private readonly long[] _followedAt = new long[world.ServerCount];
@@ -101,7 +101,7 @@ internal sealed class LivenessUnderFaults(SimWorld world)
 
             long stable = Math.Max(reached, _caughtUpAt[server.Number]);
             HasChecked |= now - reached >= _bound.Nanos && _progressAt > reached;
-            long since = Math.Max(stable, hasLeader ? DemandSince(server, now) : Math.Max(_progressAt, _idleAt));
+            long since = Math.Max(stable, hasLeader ? PendingSince(server, now) : Math.Max(_progressAt, _idleAt));
             if (now - since >= _bound.Nanos)
             {
                 throw new ViolationException(Name, $"for {_bound.Rounded()} nothing was committed, although all that time server "
@@ -159,7 +159,7 @@ internal sealed class LivenessUnderFaults(SimWorld world)
         {
             ref long followed = ref _followedAt[other.Number];
             followed = other.Status.Leader == leader.Status.Self && other.Status.Term == leader.Status.Term ? now : followed;
-            long reached = _since[(leader.Number * world.ServerCount) + other.Number];
+            long reached = _reachableSince[(leader.Number * world.ServerCount) + other.Number];
             HasCheckedFollowers |= other != leader && now - Math.Max(reached, stable) >= _bound.Nanos;
             if (other != leader && now - Math.Max(followed, Math.Max(reached, stable)) >= _bound.Nanos)
             {
@@ -214,24 +214,24 @@ internal sealed class LivenessUnderFaults(SimWorld world)
         for (; _requests < world.Requests.Count; _requests++)
         {
             SimRequest request = world.Requests[_requests];
-            if (request.Request is not ProposeRequest || world.IsCopy(request.Server))
+            if (request.Request is not ProposeRequest || world.IsClone(request.Server))
             {
                 continue;
             }
 
             foreach (SimServer server in world.Servers)
             {
-                if (_since[(server.Number * world.ServerCount) + request.Server] < _lastPollAt
+                if (_reachableSince[(server.Number * world.ServerCount) + request.Server] < _lastPollAt
                     && ++_writes[server.Number] == WritesRequired)
                 {
-                    _demandAt[server.Number] = now;
+                    _pendingSince[server.Number] = now;
                 }
             }
         }
     }
 
-    private long DemandSince(SimServer server, long now) =>
-        _writes[server.Number] >= WritesRequired ? _demandAt[server.Number] : now;
+    private long PendingSince(SimServer server, long now) =>
+        _writes[server.Number] >= WritesRequired ? _pendingSince[server.Number] : now;
 
     // Returns since when a majority of voters, including the server itself, has been fault-free and in contact with the
     // server; the current time if there is no such majority.
@@ -242,7 +242,7 @@ internal sealed class LivenessUnderFaults(SimWorld world)
         ulong slowest = ulong.MaxValue;
         foreach (SimServer other in world.Servers)
         {
-            ref long since = ref _since[(server.Number * world.ServerCount) + other.Number];
+            ref long since = ref _reachableSince[(server.Number * world.ServerCount) + other.Number];
             bool isEligible = IsVoter(configuration, other) && IsFaultFree(other, now)
                 && (other == server || (Reaches(server, other) && Reaches(other, server) && IsUpToDate(server, other)));
             since = isEligible ? Math.Max(since, other.DisturbedAt) : now;
@@ -264,7 +264,7 @@ internal sealed class LivenessUnderFaults(SimWorld world)
 
         Span<long> stable = _stableSince.AsSpan(0, count);
         stable.Sort();
-        long own = _since[(server.Number * world.ServerCount) + server.Number];
+        long own = _reachableSince[(server.Number * world.ServerCount) + server.Number];
         return Math.Max(Math.Max(own, _unreliableAt), quorum.MajoritySince(stable));
     }
 
@@ -288,7 +288,7 @@ internal sealed class LivenessUnderFaults(SimWorld world)
 
     private static bool IsFaultFree(SimServer server, long now) => server is
         {
-            IsUp: true, IsObserved: true, HiddenImpairments: 0, DiskSlowdown: 1, PendingLoss: PendingDiskLoss.None, CrashAtIo: 0,
+            IsUp: true, IsObserved: true, GrayFailures: 0, DiskSlowdown: 1, PendingLoss: PendingDiskLoss.None, CrashAtIo: 0,
             Disk.IsFull: false,
         }
         && server.StepMean == Duration.Zero

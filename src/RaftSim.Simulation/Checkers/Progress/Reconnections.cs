@@ -108,7 +108,7 @@ internal sealed class Reconnections(SimWorld world) : IChecker
 
     private static bool IsFaultFree(SimServer server, long now) => server is
         {
-            IsUp: true, IsObserved: true, HiddenImpairments: 0, DiskSlowdown: 1, PendingLoss: PendingDiskLoss.None,
+            IsUp: true, IsObserved: true, GrayFailures: 0, DiskSlowdown: 1, PendingLoss: PendingDiskLoss.None,
                 Disk.IsFull: false,
         }
         && server.StepMean == Duration.Zero && server.DiskStall == Duration.Zero && server.DisturbedAt <= now;

@@ -75,7 +75,7 @@ internal sealed class VoteLiveness(Func<int, MonoTime> clock, Func<int, Duration
         }
 
         Require(observation.Server, voter, observation.Now);
-        voter.Kept = observation.SharedNow;
+        voter.LastStatus = observation.SharedNow;
     }
 
     private bool MustGrant(int server, Voter voter, in RaftMessage message, MonoTime at)
@@ -120,7 +120,7 @@ internal sealed class VoteLiveness(Func<int, MonoTime> clock, Func<int, Duration
 
     private sealed class Voter
     {
-        public SharedStatus Kept { get; set; } = SharedStatus.Default;
+        public SharedStatus LastStatus { get; set; } = SharedStatus.Default;
 
         /// <summary>The incarnation of the server; 0 if it is down or was not observed yet.</summary>
         public int Incarnation { get; set; }
@@ -128,7 +128,7 @@ internal sealed class VoteLiveness(Func<int, MonoTime> clock, Func<int, Duration
         public DiskId Disk { get; set; }
 
         /// <summary>The status at the last observation.</summary>
-        public ref readonly RaftStatus Status => ref Kept.Value;
+        public ref readonly RaftStatus Status => ref LastStatus.Value;
 
         /// <summary>The new addresses of servers. A late request from a former address may be ignored.</summary>
         public Lookup<DiskId, ServerAddress> NewAddresses { get; } = new();

@@ -122,11 +122,11 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
     private sealed class Promise
     {
         private Term _term;
-        private ServerId _follows;
+        private ServerId _currentLeader;
 
         // A message from a leader, received in the current step or in an earlier one that was not observed. It counts
         // once the server is known to have accepted it.
-        private (Term Term, ServerId From, MonoTime At)? _heard;
+        private (Term Term, ServerId From, MonoTime At)? _pendingContact;
 
         // The elections that a leader has triggered by a transfer, which means that it holds no lease any more. One step may
         // bring several, including late duplicates.
@@ -150,7 +150,7 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
         public void Start(in ServerObservation seen, MonoTime at)
         {
             (Incarnation, Disk, IsLive) = (seen.Incarnation, seen.Disk, true);
-            (Since, Leader, _heard, _follows) = (at, default, null, default);
+            (Since, Leader, _pendingContact, _currentLeader) = (at, default, null, default);
             _allowed.Clear();
         }
 
@@ -160,9 +160,9 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
             StartupMessages.Clear();
         }
 
-        public void Update(in RaftStatus status) => (_term, _follows) = (status.Term, status.Leader);
+        public void Update(in RaftStatus status) => (_term, _currentLeader) = (status.Term, status.Leader);
 
-        public void RecordLeaderMessage(Term term, ServerId from, MonoTime at) => _heard = (term, from, at);
+        public void RecordLeaderMessage(Term term, ServerId from, MonoTime at) => _pendingContact = (term, from, at);
 
         /// <summary>
         /// Completes the step of the last message from a leader once time has passed. The server has accepted the
@@ -170,22 +170,23 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
         /// </summary>
         public void CompleteStep(MonoTime at)
         {
-            if (_heard is { } heard && heard.At < at)
+            if (_pendingContact is { } heard && heard.At < at)
             {
-                if (heard.Term == _term && heard.From == _follows)
+                if (heard.Term == _term && heard.From == _currentLeader)
                 {
                     (Since, Leader) = (heard.At, heard.From);
                     _allowed.Clear();
                 }
 
-                _heard = null;
+                _pendingContact = null;
             }
         }
 
-        public bool IsMadeTo(ServerId candidate) => candidate == Leader || candidate == _follows || candidate == _heard?.From;
+        public bool IsMadeTo(ServerId candidate) =>
+            candidate == Leader || candidate == _currentLeader || candidate == _pendingContact?.From;
 
         /// <summary>Ends the promise, because the leader itself requests a vote and so no longer leads.</summary>
-        public void Release() => (Since, _heard) = (null, null);
+        public void Release() => (Since, _pendingContact) = (null, null);
 
         public void Allow(Term term, ServerId candidate) => _allowed.Add((term, candidate));
 

@@ -14,7 +14,7 @@ internal sealed class ModelServer(int number)
     private readonly List<ServerId> _preVoteGrants = [];
     private readonly List<LogPosition> _votePositions = [];
     private readonly List<LogPosition> _offers = [];
-    private SharedStatus _kept = SharedStatus.Unknown;
+    private SharedStatus _lastStatus = SharedStatus.Unknown;
     private Configuration _campaignConfig = Configuration.Empty;
     private bool _positionsOverflowed;
     private bool _offersOverflowed;
@@ -31,7 +31,7 @@ internal sealed class ModelServer(int number)
     public bool IsLive { get; private set; }
 
     /// <summary>The status at the last observation.</summary>
-    public ref readonly RaftStatus Status => ref _kept.Value;
+    public ref readonly RaftStatus Status => ref _lastStatus.Value;
 
     public ReplicaLog Log { get; private set; } = new();
 
@@ -47,7 +47,7 @@ internal sealed class ModelServer(int number)
     public Term NewestTerm { get; private set; }
 
     /// <summary>How far the log is known to match that of its term's leader, by what that leader has sent.</summary>
-    public LogIndex Matched { get; private set; }
+    public LogIndex MatchIndex { get; private set; }
 
     /// <summary>
     /// Whether the server campaigns because of a leadership transfer (TimeoutNow). Null if it did not campaign, or if it had
@@ -72,9 +72,9 @@ internal sealed class ModelServer(int number)
         // The server may have handled messages that came during its start in this very step. One of them may have been a
         // TimeoutNow, which the model does not know.
         LogIndex acked = _ackedIn == Status.Term ? _acked : LogIndex.Zero;
-        Matched = LogIndex.Min(Received.IsIncomplete ? Status.LastIndex : acked, Status.LastIndex);
+        MatchIndex = LogIndex.Min(Received.IsIncomplete ? Status.LastIndex : acked, Status.LastIndex);
         UpdateMatched();
-        Matched = LogIndex.Max(Matched, LastMatchingOffer(Log));
+        MatchIndex = LogIndex.Max(MatchIndex, LastMatchingOffer(Log));
         _positionsOverflowed = Status.Role != RaftRole.Follower || Status.Vote == Status.Self;
         IsTransfer = null;
         Received.Clear();
@@ -113,7 +113,7 @@ internal sealed class ModelServer(int number)
         }
 
         UpdateMatched();
-        Matched = LogIndex.Max(Matched, LastMatchingOffer(Log));
+        MatchIndex = LogIndex.Max(MatchIndex, LastMatchingOffer(Log));
         Received.Clear();
         HasSent = false;
     }
@@ -272,7 +272,7 @@ internal sealed class ModelServer(int number)
     private LogIndex MatchedIn(Term term)
     {
         LogIndex acked = term == _ackedIn ? _acked : LogIndex.Zero;
-        return term == Status.Term ? LogIndex.Max(Matched, acked) : acked;
+        return term == Status.Term ? LogIndex.Max(MatchIndex, acked) : acked;
     }
 
     // Another message from a leader that the server already follows explains nothing new.
@@ -291,7 +291,7 @@ internal sealed class ModelServer(int number)
         LogPosition end = AppendContent.EndOf(append);
         if (append.Term == Status.Term && Received.Appends.Count == 0 && Has(end))
         {
-            Matched = LogIndex.Max(Matched, end.Index);
+            MatchIndex = LogIndex.Max(MatchIndex, end.Index);
             Received.AddCommit(LogIndex.Min(append.Commit, end.Index));
             return;
         }
@@ -303,7 +303,7 @@ internal sealed class ModelServer(int number)
     {
         if (Has(last))
         {
-            Matched = LogIndex.Max(Matched, last.Index);
+            MatchIndex = LogIndex.Max(MatchIndex, last.Index);
             Received.AddCommit(last.Index);
         }
 
@@ -343,12 +343,12 @@ internal sealed class ModelServer(int number)
     // message buffer overflowed, the messages may have contained the whole log.
     private void UpdateMatched()
     {
-        Matched = Received.IsIncomplete ? Status.LastIndex : Matched;
+        MatchIndex = Received.IsIncomplete ? Status.LastIndex : MatchIndex;
         foreach (AppendContent acked in Received.Appends)
         {
             if (acked.Term == Status.Term && Has(acked.End))
             {
-                Matched = LogIndex.Max(Matched, acked.End.Index);
+                MatchIndex = LogIndex.Max(MatchIndex, acked.End.Index);
             }
         }
     }
@@ -370,12 +370,12 @@ internal sealed class ModelServer(int number)
     // The server's vote requests, and the responses of others, belong to the previous term.
     private void EnterTerm()
     {
-        Matched = LogIndex.Zero;
+        MatchIndex = LogIndex.Zero;
         _matches.Clear();
         _preVoteGrants.Clear();
         _votePositions.Clear();
         _positionsOverflowed = false;
     }
 
-    private void SetStatus(in ServerObservation seen) => (_kept, Log) = (seen.SharedNow, seen.Log);
+    private void SetStatus(in ServerObservation seen) => (_lastStatus, Log) = (seen.SharedNow, seen.Log);
 }

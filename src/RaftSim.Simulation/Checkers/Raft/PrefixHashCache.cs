@@ -9,7 +9,7 @@ internal sealed class PrefixHashCache
     private readonly PagedList<CachedEntry> _cache = new();
 
     // The entries that were overwritten in that list, keyed by the hash of the prefix before them and their term.
-    private readonly Lookup<(ulong Before, Term Term), LogEntry> _replaced = new();
+    private readonly Lookup<(ulong Before, Term Term), LogEntry> _overwritten = new();
 
     /// <summary>Finds the entry of a term that any log has had after a prefix.</summary>
     public bool TryFind(ulong before, LogIndex index, Term term, out LogEntry entry)
@@ -21,7 +21,7 @@ internal sealed class PrefixHashCache
             return true;
         }
 
-        return _replaced.TryFind((before, term), out entry);
+        return _overwritten.TryFind((before, term), out entry);
     }
 
     /// <summary>Returns the same as <see cref="ReplicaLog.Hash"/>.</summary>
@@ -36,7 +36,7 @@ internal sealed class PrefixHashCache
                 return cached.PrefixHash;
             }
 
-            _replaced[(cached.Before, cached.Entry.Term)] = cached.Entry;
+            _overwritten[(cached.Before, cached.Entry.Term)] = cached.Entry;
         }
 
         ulong prefix = ReplicaLog.Hash(before, entry);

@@ -125,7 +125,7 @@ public sealed partial class Refinement
     }
 
     private static bool MayAcknowledge(ModelServer model, LogIndex index) => index <= model.Status.DurableIndex
-        && index <= LogIndex.Max(model.Matched, model.Status.Snapshot.Index);
+        && index <= LogIndex.Max(model.MatchIndex, model.Status.Snapshot.Index);
 
     // §3.4: a candidate leads once its term is durable and it is elected, which may happen in this very step.
     private void RequireLeadership(ModelServer model, in RaftMessage message)
@@ -241,7 +241,7 @@ public sealed partial class Refinement
         if (claims.Acknowledged > LogIndex.Zero && !MayAcknowledge(model, claims.Acknowledged))
         {
             throw Error(model, $"acknowledges index {claims.Acknowledged} in term {now.Term}, but its log is durable up to "
-                + $"{now.DurableIndex} and known to match the leader's up to {model.Matched}");
+                + $"{now.DurableIndex} and known to match the leader's up to {model.MatchIndex}");
         }
 
         if (claims.PreVotePosition is { } last && !model.IsValidVotePosition(last))

@@ -28,7 +28,7 @@ public sealed partial class Refinement : IChecker
     /// <summary>
     /// Returns whether a clone of another server runs at an address. The responses of a clone do not count.
     /// </summary>
-    internal Func<ServerAddress, bool> IsCopy { get; init; } = _ => false;
+    internal Func<ServerAddress, bool> IsClone { get; init; } = _ => false;
 
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; } = false;
@@ -61,7 +61,7 @@ public sealed partial class Refinement : IChecker
                 CheckDeferredClaims(model, model.Status.Term);
             }
 
-            model.Receive(message, IsCopy(envelope.FromAddress) ? default : envelope.FromDisk);
+            model.Receive(message, IsClone(envelope.FromAddress) ? default : envelope.FromDisk);
         }
     }
 

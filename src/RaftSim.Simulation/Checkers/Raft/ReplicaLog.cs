@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Checkers;
 public sealed class ReplicaLog
 {
     private readonly PagedList<Record> _records = new();
-    private readonly PrefixHashCache? _known;
+    private readonly PrefixHashCache? _cache;
 
     /// <summary>Creates an empty log.</summary>
     public ReplicaLog()
@@ -16,7 +16,7 @@ public sealed class ReplicaLog
     }
 
     /// <summary>Creates an empty log that shares the hashes of other logs.</summary>
-    internal ReplicaLog(PrefixHashCache known) => _known = known;
+    internal ReplicaLog(PrefixHashCache cache) => _cache = cache;
 
     /// <summary>The last index.</summary>
     public LogIndex LastIndex => new((ulong)_records.Count);
@@ -36,7 +36,7 @@ public sealed class ReplicaLog
     {
         Invariant.Require(entry.Index == LastIndex.Next);
         ulong before = HashAt(LastIndex);
-        _records.Add(new Record(entry, _known?.Hash(before, entry) ?? Hash(before, entry)));
+        _records.Add(new Record(entry, _cache?.Hash(before, entry) ?? Hash(before, entry)));
     }
 
     /// <summary>Returns the hash of a prefix from that of the prefix before its last entry.</summary>
@@ -121,7 +121,7 @@ public sealed class ReplicaLog
             return node.EntryAt(index);
         }
 
-        return _known is not null && _known.TryFind(HashAt(LastIndex), index, node.TermAt(index), out LogEntry entry)
+        return _cache is not null && _cache.TryFind(HashAt(LastIndex), index, node.TermAt(index), out LogEntry entry)
             ? entry
             : throw new ViolationException(
                 "log-matching", $"{server} has term {node.TermAt(index)} at index {index}, but no log had such an entry there");

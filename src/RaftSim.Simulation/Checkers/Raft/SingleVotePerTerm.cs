@@ -122,7 +122,7 @@ internal sealed class SingleVotePerTerm(Func<int, bool> isClone) : IChecker
     {
         public Term Term { get; private set; }
 
-        public List<(ServerId Voter, bool IsCopy)> Votes { get; } = [];
+        public List<(ServerId Voter, bool IsClone)> Votes { get; } = [];
 
         public void Reset(Term term)
         {

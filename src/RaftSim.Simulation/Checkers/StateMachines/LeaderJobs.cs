@@ -33,7 +33,7 @@ internal sealed class LeaderJobs(CommitHistory history) : IChecker
     // Every step of a leader scans the latest runs, so a long simulation must not keep all.
     private const int RunsKept = 16;
 
-    private readonly List<Run> _runs = [];
+    private readonly List<JobRun> _runs = [];
 
     /// <inheritdoc/>
     public string Name => "leader-jobs";
@@ -51,13 +51,13 @@ internal sealed class LeaderJobs(CommitHistory history) : IChecker
             "its leader session is over or too long");
         Require(seen.Entry > LogIndex.Zero && seen.Entry <= history.Last && history.EntryAt(seen.Entry).Term == status.Term,
             seen, "that is not the index of a committed entry of its term");
-        foreach (RestoreHistory.Restored restored in history.Restores.Committed)
+        foreach (RestoreHistory.CompletedRestore restored in history.Restores.Committed)
         {
             Require(restored.Index < seen.Entry || restored.Index > status.HandedOut, seen, "a state was restored since");
         }
 
         bool isNew = true;
-        foreach (Run run in _runs)
+        foreach (JobRun run in _runs)
         {
             isNew &= run.FencingToken != seen.FencingToken || run.Term != status.Term;
 
@@ -76,7 +76,7 @@ internal sealed class LeaderJobs(CommitHistory history) : IChecker
 
     private void CheckStart(in JobObservation seen, Duration now)
     {
-        foreach (Run run in _runs)
+        foreach (JobRun run in _runs)
         {
             if (run.Term <= seen.Status.Term ? run.FencingToken >= seen.FencingToken : run.FencingToken <= seen.FencingToken)
             {
@@ -93,7 +93,7 @@ internal sealed class LeaderJobs(CommitHistory history) : IChecker
             }
         }
 
-        _runs.Add(new Run(seen.Status.Term, seen.FencingToken, now));
+        _runs.Add(new JobRun(seen.Status.Term, seen.FencingToken, now));
         _runs.RemoveRange(0, Math.Max(0, _runs.Count - RunsKept));
     }
 
@@ -106,5 +106,5 @@ internal sealed class LeaderJobs(CommitHistory history) : IChecker
         }
     }
 
-    private readonly record struct Run(Term Term, ulong FencingToken, Duration BeganAt);
+    private readonly record struct JobRun(Term Term, ulong FencingToken, Duration BeganAt);
 }

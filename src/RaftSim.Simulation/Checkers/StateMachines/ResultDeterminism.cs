@@ -21,7 +21,7 @@ internal sealed class ResultDeterminism(SimWorld world)
 
     private const string ExternalCauses = "the result depends on a clock, random numbers or earlier queries";
 
-    private readonly List<Applied> _log = [];
+    private readonly List<AppliedResult> _log = [];
     private readonly List<LogIndex> _indexes = [];
     private MachineReplica? _replica;
 
@@ -40,7 +40,7 @@ internal sealed class ResultDeterminism(SimWorld world)
     public int Restores { get; private set; }
 
     /// <summary>Handles an entry that a server has applied.</summary>
-    public void HandleApplied(in Applied applied)
+    public void HandleApplied(in AppliedResult applied)
     {
         LogIndex index = applied.Entry.Index;
         if (index > Last)
@@ -54,13 +54,13 @@ internal sealed class ResultDeterminism(SimWorld world)
         int at = _indexes.BinarySearch(index);
         if (world.Commands.HasCustomCommands && at >= 0 && applied.IsCommand)
         {
-            Applied first = _log[at];
+            AppliedResult first = _log[at];
             HasChecked = true;
             if (!Same(first.Result, applied.Result))
             {
                 throw Mismatch(
                     $"{Describe(applied)}, but server {first.Server} with {ByteFormatter.Of(first.Result.Span)}",
-                    applied.Restored > LogIndex.Zero ? applied : first, applied.IsUpgraded != first.IsUpgraded);
+                    applied.RestoredFrom > LogIndex.Zero ? applied : first, applied.IsUpgraded != first.IsUpgraded);
             }
         }
     }
@@ -86,7 +86,7 @@ internal sealed class ResultDeterminism(SimWorld world)
             return;
         }
 
-        if (_checkpointReplica?.Last.Index > stage.LastApplied)
+        if (_checkpointReplica?.LastEntry.Index > stage.LastApplied)
         {
             world.StateDirectories.Scratch.Close(_checkpointReplica.Machine);
             _checkpointReplica = null;
@@ -135,13 +135,13 @@ internal sealed class ResultDeterminism(SimWorld world)
             {
                 foreach (QuerySample sample in samples)
                 {
-                    Compare(server.Number, stage.Restored, sample.Query, stage.QueryNow(sample.Query), sample.Expected);
+                    Compare(server.Number, stage.RestoredIndex, sample.Query, stage.QueryNow(sample.Query), sample.Expected);
                 }
             }
         }
 
-        RequireSnapshot(replica, samples, isLate: false);
-        RequireSnapshot(replica, SampleQueries(replica), isLate: true);
+        RequireSnapshot(replica, samples, readsLate: false);
+        RequireSnapshot(replica, SampleQueries(replica), readsLate: true);
     }
 
     // An older version may know fewer queries.
@@ -167,30 +167,30 @@ internal sealed class ResultDeterminism(SimWorld world)
 
     // Restores a clone from a snapshot and compares its results. If readsLate is true, more commands are applied between
     // capturing the state and reading it.
-    private void RequireSnapshot(MachineReplica replica, QuerySample[] samples, bool isLate)
+    private void RequireSnapshot(MachineReplica replica, QuerySample[] samples, bool readsLate)
     {
-        ulong from = isLate ? FirstCommandSeed + ExtraCommands : FirstCommandSeed;
-        LogIndex index = replica.Last.Index;
-        MachineReplica copy = new(world);
+        ulong from = readsLate ? FirstCommandSeed + ExtraCommands : FirstCommandSeed;
+        LogIndex index = replica.LastEntry.Index;
+        MachineReplica clone = new(world);
         ReadOnlyMemory<byte>[] expected = [];
-        Action applyMore = () => expected = Continue(replica, from);
-        string problem = replica.CopyTo(copy, isLate ? applyMore : () => { });
+        Action applyMore = () => expected = ApplyExtra(replica, from);
+        string problem = replica.CopyTo(clone, readsLate ? applyMore : () => { });
 
         // SimpleStateMachine saves its whole state at the capture, so reading that late cannot change it.
-        bool mayBeLate = isLate && replica.Machine is not SimpleStateMachine;
+        bool mayBeLate = readsLate && replica.Machine is not SimpleStateMachine;
         if (problem.Length > 0)
         {
             throw new ViolationException(Name, $"a snapshot of index {index} failed"
-                + $"{(isLate ? " when later commands were applied before it was read" : "")}: {problem}");
+                + $"{(readsLate ? " when later commands were applied before it was read" : "")}: {problem}");
         }
 
-        if (!copy.IsRestored)
+        if (!clone.IsRestored)
         {
             return;
         }
 
         HasChecked = true;
-        if (!isLate)
+        if (!readsLate)
         {
             applyMore();
         }
@@ -200,7 +200,7 @@ internal sealed class ResultDeterminism(SimWorld world)
             + (mayBeLate ? "; or the source that Capture returns sees the commands that are applied before it is read" : "");
         foreach (QuerySample sample in samples)
         {
-            QueryResult actual = copy.Query(sample.Query);
+            QueryResult actual = clone.Query(sample.Query);
             if (!Same(actual, sample.Expected))
             {
                 throw new ViolationException(
@@ -209,7 +209,7 @@ internal sealed class ResultDeterminism(SimWorld world)
             }
         }
 
-        ReadOnlyMemory<byte>[] results = Continue(copy, from);
+        ReadOnlyMemory<byte>[] results = ApplyExtra(clone, from);
         for (int i = 0; i < results.Length; i++)
         {
             if (!Same(expected[i], results[i]))
@@ -223,12 +223,12 @@ internal sealed class ResultDeterminism(SimWorld world)
     }
 
     // Applies commands that no server gets.
-    private ReadOnlyMemory<byte>[] Continue(MachineReplica replica, ulong from)
+    private ReadOnlyMemory<byte>[] ApplyExtra(MachineReplica replica, ulong from)
     {
         ReadOnlyMemory<byte>[] results = new ReadOnlyMemory<byte>[ExtraCommands];
         for (int i = 0; i < results.Length; i++)
         {
-            AppliedEntry last = replica.Last;
+            AppliedEntry last = replica.LastEntry;
             results[i] = replica.Apply(
                 new(last.Index.Next, last.Term, last.Time, default, world.Commands.MakeCommand(from + (ulong)i)));
         }
@@ -238,9 +238,9 @@ internal sealed class ResultDeterminism(SimWorld world)
 
     private void CatchUp(MachineReplica replica, LogIndex? through = null)
     {
-        for (; replica.Count < _log.Count && !(_indexes[replica.Count] > through); replica.Count++)
+        for (; replica.AppliedCount < _log.Count && !(_indexes[replica.AppliedCount] > through); replica.AppliedCount++)
         {
-            Applied applied = _log[replica.Count];
+            AppliedResult applied = _log[replica.AppliedCount];
             ReadOnlyMemory<byte> result = replica.Apply(applied.Entry);
             if (applied.IsCommand && !Same(applied.Result, result))
             {
@@ -265,19 +265,19 @@ internal sealed class ResultDeterminism(SimWorld world)
     }
 
     // Only the mismatch is certain, so the message lists possible causes, the most likely first.
-    private ViolationException Mismatch(string message, in Applied by, bool areOtherVersions) => new(Name, by switch
+    private ViolationException Mismatch(string message, in AppliedResult by, bool areOtherVersions) => new(Name, by switch
     {
         _ when areOtherVersions => $"{message}. One result is from {VersionOf(world.Options.StateMachine())}, and one from "
             + $"{VersionOf(world.Versions.Validator)}. Possible causes: the versions return different command results, such "
             + $"as with a new field; or {ExternalCauses}",
-        { Restored.Value: > 0 } => $"{message}; server {by.Server} had restored a snapshot of index {by.Restored}. "
+        { RestoredFrom.Value: > 0 } => $"{message}; server {by.Server} had restored a snapshot of index {by.RestoredFrom}. "
             + $"Possible causes: {SnapshotCauses}; or {ExternalCauses}",
         _ => $"{message}; no snapshot was restored. Possible causes: {ExternalCauses}",
     });
 
     private static string VersionOf(IStateMachine machine) => $"{machine.GetType().Name} with CodeVersion {machine.CodeVersion}";
 
-    private static string Describe(in Applied applied) =>
+    private static string Describe(in AppliedResult applied) =>
         $"server {applied.Server} replied to command {ByteFormatter.Of(applied.Entry.Payload.Span)} at index "
             + $"{applied.Entry.Index} "
             + $"with {ByteFormatter.Of(applied.Result.Span)}";
@@ -301,10 +301,10 @@ internal sealed class ResultDeterminism(SimWorld world)
     /// <param name="Result">The result.</param>
     /// <param name="IsCommand">Whether the entry was a command for the state machine itself.</param>
     /// <param name="Server">The server.</param>
-    /// <param name="Restored">
+    /// <param name="RestoredFrom">
     /// The last entry in the snapshot from which the server was restored; 0 if there was none.
     /// </param>
     /// <param name="IsUpgraded">Whether the server ran <see cref="SimOptions.UpgradedStateMachine"/>.</param>
-    public readonly record struct Applied(
-        AppliedEntry Entry, ReadOnlyMemory<byte> Result, bool IsCommand, int Server, LogIndex Restored, bool IsUpgraded);
+    public readonly record struct AppliedResult(
+        AppliedEntry Entry, ReadOnlyMemory<byte> Result, bool IsCommand, int Server, LogIndex RestoredFrom, bool IsUpgraded);
 }

@@ -11,9 +11,9 @@ internal sealed class StatesOnDisk(SimWorld world) : IChecker
 {
     public const string Name = "state-on-disk";
 
-    private readonly PerServer<Run> _runs = new(_ => new Run());
+    private readonly PerServer<IncarnationState> _incarnations = new(_ => new IncarnationState());
     private readonly PerServer<LogIndex> _durable = new(_ => LogIndex.Zero);
-    private readonly Lookup<LogIndex, Extras> _extras = new();
+    private readonly Lookup<LogIndex, CheckpointMetadata> _metadata = new();
 
     /// <inheritdoc/>
     string IChecker.Name => Name;
@@ -23,52 +23,52 @@ internal sealed class StatesOnDisk(SimWorld world) : IChecker
     public bool? HasJudged { get; private set; }
 
     /// <summary>Handles the start of a state machine whose checkpoint has an index; 0 if it has no checkpoint.</summary>
-    public void Opened(int server, LogIndex index, Extras extras)
+    public void Opened(int server, LogIndex index, CheckpointMetadata metadata)
     {
         if (index < _durable[server])
         {
             throw Error(server, $"has opened {Describe(index)}, although its state was durable up to index {_durable[server]}");
         }
 
-        if (_extras.TryFind(index, out Extras stored) && stored != extras)
+        if (_metadata.TryFind(index, out CheckpointMetadata stored) && stored != metadata)
         {
-            throw Error(server, $"has opened {Describe(index)} and {extras}, but that state was persisted with {stored}");
+            throw Error(server, $"has opened {Describe(index)} and {metadata}, but that state was persisted with {stored}");
         }
 
         HasJudged = HasJudged == true || index > LogIndex.Zero;
         _durable[server] = index;
-        _runs[server] = new Run { IsOpen = true, Opened = index };
+        _incarnations[server] = new IncarnationState { IsOpen = true, Opened = index };
     }
 
     /// <summary>Handles a call of <see cref="IDiskStateMachine.Persist"/>.</summary>
-    public void Persisted(int server, LogIndex index, Extras extras)
+    public void Persisted(int server, LogIndex index, CheckpointMetadata metadata)
     {
-        _runs[server].Persisted = index;
-        _extras.Add(index, extras);
+        _incarnations[server].Persisted = index;
+        _metadata.Add(index, metadata);
     }
 
     /// <summary>Handles the commit of an operator's restore.</summary>
-    public void Replaced(int server, LogIndex index) => _runs[server].Replaced = index;
+    public void RestoredThrough(int server, LogIndex index) => _incarnations[server].RestoredThrough = index;
 
     /// <summary>Handles the capture of a full snapshot that the server will store.</summary>
     public void Captured(int server, LogIndex index)
     {
-        Run run = _runs[server];
-        if (run.IsOpen && run.Requests-- == 0)
+        IncarnationState state = _incarnations[server];
+        if (state.IsOpen && state.SnapshotRequests-- == 0)
         {
             throw Error(server, $"takes a snapshot of index {index}, although no server has asked for one");
         }
 
-        run.InSnapshot = LogIndex.Max(run.InSnapshot, index);
+        state.SnapshotIndex = LogIndex.Max(state.SnapshotIndex, index);
     }
 
     /// <summary>Records what is durable, after a batch of calls that no crash has interrupted.</summary>
     public void RecordDurable(int server, LogIndex? reported)
     {
-        Run run = _runs[server];
+        IncarnationState state = _incarnations[server];
         LogIndex synced =
-            reported is { } index ? LogIndex.Min(world.Checkers.Order.ToLogIndex(index), run.Persisted) : run.Persisted;
-        _durable[server] = LogIndex.Max(_durable[server], LogIndex.Max(synced, run.Replaced));
+            reported is { } index ? LogIndex.Min(world.Checkers.Order.ToLogIndex(index), state.Persisted) : state.Persisted;
+        _durable[server] = LogIndex.Max(_durable[server], LogIndex.Max(synced, state.RestoredThrough));
     }
 
     /// <summary>Resets the durable index of a server, because its disk was wiped.</summary>
@@ -77,35 +77,35 @@ internal sealed class StatesOnDisk(SimWorld world) : IChecker
     /// <inheritdoc/>
     public void Restored(int server, int incarnation, LogIndex through)
     {
-        Run run = _runs[server];
-        if (run.IsOpen && through <= run.Opened)
+        IncarnationState state = _incarnations[server];
+        if (state.IsOpen && through <= state.Opened)
         {
-            throw Error(server, $"restores a snapshot of index {through} over {Describe(run.Opened)}");
+            throw Error(server, $"restores a snapshot of index {through} over {Describe(state.Opened)}");
         }
 
-        run.Replaced = run.IsOpen ? through : LogIndex.Zero;
+        state.RestoredThrough = state.IsOpen ? through : LogIndex.Zero;
     }
 
     /// <inheritdoc/>
     public void Received(int server, in Envelope envelope)
     {
-        Run run = _runs[server];
+        IncarnationState state = _incarnations[server];
         if (envelope.Message.Kind == ServerMessageKind.SnapshotRequest)
         {
-            run.Requests++;
+            state.SnapshotRequests++;
         }
         else if (envelope.Message.Kind == ServerMessageKind.SnapshotChunk && envelope.Message.Body is SnapshotChunk chunk)
         {
-            run.InSnapshot = LogIndex.Max(run.InSnapshot, chunk.Snapshot.Last.Index);
+            state.SnapshotIndex = LogIndex.Max(state.SnapshotIndex, chunk.Snapshot.Last.Index);
         }
     }
 
     /// <inheritdoc/>
     public void Observe(in ServerObservation observation)
     {
-        Run run = _runs[observation.Server];
+        IncarnationState state = _incarnations[observation.Server];
         LogIndex start = observation.Now.LogStart.Index;
-        if (run.IsOpen && start > _durable[observation.Server] && start > run.InSnapshot)
+        if (state.IsOpen && start > _durable[observation.Server] && start > state.SnapshotIndex)
         {
             throw Error(observation.Server, $"has dropped its log up to index {start}, but its state is durable only up to "
                 + $"index {_durable[observation.Server]}");
@@ -113,7 +113,7 @@ internal sealed class StatesOnDisk(SimWorld world) : IChecker
     }
 
     /// <inheritdoc/>
-    public void Stopped(int server) => _runs[server] = new Run();
+    public void Stopped(int server) => _incarnations[server] = new IncarnationState();
 
     /// <summary>Describes an opened state.</summary>
     public static string Describe(LogIndex index) =>
@@ -122,10 +122,10 @@ internal sealed class StatesOnDisk(SimWorld world) : IChecker
     private static ViolationException Error(int server, string message) => new(Name, $"server {server} {message}");
 
     /// <summary>The metadata that a server persists alongside the state of its state machine.</summary>
-    internal readonly record struct Extras(int Sessions, RunningChecksum Checksum);
+    internal readonly record struct CheckpointMetadata(int Sessions, RunningChecksum Checksum);
 
     // The tracked state of one incarnation.
-    private sealed class Run
+    private sealed class IncarnationState
     {
         public bool IsOpen { get; init; }
 
@@ -133,12 +133,12 @@ internal sealed class StatesOnDisk(SimWorld world) : IChecker
 
         public LogIndex Persisted { get; set; }
 
-        public LogIndex Replaced { get; set; }
+        public LogIndex RestoredThrough { get; set; }
 
         /// <summary>The highest index of a full snapshot that the server may have stored.</summary>
-        public LogIndex InSnapshot { get; set; }
+        public LogIndex SnapshotIndex { get; set; }
 
         /// <summary>The requests for chunks that have not caused a snapshot.</summary>
-        public int Requests { get; set; }
+        public int SnapshotRequests { get; set; }
     }
 }

@@ -100,13 +100,13 @@ internal sealed class Watches(Func<LogIndex, LogIndex> toLogIndex) : IChecker
 
     private void Check(int server, LogIndex after, WatchReply reply)
     {
-        List<EventBatch> wanted = _published[FirstAfter(after)..FirstAfter(LogIndex.Max(after, reply.Through))];
+        List<EventBatch> expected = _published[FirstAfter(after)..FirstAfter(LogIndex.Max(after, reply.Through))];
         bool isRestored = _restores.Exists(restore => after < restore && restore <= reply.Through);
         string watch = $"a watch from index {after} up to {reply.Through}";
         if (reply.IsLost)
         {
-            bool isOverflow = wanted.Sum(static batch => (long)batch.Events.Count) > EventBuffer.EventsMax
-                || wanted.SelectMany(static batch => batch.Events).Sum(static data => (long)data.Length) > EventBuffer.BytesMax;
+            bool isOverflow = expected.Sum(static batch => (long)batch.Events.Count) > EventBuffer.EventsMax
+                || expected.SelectMany(static batch => batch.Events).Sum(static data => (long)data.Length) > EventBuffer.BytesMax;
             if (!isRestored && !isOverflow && toLogIndex(after) >= _servers[server].Snapshot)
             {
                 throw Error(server, $"ended {watch} without a cause");
@@ -116,11 +116,11 @@ internal sealed class Watches(Func<LogIndex, LogIndex> toLogIndex) : IChecker
         {
             throw Error(server, $"continued {watch}, although the state was restored in between");
         }
-        else if (wanted.Count != reply.Batches.Count
-            || !wanted.Zip(reply.Batches).All(static pair => AreSame(pair.First, pair.Second)))
+        else if (expected.Count != reply.Batches.Count
+            || !expected.Zip(reply.Batches).All(static pair => AreSame(pair.First, pair.Second)))
         {
             throw Error(server, $"gave {watch} events of [{string.Join(", ", reply.Batches.Select(static one => one.Index))}] "
-                + $"that differ from those published at [{string.Join(", ", wanted.Select(static one => one.Index))}]");
+                + $"that differ from those published at [{string.Join(", ", expected.Select(static one => one.Index))}]");
         }
     }
 

@@ -162,7 +162,7 @@ internal sealed class RecoveredCluster(SimWorld origin, List<OfflineDataDirector
         });
         Array.ForEach(fork.Servers, server => fork.Wipe(server.Number));
         (fork.Trace, fork.IsCancelled) = (origin.Trace, origin.IsCancelled);
-        ReplicaLog[] replicas = [.. logs.Select(_ => new ReplicaLog(fork.Observer.Prefixes))];
+        ReplicaLog[] replicas = [.. logs.Select(_ => new ReplicaLog(fork.Observer.PrefixHashes))];
         for (int i = 0; i < logs.Count; i++)
         {
             foreach (LogEntry entry in logs[i])

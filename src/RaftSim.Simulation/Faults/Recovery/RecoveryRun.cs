@@ -84,15 +84,15 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
             copies.RemoveAt(copies.Count - 1);
         }
 
-        if (copies.MaxBy(static copy => (copy.Last.Term, copy.Last.Index)) is not { } longest)
+        if (copies.MaxBy(static copy => (copy.Last.Term, copy.Last.Index)) is not { } freshest)
         {
             return [];
         }
 
-        return [longest, .. copies.Where(copy => copy != longest && longest.Covers(copy) && HasKnownAddress(copy))];
+        return [freshest, .. copies.Where(copy => copy != freshest && freshest.Covers(copy) && HasKnownAddress(copy))];
 
         bool HasKnownAddress(OfflineDataDirectory copy) =>
-            longest.Configuration.TryFind(copy.Reading.Id, out ConfiguredServer member)
+            freshest.Configuration.TryFind(copy.Reading.Id, out ConfiguredServer member)
             && copy.Matches(member) && member.Address == copy.Server.Options.Address;
     }
 

@@ -33,7 +33,7 @@ public sealed partial class SimDisk
     }
 
     /// <summary>Whether a crash could lose data: there is an unsynced write or directory change.</summary>
-    internal bool HasUnsynced => _dirChanges.Count > 0 || _durableNames.Values.Any(file => file.HasUnsynced);
+    internal bool HasUnsynced => _dirChanges.Count > 0 || _durableEntries.Values.Any(file => file.HasUnsynced);
 
     /// <summary>Returns whether a write spans more than one sector, so that a crash can tear it.</summary>
     internal static bool CanTear(in DiskOp op) => op.Kind == DiskOpKind.Write && op.Data.Length > 0
@@ -53,14 +53,14 @@ public sealed partial class SimDisk
     internal bool InjectBitRot(Prng prng)
     {
         List<FileId> files =
-            [.. _durableNames.Keys.Where(name => _durableNames[name].DurableLength >= LogFormat.SegmentHeaderBytes)];
+            [.. _durableEntries.Keys.Where(name => _durableEntries[name].DurableLength >= LogFormat.SegmentHeaderBytes)];
         if (files.Count == 0)
         {
             return false;
         }
 
         FileId chosen = files[(int)prng.Below((ulong)files.Count)];
-        SimDiskFile file = _durableNames[chosen];
+        SimDiskFile file = _durableEntries[chosen];
         bool isSnapshot = SnapshotFormat.TryParseName(chosen, out _);
         int later = files.Count(other => other.CompareTo(chosen) > 0 && !SnapshotFormat.TryParseName(other, out _));
         int bytes = isSnapshot || later > 1 ? file.DurableLength : SyncedPrefixLength(file.ReadDurable());

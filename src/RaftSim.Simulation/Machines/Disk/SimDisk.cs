@@ -19,8 +19,8 @@ public sealed partial class SimDisk : IDisk
     private readonly Action<ulong, Duration> _schedule;
     private readonly Draw _draw;
     private readonly Queue<DiskOp> _queue = new();
-    private readonly SortedDictionary<FileId, SimDiskFile> _names = [];
-    private readonly SortedDictionary<FileId, SimDiskFile> _durableNames = [];
+    private readonly SortedDictionary<FileId, SimDiskFile> _entries = [];
+    private readonly SortedDictionary<FileId, SimDiskFile> _durableEntries = [];
     private readonly List<DirChange> _dirChanges = [];
     private readonly ulong[] _counts = new ulong[(int)SimDiskFault.Misdirected + 1];
     private long _bytes;
@@ -125,7 +125,7 @@ public sealed partial class SimDisk : IDisk
         }
 
         LoseDirChanges(ResolveCrashMode(crash, prng), prng);
-        _bytes = _names.Values.Sum(file => (long)file.Length);
+        _bytes = _entries.Values.Sum(file => (long)file.Length);
     }
 
     /// <summary>
@@ -143,8 +143,8 @@ public sealed partial class SimDisk : IDisk
     {
         RecordFault(SimDiskFault.Wipe);
         _armedFault = null;
-        _names.Clear();
-        _durableNames.Clear();
+        _entries.Clear();
+        _durableEntries.Clear();
         _dirChanges.Clear();
         _bytes = 0;
         CancelPending();
@@ -156,7 +156,7 @@ public sealed partial class SimDisk : IDisk
     /// </summary>
     public byte[] ReadAll(FileId file)
     {
-        if (!_names.TryGetValue(file, out SimDiskFile? found))
+        if (!_entries.TryGetValue(file, out SimDiskFile? found))
         {
             throw new ArgumentException($"there is no file {file}", nameof(file));
         }
@@ -167,12 +167,12 @@ public sealed partial class SimDisk : IDisk
     }
 
     /// <summary>The names of the files as a program would see them now.</summary>
-    public IReadOnlyList<FileId> Files => [.. _names.Keys];
+    public IReadOnlyList<FileId> Files => [.. _entries.Keys];
 
     /// <summary>Flips one durable bit of a file.</summary>
     public void FlipBit(FileId file, int offset, int bit)
     {
-        _names[file].FlipBit(offset, bit);
+        _entries[file].FlipBit(offset, bit);
         RecordFault(SimDiskFault.BitFlip);
     }
 
@@ -203,7 +203,7 @@ public sealed partial class SimDisk : IDisk
                 return FailSync(op);
             }
 
-            if (op.Kind == DiskOpKind.Sync && _names.TryGetValue(op.File, out SimDiskFile? synced)
+            if (op.Kind == DiskOpKind.Sync && _entries.TryGetValue(op.File, out SimDiskFile? synced)
                 && TryConsumeFault(SimDiskFault.SyncLie))
             {
                 RecordFault(SimDiskFault.SyncLie);
@@ -219,10 +219,10 @@ public sealed partial class SimDisk : IDisk
 
         return op.Kind switch
         {
-            DiskOpKind.List => new(op.Ticket, DiskStatus.Ok, Files: _names.Keys.ToArray()),
+            DiskOpKind.List => new(op.Ticket, DiskStatus.Ok, Files: _entries.Keys.ToArray()),
             DiskOpKind.Create => Create(op),
             DiskOpKind.SyncDirectory => SyncDirectory(op),
-            _ => _names.TryGetValue(op.File, out SimDiskFile? file)
+            _ => _entries.TryGetValue(op.File, out SimDiskFile? file)
                 ? ExecuteOn(file, op)
                 : new(op.Ticket, DiskStatus.NotFound, Detail: "no such file"),
         };
@@ -279,7 +279,7 @@ public sealed partial class SimDisk : IDisk
     private DiskCompletion FailSync(in DiskOp op)
     {
         RecordFault(SimDiskFault.SyncFailure);
-        if (op.Kind == DiskOpKind.Sync && _names.TryGetValue(op.File, out SimDiskFile? file))
+        if (op.Kind == DiskOpKind.Sync && _entries.TryGetValue(op.File, out SimDiskFile? file))
         {
             file.DiscardUnsynced();
         }
@@ -290,7 +290,7 @@ public sealed partial class SimDisk : IDisk
     private DiskCompletion Create(in DiskOp op)
     {
         SimDiskFile file = new();
-        if (!_names.TryAdd(op.File, file))
+        if (!_entries.TryAdd(op.File, file))
         {
             return new(op.Ticket, DiskStatus.Failed, Detail: "the file exists");
         }
@@ -302,15 +302,15 @@ public sealed partial class SimDisk : IDisk
     private void Move(SimDiskFile file, in DiskOp op)
     {
         FileId? target = op.Kind == DiskOpKind.Rename ? op.Target : null;
-        _names.Remove(op.File);
+        _entries.Remove(op.File);
         if (target is not { } name)
         {
             _bytes -= file.Length;
         }
         else
         {
-            _bytes -= _names.TryGetValue(name, out SimDiskFile? replaced) ? replaced.Length : 0;
-            _names[name] = file;
+            _bytes -= _entries.TryGetValue(name, out SimDiskFile? replaced) ? replaced.Length : 0;
+            _entries[name] = file;
         }
 
         _dirChanges.Add(new(op.File, target, file));
@@ -318,10 +318,10 @@ public sealed partial class SimDisk : IDisk
 
     private DiskCompletion SyncDirectory(in DiskOp op)
     {
-        _durableNames.Clear();
-        foreach ((FileId name, SimDiskFile file) in _names)
+        _durableEntries.Clear();
+        foreach ((FileId name, SimDiskFile file) in _entries)
         {
-            _durableNames.Add(name, file);
+            _durableEntries.Add(name, file);
         }
 
         _dirChanges.Clear();
@@ -345,7 +345,7 @@ public sealed partial class SimDisk : IDisk
         crash == SimDiskCrash.Any ? (SimDiskCrash)(1 + prng.Below((ulong)SimDiskCrash.Each)) : crash;
 
     private IEnumerable<SimDiskFile> FilesThatMaySurvive() =>
-        _durableNames.Values.Concat(_dirChanges.Select(change => change.File)).Distinct();
+        _durableEntries.Values.Concat(_dirChanges.Select(change => change.File)).Distinct();
 
     private void LoseDirChanges(SimDiskCrash crash, Prng prng)
     {
@@ -366,10 +366,10 @@ public sealed partial class SimDisk : IDisk
         }
 
         _dirChanges.Clear();
-        _names.Clear();
-        foreach ((FileId name, SimDiskFile file) in _durableNames)
+        _entries.Clear();
+        foreach ((FileId name, SimDiskFile file) in _durableEntries)
         {
-            _names.Add(name, file);
+            _entries.Add(name, file);
         }
     }
 
@@ -378,17 +378,17 @@ public sealed partial class SimDisk : IDisk
     {
         if (change.From is { } from)
         {
-            if (!_durableNames.TryGetValue(from, out SimDiskFile? found) || found != change.File)
+            if (!_durableEntries.TryGetValue(from, out SimDiskFile? found) || found != change.File)
             {
                 return false;
             }
 
-            _durableNames.Remove(from);
+            _durableEntries.Remove(from);
         }
 
         if (change.To is { } to)
         {
-            _durableNames[to] = change.File;
+            _durableEntries[to] = change.File;
         }
 
         return true;
@@ -403,14 +403,14 @@ public sealed partial class SimDisk : IDisk
     internal void CopyFrom(SimDisk original, Prng prng)
     {
         List<(SimDiskFile Original, SimDiskFile Copy)> files = [];
-        foreach ((FileId name, SimDiskFile file) in original._names)
+        foreach ((FileId name, SimDiskFile file) in original._entries)
         {
-            _names.Add(name, CopyOf(file));
+            _entries.Add(name, CopyOf(file));
         }
 
-        foreach ((FileId name, SimDiskFile file) in original._durableNames)
+        foreach ((FileId name, SimDiskFile file) in original._durableEntries)
         {
-            _durableNames.Add(name, CopyOf(file));
+            _durableEntries.Add(name, CopyOf(file));
         }
 
         foreach (DirChange change in original._dirChanges)
@@ -423,9 +423,9 @@ public sealed partial class SimDisk : IDisk
         // A file may have several names, including previous ones.
         SimDiskFile CopyOf(SimDiskFile file)
         {
-            foreach ((SimDiskFile known, SimDiskFile copy) in files)
+            foreach ((SimDiskFile source, SimDiskFile copy) in files)
             {
-                if (known == file)
+                if (source == file)
                 {
                     return copy;
                 }

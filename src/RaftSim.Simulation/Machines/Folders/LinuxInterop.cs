@@ -15,21 +15,21 @@ internal static class LinuxInterop
 
     /// <summary>Opens a file for reading, without the advisory lock by which .NET implements <see cref="FileShare"/>.</summary>
     public static SafeFileHandle OpenIgnoringLocks(string path) =>
-        new(Checked(Open(ToCString(path), OperatingSystem.IsMacOS() ? CloseOnExecOfMacOS : CloseOnExec)), ownsHandle: true);
+        new(ThrowIfError(Open(ToCString(path), OperatingSystem.IsMacOS() ? CloseOnExecOfMacOS : CloseOnExec)), ownsHandle: true);
 
     /// <summary>Creates a non-blocking inotify instance, which <see cref="ReadEvents"/> reads.</summary>
-    public static SafeFileHandle CreateInotify() => new(Checked(InotifyInit(NonBlocking | CloseOnExec)), ownsHandle: true);
+    public static SafeFileHandle CreateInotify() => new(ThrowIfError(InotifyInit(NonBlocking | CloseOnExec)), ownsHandle: true);
 
     /// <summary>Adds a directory to an inotify instance, and returns its watch descriptor.</summary>
     public static int AddWatch(SafeFileHandle inotify, string directory, uint events) =>
-        Checked(InotifyAddWatch(inotify, ToCString(directory), events));
+        ThrowIfError(InotifyAddWatch(inotify, ToCString(directory), events));
 
     /// <summary>Reads the pending events, and returns the number of bytes read.</summary>
     public static int ReadEvents(SafeFileHandle inotify, byte[] buffer) => Math.Max(0, (int)Read(inotify, buffer, buffer.Length));
 
     private static byte[] ToCString(string path) => Encoding.UTF8.GetBytes(path + '\0');
 
-    private static int Checked(int result) => result >= 0
+    private static int ThrowIfError(int result) => result >= 0
         ? result
         : throw new IOException($"cannot watch the files of a state machine: {Marshal.GetLastPInvokeErrorMessage()}");
 

@@ -13,9 +13,9 @@ public sealed partial class SimNetwork
     // The maximum send backlog of a bandwidth-limited link. A real transport would not queue more, either.
     private static readonly Duration _backlogMax = Duration.Seconds(2);
 
-    private FirstEffect _splitEffect;
-    private FirstEffect _slowEffect;
-    private FirstEffect _burstEffect;
+    private OneShotCallback _partitionEffect;
+    private OneShotCallback _slowEffect;
+    private OneShotCallback _burstEffect;
 
     /// <summary>Called for every message that the network accepts, before any fault is applied.</summary>
     internal SentHandler? OnSent { get; init; }
@@ -163,7 +163,8 @@ public sealed partial class SimNetwork
             return RecordLoss(link, envelope, "a burst of packet loss", ref _burstEffect);
         }
 
-        bool isDropped = Fires(draw.PerMille(MessageKey.IsDropped, Options.DropPerMille), FaultKind.Drop, link, envelope);
+        bool isDropped =
+            InjectAndCount(draw.PerMille(MessageKey.IsDropped, Options.DropPerMille), FaultKind.Drop, link, envelope);
         if (isDropped)
         {
             OnOutcome?.Invoke(
@@ -188,14 +189,14 @@ public sealed partial class SimNetwork
     // Returns whether a partition or a cut link drops a message. Checked both on send and on arrival.
     private bool IsCut(Link link, in Envelope envelope)
     {
-        bool isSplit = _side[link.From] != _side[link.To];
-        if (isSplit && link.IsCut && IsUp(link.To))
+        bool isPartitioned = _side[link.From] != _side[link.To];
+        if (isPartitioned && link.IsCut && IsUp(link.To))
         {
             link.CutEffect.Fire();
         }
 
-        return isSplit
-            ? RecordLoss(link, envelope, "the network is partitioned", ref _splitEffect)
+        return isPartitioned
+            ? RecordLoss(link, envelope, "the network is partitioned", ref _partitionEffect)
             : link.IsCut && RecordLoss(link, envelope, "the link is cut", ref link.CutEffect);
     }
 
@@ -206,12 +207,12 @@ public sealed partial class SimNetwork
             return false;
         }
 
-        FirstEffect none = default;
-        ref FirstEffect effects = ref message.Connection == link.BrokenConnection ? ref link.BrokenEffect : ref none;
+        OneShotCallback none = default;
+        ref OneShotCallback effects = ref message.Connection == link.BrokenConnection ? ref link.BrokenEffect : ref none;
         return RecordLoss(link, message.Envelope, "its connection has ended", ref effects);
     }
 
-    private bool RecordLoss(Link link, in Envelope envelope, string reason, ref FirstEffect effects)
+    private bool RecordLoss(Link link, in Envelope envelope, string reason, ref OneShotCallback effects)
     {
         if (IsUp(link.To))
         {
@@ -247,12 +248,12 @@ public sealed partial class SimNetwork
         {
             OnOutcome?.Invoke(message.From, message.To, message.Envelope, "is lost: the receiver is down");
         }
-        else if (message.Copy is { } copy)
+        else if (message.DuplicateKind is { } duplicate)
         {
-            _counts.Fired(copy);
+            _counts.Fired(duplicate);
             OnOutcome?.Invoke(
                 message.From, message.To, message.Envelope,
-                copy == FaultKind.LateCopy ? "is duplicated with a long delay" : "is duplicated");
+                duplicate == FaultKind.LateCopy ? "is duplicated with a long delay" : "is duplicated");
         }
     }
 
@@ -321,11 +322,11 @@ public sealed partial class SimNetwork
 
     private sealed class Link(int from, int to, Draw draw)
     {
-        public FirstEffect CutEffect;
-        public FirstEffect BulkEffect;
-        public FirstEffect SlowEffect;
-        public FirstEffect BandwidthEffect;
-        public FirstEffect BrokenEffect;
+        public OneShotCallback CutEffect;
+        public OneShotCallback BulkEffect;
+        public OneShotCallback SlowEffect;
+        public OneShotCallback BandwidthEffect;
+        public OneShotCallback BrokenEffect;
 
         public int From { get; } = from;
 
@@ -421,8 +422,8 @@ public sealed partial class SimNetwork
         }
 
         Link link = LinkOf(from, to);
-        Message copy = new(from, to, envelope, bytes, link.Connection, FaultKind.LateCopy);
-        ScheduleDelivery(link, copy, _timeline.Now + Options.DelayMin.Nanos);
+        Message duplicate = new(from, to, envelope, bytes, link.Connection, FaultKind.LateCopy);
+        ScheduleDelivery(link, duplicate, _timeline.Now + Options.DelayMin.Nanos);
         return true;
     }
 }

@@ -93,7 +93,7 @@ public sealed partial class SimNetwork
         }
 
         Join();
-        _splitEffect.Set(onEffect);
+        _partitionEffect.Set(onEffect);
         foreach (int server in side)
         {
             _side[server] = 1;
@@ -127,7 +127,7 @@ public sealed partial class SimNetwork
     public void Join()
     {
         Array.Clear(_side);
-        _splitEffect.Set(null);
+        _partitionEffect.Set(null);
     }
 
     /// <summary>Unblocks one direction of one link.</summary>
@@ -184,7 +184,7 @@ public sealed partial class SimNetwork
             throw new InvariantException($"a message cannot be decoded: {error}");
         }
 
-        if (message.Copy is null)
+        if (message.DuplicateKind is null)
         {
             Delivered++;
         }
@@ -221,7 +221,7 @@ public sealed partial class SimNetwork
         OnSent?.Invoke(from, envelope);
         Draw draw = link.Draw.At(++link.Count);
         LinkOptions options = Options;
-        if (isVacated || IsLost(link, envelope, draw) || IsDroppedByRule(link, envelope, out Duration late))
+        if (isVacated || IsLost(link, envelope, draw) || IsDroppedByRule(link, envelope, out Duration extraDelay))
         {
             // Real transports sometimes notice immediately that a peer cannot be reached, and report it.
             return !draw.PerMille(MessageKey.IsNoticed, 100);
@@ -232,7 +232,7 @@ public sealed partial class SimNetwork
             return false;
         }
 
-        if (Fires(draw.PerMille(MessageKey.IsCorrupt, options.CorruptPerMille), FaultKind.CorruptFrame, link, envelope))
+        if (InjectAndCount(draw.PerMille(MessageKey.IsCorrupt, options.CorruptPerMille), FaultKind.CorruptFrame, link, envelope))
         {
             Corrupt(from, to, envelope, bytes, draw);
             OnOutcome?.Invoke(from, to, envelope, "arrives corrupt: the connection ends");
@@ -241,8 +241,9 @@ public sealed partial class SimNetwork
 
         long now = ReserveBandwidth(link, envelope, bytes);
         int slowdown = Math.Max(link.Slowdown, Slowdown);
-        Duration delay = ((options.DelayMin + draw.Around(MessageKey.Delay, options.DelayMean)) * slowdown) + late + link.Delay;
-        if (Fires(draw.PerMille(MessageKey.IsSlow, options.SlowPerMille), FaultKind.Delay, link, envelope))
+        Duration delay =
+            ((options.DelayMin + draw.Around(MessageKey.Delay, options.DelayMean)) * slowdown) + extraDelay + link.Delay;
+        if (InjectAndCount(draw.PerMille(MessageKey.IsSlow, options.SlowPerMille), FaultKind.Delay, link, envelope))
         {
             delay += draw.Around(MessageKey.SlowDelay, options.SlowMean);
         }
@@ -250,7 +251,7 @@ public sealed partial class SimNetwork
         long arrival = now + delay.Nanos;
         ref long last = ref link.LastArrival[(int)envelope.Lane];
         RecordSlowdown(link, arrival > last);
-        if (!Affects(draw.PerMille(MessageKey.IsReordered, options.ReorderPerMille), FaultKind.Reorder, link, envelope))
+        if (!ShouldInject(draw.PerMille(MessageKey.IsReordered, options.ReorderPerMille), FaultKind.Reorder, link, envelope))
         {
             arrival = last = Math.Max(arrival, last);
         }
@@ -298,24 +299,24 @@ public sealed partial class SimNetwork
     private void ScheduleDuplicates(Link link, in Message message, long arrival, Draw draw)
     {
         bool isDuplicated = draw.PerMille(MessageKey.IsDuplicated, Options.DuplicatePerMille);
-        if (Affects(isDuplicated, FaultKind.Duplicate, link, message.Envelope))
+        if (ShouldInject(isDuplicated, FaultKind.Duplicate, link, message.Envelope))
         {
             Duration later = draw.Around(MessageKey.DuplicateDelay, Options.SlowMean);
-            ScheduleDelivery(link, message with { Copy = FaultKind.Duplicate }, arrival + later.Nanos);
+            ScheduleDelivery(link, message with { DuplicateKind = FaultKind.Duplicate }, arrival + later.Nanos);
         }
 
         bool hasLateCopy = draw.PerMille(MessageKey.HasLateCopy, Options.LateCopyPerMille);
-        if (Affects(hasLateCopy, FaultKind.LateCopy, link, message.Envelope))
+        if (ShouldInject(hasLateCopy, FaultKind.LateCopy, link, message.Envelope))
         {
             Duration later = draw.Around(MessageKey.LateCopyDelay, Options.LateMean);
-            ScheduleDelivery(link, message with { Copy = FaultKind.LateCopy }, arrival + later.Nanos);
+            ScheduleDelivery(link, message with { DuplicateKind = FaultKind.LateCopy }, arrival + later.Nanos);
         }
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private bool Fires(bool isDrawn, FaultKind kind, Link link, in Envelope envelope)
+    private bool InjectAndCount(bool isDrawn, FaultKind kind, Link link, in Envelope envelope)
     {
-        bool fires = Affects(isDrawn, kind, link, envelope);
+        bool fires = ShouldInject(isDrawn, kind, link, envelope);
         if (fires && IsUp(link.To))
         {
             _counts.Fired(kind);
@@ -325,7 +326,7 @@ public sealed partial class SimNetwork
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private bool Affects(bool isDrawn, FaultKind kind, Link link, in Envelope envelope) =>
+    private bool ShouldInject(bool isDrawn, FaultKind kind, Link link, in Envelope envelope) =>
         isDrawn && FaultFilter?.Invoke(kind, link.From, link.To, link.Count, envelope) != false;
 
     // All links that were ever used.
@@ -337,7 +338,8 @@ public sealed partial class SimNetwork
 
     private Link NewLink(int from, int to) => RowOf(from)[to] = new Link(from, to, _draw.At(from).At(to));
 
-    private readonly struct Message(int from, int to, in Envelope envelope, byte[]? bytes, int connection, FaultKind? copy = null)
+    private readonly struct Message(
+        int from, int to, in Envelope envelope, byte[]? bytes, int connection, FaultKind? clone = null)
     {
         // A field, because a property would copy the envelope at each use.
         public readonly Envelope Envelope = envelope;
@@ -350,7 +352,7 @@ public sealed partial class SimNetwork
 
         public int Connection { get; } = connection;
 
-        public FaultKind? Copy { get; init; } = copy;
+        public FaultKind? DuplicateKind { get; init; } = clone;
     }
 
     private sealed class SimTransport(SimNetwork network, int server) : ITransport
@@ -409,7 +411,7 @@ public sealed partial class SimNetwork
         return isVacated;
     }
 
-    private ulong _splits;
+    private ulong _partitionCount;
 
     /// <summary>Connects one more server, which gets the next number.</summary>
     internal void Connect(ServerAddress address)
@@ -424,10 +426,10 @@ public sealed partial class SimNetwork
     // Assigns each cloned server (a copy of a server's data) to a random side of the partition.
     private void AssignCloneSides()
     {
-        _splits++;
-        for (int copy = _servers; copy < _side.Length; copy++)
+        _partitionCount++;
+        for (int clone = _servers; clone < _side.Length; clone++)
         {
-            _side[copy] = _draw.At(copy).At(_splits).Below(Draw.OnlyValue, 2);
+            _side[clone] = _draw.At(clone).At(_partitionCount).Below(Draw.OnlyValue, 2);
         }
     }
 

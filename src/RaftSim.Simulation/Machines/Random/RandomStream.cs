@@ -22,7 +22,7 @@ internal enum RandomStream : byte
     Host = 30,
     RequestBurst = 31,
     MachineUpgrade = 50,
-    StateFolder = 51,
+    StateDirectory = 51,
     FaultFreeResponses = 60,
     OldRelease = 70,
     Corruption = 90,

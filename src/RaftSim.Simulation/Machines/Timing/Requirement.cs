@@ -28,8 +28,8 @@ public readonly record struct Requirement(RunMeasure Measure, int Percent, Durat
         + "such as 'commands p99 <= 200ms' or 'standstill max <= 5s'";
 
     /// <summary>
-    /// Parses a requirement such as <c>commands p99 &lt;= 200ms</c>, <c>failovers max &lt;= 5s</c> or <c>standstill max &lt;=
-    /// 5s</c>. If the text is invalid, returns false and an error message.
+    /// Parses a requirement such as <c>commands p99 &lt;= 200ms</c>, <c>failovers max &lt;= 5s</c> or
+    /// <c>standstill max &lt;= 5s</c>. If the text is invalid, returns false and an error message.
     /// </summary>
     public static bool TryParse(string? text, out Requirement requirement, out string error)
     {

@@ -137,7 +137,7 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
         IReadOnlyList<SimRequest> requests = world.Requests;
         while (_firstPending < requests.Count
             && (requests[_firstPending].IsOver || requests[_firstPending].Request is not ProposeRequest
-                || world.IsCopy(requests[_firstPending].Server)))
+                || world.IsClone(requests[_firstPending].Server)))
         {
             _firstPending++;
         }

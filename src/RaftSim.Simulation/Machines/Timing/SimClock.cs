@@ -12,9 +12,9 @@ internal readonly record struct SimClock(long StartedAt, long Origin, int DriftP
     private const int Million = 1_000_000;
 
     /// <summary>Returns the clock's reading at a simulated time.</summary>
-    public MonoTime At(long world)
+    public MonoTime At(long simTime)
     {
-        long elapsed = world - StartedAt;
+        long elapsed = simTime - StartedAt;
         if (DriftPpm == 0)
         {
             return new(Origin + elapsed);
@@ -25,7 +25,7 @@ internal readonly record struct SimClock(long StartedAt, long Origin, int DriftP
     }
 
     /// <summary>Returns the earliest simulated time at which the clock reads <paramref name="time"/> or more.</summary>
-    public long WorldTimeOf(MonoTime time)
+    public long SimTimeOf(MonoTime time)
     {
         if (time == MonoTime.Never)
         {
@@ -42,13 +42,13 @@ internal readonly record struct SimClock(long StartedAt, long Origin, int DriftP
             ? (clockElapsed / (Million + DriftPpm) * Million)
                 + (clockElapsed % (Million + DriftPpm) * Million / (Million + DriftPpm))
             : (long)Int128.Min((Int128)clockElapsed * Million / (Million + DriftPpm), long.MaxValue);
-        long world = Add(StartedAt, elapsed);
-        while (At(world) < time)
+        long simTime = Add(StartedAt, elapsed);
+        while (At(simTime) < time)
         {
-            world++;
+            simTime++;
         }
 
-        return world;
+        return simTime;
     }
 
     private static long Add(long time, long span) => span > long.MaxValue - time ? long.MaxValue : time + span;

@@ -10,13 +10,13 @@ public sealed record CrashFailure(CrashPoint Point, string Operation, Exception 
     /// <summary>Returns a human-readable description in a few lines, including how to reproduce the failure.</summary>
     public override string ToString()
     {
-        string what = Point.Moment switch
+        string moment = Point.Moment switch
         {
             CrashMoment.Before => $"crashes before operation {Point.Operation} of its disk",
             CrashMoment.After => $"crashes after operation {Point.Operation} of its disk, before it sees the completion",
             _ => $"learns that operation {Point.Operation} of its disk failed",
         };
         string loss = Point.Moment == CrashMoment.Failure ? "" : $"; unsynced data: {Point.Loss}";
-        return $"server {Point.Server} {what} ({Operation}){loss}\n{Cause.Message}\nto run only this case: Run({Point})";
+        return $"server {Point.Server} {moment} ({Operation}){loss}\n{Cause.Message}\nto run only this case: Run({Point})";
     }
 }

@@ -34,7 +34,7 @@ internal sealed class RecordWriter(RunRecord record, Utf8JsonWriter json)
         json.WriteStartObject();
         WriteHeader(record.Result ?? record.World.Result);
         WriteKinds();
-        WriteLanes();
+        WriteRows();
         WriteCluster();
         WriteMessages();
         WriteFaults();
@@ -50,7 +50,7 @@ internal sealed class RecordWriter(RunRecord record, Utf8JsonWriter json)
     private void WriteHeader(SimulationResult result)
     {
         json.WriteString("seed", string.Create(CultureInfo.InvariantCulture, $"{result.Seed}"));
-        json.WriteNumber("servers", record.First.Length);
+        json.WriteNumber("servers", record.InitialRows.Length);
         json.WriteNumber("from", record.KeptFrom.Nanos);
         json.WriteNumber("end", result.Elapsed.Nanos);
         json.WritePropertyName("settled");
@@ -117,10 +117,10 @@ internal sealed class RecordWriter(RunRecord record, Utf8JsonWriter json)
         _ => "other",
     };
 
-    private void WriteLanes()
+    private void WriteRows()
     {
-        LaneChange[] changes =
-            [.. record.First.Select(change => change with { Time = record.KeptFrom.Nanos }), .. record.Changes];
+        RowChange[] changes =
+            [.. record.InitialRows.Select(change => change with { Time = record.KeptFrom.Nanos }), .. record.Changes];
         json.WriteStartObject("lanes");
         json.WriteDeltas("t", changes, change => change.Time);
         json.WriteColumn("s", changes, change => change.Server);

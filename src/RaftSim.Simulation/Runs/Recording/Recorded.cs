@@ -3,7 +3,7 @@ namespace RaftSim.Simulation.Recording;
 /// <summary>
 /// A server's state in its timeline row. The page's scripts depend on the values; the first four equal the Raft roles.
 /// </summary>
-internal enum LaneState : byte
+internal enum RowState : byte
 {
     Follower = 0,
     PreCandidate = 1,
@@ -22,7 +22,7 @@ internal enum LaneState : byte
 }
 
 /// <summary>The state of a server from this time on.</summary>
-internal readonly record struct LaneChange(long Time, int Server, LaneState State)
+internal readonly record struct RowChange(long Time, int Server, RowState State)
 {
     public Term Term { get; init; }
 

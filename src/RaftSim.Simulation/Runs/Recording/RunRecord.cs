@@ -52,7 +52,7 @@ public sealed class RunRecord
 
     internal RecordedMessages Messages { get; }
 
-    internal TimeSeries<LaneChange> Changes { get; } = new(change => change.Time);
+    internal TimeSeries<RowChange> Changes { get; } = new(change => change.Time);
 
     internal TimeSeries<RecordedPause> Pauses { get; } = new(pause => pause.Until);
 
@@ -68,7 +68,7 @@ public sealed class RunRecord
     internal RecordedCluster Cluster { get; } = new();
 
     /// <summary>The status of each server at the start of the retained window.</summary>
-    internal LaneChange[] First { get; private set; } = [];
+    internal RowChange[] InitialRows { get; private set; } = [];
 
     /// <summary>When all faults were healed; null if they were not.</summary>
     internal long? SettledAt { get; private set; }
@@ -106,14 +106,14 @@ public sealed class RunRecord
         }
 
         _world = world;
-        First = [.. Enumerable.Range(0, world.SlotCount).Select(CurrentState)];
+        InitialRows = [.. Enumerable.Range(0, world.SlotCount).Select(CurrentState)];
         KeptFrom = new Duration(Now);
     }
 
     internal void RecordChange(in ServerObservation observation)
     {
         Numbers.Register(observation.Now.Self, observation.Server);
-        Add(Lane(observation.Server, observation.Now));
+        Add(RowOf(observation.Server, observation.Now));
     }
 
     /// <summary>
@@ -128,13 +128,14 @@ public sealed class RunRecord
     }
 
     /// <summary>Adds a timeline row for a cloned server (a copy of a server's data) to the initial rows.</summary>
-    internal void AddClone(int copy) => First = [.. First, new LaneChange(KeptFrom.Nanos, copy, LaneState.NotProvisioned)];
+    internal void AddClone(int clone) =>
+        InitialRows = [.. InitialRows, new RowChange(KeptFrom.Nanos, clone, RowState.NotProvisioned)];
 
     /// <summary>Records that a server starts, stops, or is permanently removed.</summary>
-    internal void RecordState(int server, LaneState state)
+    internal void RecordState(int server, RowState state)
     {
         EndPauses(server);
-        Add(new LaneChange(Now, server, state));
+        Add(new RowChange(Now, server, state));
         AddSize(Cluster.RecordNotLeading(Now, server));
     }
 
@@ -198,26 +199,26 @@ public sealed class RunRecord
     /// <summary>Counts the size of a message that was recorded.</summary>
     internal void AddMessageSize() => AddSize(MessageBytes);
 
-    private LaneChange CurrentState(int server)
+    private RowChange CurrentState(int server)
     {
         SimServer simServer = World.At(server);
-        LaneState down = simServer.Presence switch
+        RowState down = simServer.Presence switch
         {
-            Presence.NotYetAdded => LaneState.NotProvisioned,
-            Presence.Removed => LaneState.Removed,
-            _ => LaneState.Down,
+            Presence.NotYetAdded => RowState.NotProvisioned,
+            Presence.Removed => RowState.Removed,
+            _ => RowState.Down,
         };
         if (!simServer.IsUp)
         {
-            return new LaneChange(Now, server, down);
+            return new RowChange(Now, server, down);
         }
 
         return simServer.IsObserved
-            ? Lane(server, simServer.Status)
-            : new LaneChange(Now, server, LaneState.Starting);
+            ? RowOf(server, simServer.Status)
+            : new RowChange(Now, server, RowState.Starting);
     }
 
-    private LaneChange Lane(int server, in RaftStatus status) => new(Now, server, (LaneState)(byte)status.Role)
+    private RowChange RowOf(int server, in RaftStatus status) => new(Now, server, (RowState)(byte)status.Role)
     {
         Term = status.Term,
         Commit = status.Commit,
@@ -228,7 +229,7 @@ public sealed class RunRecord
         Vote = Numbers.NumberOf(status.Vote),
     };
 
-    private void Add(in LaneChange change)
+    private void Add(in RowChange change)
     {
         Changes.Add(change);
         AddSize(ChangeBytes);
@@ -261,7 +262,7 @@ public sealed class RunRecord
         Messages.Items.DropBefore(time, _ => _bytes -= MessageBytes);
         Changes.DropBefore(time, change =>
         {
-            First[change.Server] = change;
+            InitialRows[change.Server] = change;
             _bytes -= ChangeBytes;
         });
         _bytes -= Cluster.DropBefore(time);

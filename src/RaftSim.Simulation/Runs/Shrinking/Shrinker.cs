@@ -92,9 +92,9 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
 
     // Keeps only the decisions that took effect. Whether a write must succeed can be checked only if all clients send their
     // requests, so a second attempt keeps every request.
-    private bool TryBegin() => TryOnly([.. Kept]) || TryOnly([.. Kept, Decision.EveryRequest]);
+    private bool TryBegin() => TryOnly([.. Retained]) || TryOnly([.. Retained, Decision.EveryRequest]);
 
-    private IEnumerable<Decision> Kept => _best!.Decisions.Select(entry => entry.Decision);
+    private IEnumerable<Decision> Retained => _best!.Decisions.Select(entry => entry.Decision);
 
     private void DropKinds()
     {
@@ -145,7 +145,7 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
     private void Subsample(Func<Decision, bool> filter)
     {
         int tries = 0;
-        while (tries < SubsampleTries && Kept.Count(filter) > SubsampleMin)
+        while (tries < SubsampleTries && Retained.Count(filter) > SubsampleMin)
         {
             int divisor = 8 >> (tries++ * 3 / SubsampleTries);
             Draw draw = Draw.Of(scenario.Seed, RandomStream.Shrinking).At(_runs);
@@ -186,7 +186,7 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
         }
     }
 
-    private Decision[] DecisionsOf(DecisionKind kind) => [.. Kept.Where(decision => decision.Kind == kind)];
+    private Decision[] DecisionsOf(DecisionKind kind) => [.. Retained.Where(decision => decision.Kind == kind)];
 
     // Shortens the fault injection phase. A run that fails after that phase may also fail with a shorter one. A run that fails
     // earlier needs nothing here, because Try already truncates it after the failure.
@@ -221,7 +221,7 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
 
     private bool TryWithout(Func<Decision, bool> isRemoved)
     {
-        Decision[] remaining = [.. Kept.Where(decision => !isRemoved(decision))];
+        Decision[] remaining = [.. Retained.Where(decision => !isRemoved(decision))];
         if (remaining.Length == _best!.Decisions.Count)
         {
             return false;

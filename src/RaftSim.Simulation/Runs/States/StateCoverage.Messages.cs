@@ -144,13 +144,13 @@ internal sealed partial class StateCoverage
 
     private void OnChunkRequest(TrackedNode node, ServerId from, SnapshotRequest request)
     {
-        if (node.Fetched == request.Last.Index)
+        if (node.FetchIndex == request.Last.Index)
         {
             bool isNewSource = node.FetchedFrom != from;
             Mark(SimState.FetchContinuedElsewhere, isNewSource && request.Chunk > 0);
             Mark(SimState.ChunkAskedAgain, !isNewSource && request.Chunk <= node.LastChunk);
         }
 
-        (node.Fetched, node.FetchedFrom, node.LastChunk) = (request.Last.Index, from, request.Chunk);
+        (node.FetchIndex, node.FetchedFrom, node.LastChunk) = (request.Last.Index, from, request.Chunk);
     }
 }

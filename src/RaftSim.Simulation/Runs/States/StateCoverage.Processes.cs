@@ -21,9 +21,9 @@ internal sealed partial class StateCoverage
     public void Stopped(int server)
     {
         TrackedNode node = _nodes[server];
-        Mark(SimState.StopsWithTenOpen, node.Pending >= ManyPending);
+        Mark(SimState.StopsWithTenOpen, node.PendingRequests >= ManyPending);
         Mark(SimState.NamesNotSynced, node.HasUnsyncedDirectory);
-        node.Pending = 0;
+        node.PendingRequests = 0;
         node.HasUnsyncedDirectory = false;
         if (!node.IsUp)
         {
@@ -32,7 +32,7 @@ internal sealed partial class StateCoverage
         }
 
         MarkRoleAtStop(node);
-        Mark(SimState.FetchStops, node.Fetched > node.Commit);
+        Mark(SimState.FetchStops, node.FetchIndex > node.Commit);
         node.IsUp = false;
         bool hadMajority = HasMajority;
         _down++;
@@ -52,7 +52,7 @@ internal sealed partial class StateCoverage
         Mark(SimState.StartFromSnapshot, hasSnapshot && status.LastIndex == status.Snapshot.Index);
         Mark(SimState.StartFromSnapshotAndLog, hasSnapshot && status.LastIndex > status.Snapshot.Index);
         node.StartedEmpty = isNew;
-        node.Fetched = LogIndex.Zero;
+        node.FetchIndex = LogIndex.Zero;
         if (node.Incarnation == 0 || node.Disk != step.Disk)
         {
             Mark(SimState.OtherDisk, node.Incarnation > 0);
@@ -62,7 +62,7 @@ internal sealed partial class StateCoverage
         Mark(SimState.VoterStartsAgain, status.Term == node.Term && !status.Vote.IsNone);
         Mark(SimState.TermNotOnDisk, status.Term < node.Term);
         Mark(SimState.TailNotOnDisk, status.LastIndex < node.LastIndex);
-        Mark(SimState.UnsyncedKept, status.LastIndex > node.Durable && node.LastIndex > node.Durable);
+        Mark(SimState.UnsyncedKept, status.LastIndex > node.DurableIndex && node.LastIndex > node.DurableIndex);
     }
 
     /// <summary>Records that an event-triggered fault was injected.</summary>

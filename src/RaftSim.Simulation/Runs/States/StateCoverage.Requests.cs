@@ -13,7 +13,7 @@ internal sealed partial class StateCoverage
     // The hashes of commands without a session: those that were applied, and those that were reported to a client with an
     // unknown outcome.
     private readonly Lookup<ulong, bool> _appliedHashes = new();
-    private readonly Lookup<ulong, bool> _unknown = new();
+    private readonly Lookup<ulong, bool> _unknownOutcomes = new();
     private readonly List<ulong> _unknownList = [];
     private readonly Lookup<LogIndex, bool> _acknowledged = new();
     private LogIndex _applied;
@@ -22,7 +22,7 @@ internal sealed partial class StateCoverage
     public void Requested(int server, ServerRequest request)
     {
         TrackedNode node = _nodes[server];
-        node.Pending++;
+        node.PendingRequests++;
         Mark(SimState.AskedDuringTransfer, node.IsLeader && !node.TransferTarget.IsNone);
     }
 
@@ -39,7 +39,7 @@ internal sealed partial class StateCoverage
         {
             ulong command = TraceHash.Of(observation.Entry.Payload.Span, 0);
             _appliedHashes.Add(command, true);
-            Mark(SimState.UnknownThenDone, _unknownList.Count > 0 && _unknown.Contains(command));
+            Mark(SimState.UnknownThenDone, _unknownList.Count > 0 && _unknownOutcomes.Contains(command));
         }
     }
 
@@ -47,7 +47,7 @@ internal sealed partial class StateCoverage
     public void Replied(in ReplyObservation observation)
     {
         TrackedNode node = _nodes[observation.Server];
-        node.Pending--;
+        node.PendingRequests--;
         switch (observation.Reply)
         {
             case CommandReply reply:
@@ -130,7 +130,7 @@ internal sealed partial class StateCoverage
         {
             Mark(SimState.UnknownButDone);
         }
-        else if (_unknown.Add(command, true))
+        else if (_unknownOutcomes.Add(command, true))
         {
             _unknownList.Add(command);
         }

@@ -135,7 +135,7 @@ internal sealed partial class StateCoverage(
 
         public LogIndex LogStart { get; private set; }
 
-        public LogIndex Durable { get; private set; }
+        public LogIndex DurableIndex { get; private set; }
 
         public LogIndex Commit { get; private set; }
 
@@ -160,14 +160,14 @@ internal sealed partial class StateCoverage(
         /// <summary>
         /// The last snapshot that the server has begun to fetch, its source, and the last chunk that was requested.
         /// </summary>
-        public LogIndex Fetched { get; set; }
+        public LogIndex FetchIndex { get; set; }
 
         public ServerId FetchedFrom { get; set; }
 
         public ulong LastChunk { get; set; }
 
         /// <summary>The number of pending requests on the server.</summary>
-        public int Pending { get; set; }
+        public int PendingRequests { get; set; }
 
         /// <summary>Whether the disk has unsynced directory changes.</summary>
         public bool HasUnsyncedDirectory { get; set; }
@@ -190,7 +190,7 @@ internal sealed partial class StateCoverage(
             LastIndex = step.Now.LastIndex;
             LastTerm = step.Now.LastTerm;
             LogStart = step.Now.LogStart.Index;
-            Durable = step.Now.DurableIndex;
+            DurableIndex = step.Now.DurableIndex;
             Commit = step.Now.Commit;
             if ((changes & ~(RaftChanges.Appended | RaftChanges.Commit)) == RaftChanges.None)
             {

@@ -9,7 +9,7 @@ internal sealed class CommitTracker(Action onDataLoss)
     private (Term Term, LogIndex Index) _last;
 
     /// <summary>The highest committed index. It keeps growing even after committed entries were lost.</summary>
-    public LogIndex Progress { get; private set; }
+    public LogIndex HighestCommit { get; private set; }
 
     /// <summary>The number of terms that had a leader.</summary>
     public int Elections { get; private set; }
@@ -20,7 +20,7 @@ internal sealed class CommitTracker(Action onDataLoss)
         if (term >= _last.Term)
         {
             _last = (term, commit);
-            Progress = LogIndex.Max(Progress.Next, commit);
+            HighestCommit = LogIndex.Max(HighestCommit.Next, commit);
         }
     }
 

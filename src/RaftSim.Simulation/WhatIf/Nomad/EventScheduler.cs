@@ -51,7 +51,7 @@ internal sealed class EventScheduler(ulong seed)
     public int Below(int bound) => (int)_random.Below((ulong)bound);
 
     /// <summary>Returns a random time between a timeout and twice that, as Nomad's Raft library draws all its timers.</summary>
-    public Duration Timeout(Duration minimum) => minimum + Below(minimum);
+    public Duration RandomTimeout(Duration minimum) => minimum + Below(minimum);
 
     /// <summary>Returns up to <paramref name="count"/> of the servers, in random order.</summary>
     public int[] Pick(IEnumerable<int> servers, int count)

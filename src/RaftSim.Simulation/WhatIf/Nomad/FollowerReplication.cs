@@ -57,7 +57,7 @@ internal sealed class FollowerReplication
     /// <summary>Sends the leader's log, now or as soon as the connection allows it.</summary>
     public void Send()
     {
-        _idleAt = Now + _process.Scheduler.Timeout(_timeouts.Commit);
+        _idleAt = Now + _process.Scheduler.RandomTimeout(_timeouts.Commit);
         _isSendPending = _inFlight >= (_failures > 0 ? 1 : InFlightMax);
         if (_isSendPending || IsStopped)
         {
@@ -113,7 +113,7 @@ internal sealed class FollowerReplication
     }
 
     private void ScheduleHeartbeat(Duration extra) =>
-        _process.After(extra + _process.Scheduler.Timeout(_timeouts.Heartbeat), SendHeartbeat);
+        _process.After(extra + _process.Scheduler.RandomTimeout(_timeouts.Heartbeat), SendHeartbeat);
 
     private void SendHeartbeat()
     {

@@ -38,11 +38,11 @@ internal sealed class Gossip
     private EventScheduler Scheduler => _process.Scheduler;
 
     /// <summary>Starts in steady state, as a long-running server that knows these members.</summary>
-    public void Resume(IEnumerable<GossipUpdate> known)
+    public void Resume(IEnumerable<GossipUpdate> members)
     {
-        foreach (GossipUpdate update in known)
+        foreach (GossipUpdate update in members)
         {
-            Members.SetKnown(update);
+            Members.Store(update);
         }
 
         Begin(Scheduler.Below, isWarmStart: true);
@@ -54,7 +54,7 @@ internal sealed class Gossip
     /// until one responds.
     /// </summary>
     /// <param name="retryJoin">
-    /// Returns the servers of <c>retry_join</c>, with <see cref="JoinList.Silent"/> for an unresponsive address.
+    /// Returns the servers of <c>retry_join</c>, with <see cref="JoinList.Unresponsive"/> for an unresponsive address.
     /// </param>
     /// <param name="retryInterval">The delay between rounds of join attempts.</param>
     /// <param name="previousPeers">The servers that were alive when it last ran.</param>
@@ -72,7 +72,7 @@ internal sealed class Gossip
                 case [] when !hasJoined:
                     _process.After(retryInterval, () => TryRetryJoin(retryJoin(), hasJoined: false));
                     break;
-                case [JoinList.Silent, .. var rest]:
+                case [JoinList.Unresponsive, .. var rest]:
                     _process.After(NomadNetwork.DialTimeout, () => TryRetryJoin(rest, hasJoined));
                     break;
                 case [int next, .. var rest]:
@@ -91,16 +91,16 @@ internal sealed class Gossip
     }
 
     /// <summary>Broadcasts the leave intent, then the left status, and calls an action when that is sent.</summary>
-    public void Leave(Action sent)
+    public void Leave(Action onSent)
     {
-        Announce(Members.AnnounceLeaving, () => Announce(() => Members.Declare(_process.Number, GossipStatus.Left), sent));
+        Announce(Members.AnnounceLeaving, () => Announce(() => Members.SetStatus(_process.Number, GossipStatus.Left), onSent));
 
         void Announce(Action publish, Action then)
         {
             publish();
             if (Members.Others(GossipStatus.Suspect).Any())
             {
-                _broadcasts[^1].Sent = then;
+                _broadcasts[^1].OnSent = then;
             }
             else
             {
@@ -126,7 +126,7 @@ internal sealed class Gossip
 
     private void QueueBroadcast(GossipUpdate update)
     {
-        _broadcasts.RemoveAll(old => old.Update.Subject == update.Subject && old.Sent is null);
+        _broadcasts.RemoveAll(old => old.Update.Subject == update.Subject && old.OnSent is null);
         _broadcasts.Add(new(update));
     }
 
@@ -150,7 +150,7 @@ internal sealed class Gossip
             if (broadcast.Transmits >= transmitLimit)
             {
                 _broadcasts.Remove(broadcast);
-                broadcast.Sent?.Invoke();
+                broadcast.OnSent?.Invoke();
             }
         }
     }
@@ -199,6 +199,6 @@ internal sealed class Gossip
 
         public int Transmits { get; set; }
 
-        public Action? Sent { get; set; }
+        public Action? OnSent { get; set; }
     }
 }

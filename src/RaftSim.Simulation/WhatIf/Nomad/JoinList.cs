@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Nomad;
 internal sealed class JoinList(ScenarioCluster cluster, int initialCount)
 {
     /// <summary>A sentinel server number for an address that never responds.</summary>
-    public const int Silent = -1;
+    public const int Unresponsive = -1;
 
     private const int Auto = -2;
 
@@ -16,7 +16,7 @@ internal sealed class JoinList(ScenarioCluster cluster, int initialCount)
         cluster.Timing.RetryJoin?.Split(',') ?? [.. Enumerable.Range(0, initialCount).Select(cluster.NameOf)];
 
     /// <summary>The first item that is neither a server name nor a keyword; null if there is none.</summary>
-    public string? Unknown => Array.Find(_items, item => Resolve(item) is null);
+    public string? FirstInvalidItem => Array.Find(_items, item => Resolve(item) is null);
 
     /// <summary>
     /// The maximum number of <c>retry_join</c> servers that a new server finds down during a rolling replacement.
@@ -26,8 +26,8 @@ internal sealed class JoinList(ScenarioCluster cluster, int initialCount)
             initialCount - 1, _items.Select(Resolve).TakeWhile(static entry => entry != Auto).Count(static entry => entry >= 0));
 
     /// <summary>The number of unresponsive addresses that precede any auto-join entry.</summary>
-    public int SilentCount =>
-        _items.Select(Resolve).TakeWhile(static entry => entry != Auto).Count(static entry => entry == Silent);
+    public int UnresponsiveCount =>
+        _items.Select(Resolve).TakeWhile(static entry => entry != Auto).Count(static entry => entry == Unresponsive);
 
     /// <summary>Returns the servers to try, in order.</summary>
     /// <param name="running">The servers that are up.</param>
@@ -43,7 +43,7 @@ internal sealed class JoinList(ScenarioCluster cluster, int initialCount)
         return server switch
         {
             _ when server < initialCount => server,
-            _ when Is(ScenarioTiming.SilentAddress) => Silent,
+            _ when Is(ScenarioTiming.SilentAddress) => Unresponsive,
             _ when Is(ScenarioTiming.AutoJoin) => Auto,
             _ => null,
         };

@@ -28,7 +28,7 @@ internal sealed class MemberList
     {
         (_process, _broadcast, _changed) = (process, broadcast, changed);
         _members = new Member?[servers];
-        SetKnown(new(process.Number, GossipStatus.Alive, 1, tags, process.Number));
+        Store(new(process.Number, GossipStatus.Alive, 1, tags, process.Number));
     }
 
     /// <summary>
@@ -57,7 +57,7 @@ internal sealed class MemberList
         Recent.Where(one => one.Status <= maxStatus && one.Subject != _process.Number).Select(static one => one.Subject);
 
     /// <summary>Stores an update as long known, without broadcasting it.</summary>
-    public void SetKnown(GossipUpdate update) =>
+    public void Store(GossipUpdate update) =>
         _members[update.Subject] = new(update, _process.Scheduler.Now) { IsReaped = update.Status >= GossipStatus.Failed };
 
     /// <summary>Reaps servers that have been dead for a minute. They stay in the list that autopilot reads.</summary>
@@ -71,11 +71,11 @@ internal sealed class MemberList
     }
 
     /// <summary>Sets the status of a known member, with this server as the source of the update.</summary>
-    public void Declare(int server, GossipStatus status)
+    public void SetStatus(int server, GossipStatus status)
     {
-        if (Of(server) is { } known)
+        if (Of(server) is { } existing)
         {
-            Handle(known with { Status = status, From = _process.Number }, isLocal: true);
+            Handle(existing with { Status = status, From = _process.Number }, isLocal: true);
         }
     }
 
@@ -91,34 +91,34 @@ internal sealed class MemberList
 
     private void Handle(GossipUpdate update, bool isLocal)
     {
-        Member? known = _members[update.Subject];
+        Member? existing = _members[update.Subject];
         if (update.Subject == _process.Number && !isLocal)
         {
-            Refute(known!.Latest, update);
+            Refute(existing!.Latest, update);
         }
-        else if (IsNewer(known, update))
+        else if (IsNewer(existing, update))
         {
-            Apply(known, update);
+            Apply(existing, update);
         }
-        else if (update.Status == GossipStatus.Suspect && update.Incarnation >= known?.Latest.Incarnation
-            && known.Suspicion?.Confirm(update.From) == true)
+        else if (update.Status == GossipStatus.Suspect && update.Incarnation >= existing?.Latest.Incarnation
+            && existing.Suspicion?.Confirm(update.From) == true)
         {
             _broadcast(update);
-            StartSuspicionTimer(known);
+            StartSuspicionTimer(existing);
         }
     }
 
     // Only the server itself can revive its entry, with a higher incarnation, unless the failed entry was reaped.
-    private static bool IsNewer(Member? known, GossipUpdate update) => update.Status == GossipStatus.Alive
-        ? known is null or { IsReaped: true, Latest.Status: GossipStatus.Failed }
-            || update.Incarnation > known.Latest.Incarnation
-        : known is not null && update.Incarnation >= known.Latest.Incarnation && update.Status > known.Latest.Status;
+    private static bool IsNewer(Member? existing, GossipUpdate update) => update.Status == GossipStatus.Alive
+        ? existing is null or { IsReaped: true, Latest.Status: GossipStatus.Failed }
+            || update.Incarnation > existing.Latest.Incarnation
+        : existing is not null && update.Incarnation >= existing.Latest.Incarnation && update.Status > existing.Latest.Status;
 
-    private void Apply(Member? known, GossipUpdate update)
+    private void Apply(Member? existing, GossipUpdate update)
     {
         Member member = _members[update.Subject] = new(update, _process.Scheduler.Now)
         {
-            IsReaped = known is { IsReaped: true } && update.Status != GossipStatus.Alive,
+            IsReaped = existing is { IsReaped: true } && update.Status != GossipStatus.Alive,
         };
         _broadcast(update);
         if (update.Status == GossipStatus.Suspect)
@@ -126,7 +126,7 @@ internal sealed class MemberList
             member.Suspicion = new(update.From, _process.Scheduler.Now, Recent.Count());
             StartSuspicionTimer(member);
         }
-        else if (update.Status != GossipStatus.Alive || known?.Latest.Status is not <= GossipStatus.Suspect)
+        else if (update.Status != GossipStatus.Alive || existing?.Latest.Status is not <= GossipStatus.Suspect)
         {
             _changed(update.Subject);
         }
@@ -136,7 +136,7 @@ internal sealed class MemberList
     {
         if (_members[suspect.Latest.Subject] == suspect)
         {
-            Declare(suspect.Latest.Subject, GossipStatus.Failed);
+            SetStatus(suspect.Latest.Subject, GossipStatus.Failed);
         }
     });
 
@@ -146,7 +146,7 @@ internal sealed class MemberList
         if (self.Status == GossipStatus.Alive && update.Incarnation >= self.Incarnation && isWrong)
         {
             HealthScore++;
-            SetKnown(self with { Incarnation = update.Incarnation + 1 });
+            Store(self with { Incarnation = update.Incarnation + 1 });
             _broadcast(Of(self.Subject)!);
         }
     }

@@ -19,16 +19,16 @@ internal sealed class NomadAgent
     private static readonly Duration _leaveTimeout = Duration.Seconds(5);
 
     private readonly NomadDisk _disk;
-    private readonly NomadContext _site;
+    private readonly NomadContext _context;
     private NomadInitialState? _initial;
     private NomadAutopilot? _autopilot;
 
     /// <summary>Creates a server, which does nothing before <see cref="Start"/> or <see cref="Resume"/>.</summary>
-    public NomadAgent(AgentProcess process, NomadDisk disk, AutopilotServer tags, NomadContext site)
+    public NomadAgent(AgentProcess process, NomadDisk disk, AutopilotServer tags, NomadContext context)
     {
-        (Process, _disk, _site) = (process, disk, site);
-        Elections = new(process, disk, site.Network, site.Timeouts, ChangeRole);
-        Gossip = new(process, site.Network, site.Servers, tags, Reconcile);
+        (Process, _disk, _context) = (process, disk, context);
+        Elections = new(process, disk, context.Network, context.Timeouts, ChangeRole);
+        Gossip = new(process, context.Network, context.Servers, tags, Reconcile);
     }
 
     /// <summary>The process.</summary>
@@ -57,7 +57,7 @@ internal sealed class NomadAgent
     public void Start(Func<int[]> retryJoin)
     {
         Elections.BecomeFollower(_disk.Term);
-        Duration retryInterval = _site.Cluster.Timing.RetryInterval ?? _retryInterval;
+        Duration retryInterval = _context.Cluster.Timing.RetryInterval ?? _retryInterval;
         Process.After(Process.Scheduler.Below(_startMax), () => Gossip.Join(retryJoin, retryInterval, _disk.Peers));
     }
 
@@ -90,7 +90,7 @@ internal sealed class NomadAgent
     /// </summary>
     public void Terminate(Action ended)
     {
-        bool leaves = _site.Cluster.Timing.LeaveOnTerminate == true && !IsTerminating;
+        bool leaves = _context.Cluster.Timing.LeaveOnTerminate == true && !IsTerminating;
         if (!leaves && !Process.IsPaused)
         {
             ended();
@@ -153,8 +153,8 @@ internal sealed class NomadAgent
             return;
         }
 
-        _site.Commits.RecordElection(_disk.Term, _disk.Tip);
-        Leadership = new(Process, _disk, _site.Network, _site.Timeouts, Elections, OnCommitted);
+        _context.Commits.RecordElection(_disk.Term, _disk.Tip);
+        Leadership = new(Process, _disk, _context.Network, _context.Timeouts, Elections, OnCommitted);
         Leadership.Begin();
     }
 
@@ -163,11 +163,11 @@ internal sealed class NomadAgent
         NomadLeadership leadership = Leadership!;
         if (IsReady)
         {
-            _site.Commits.RecordCommit(_disk.Term, leadership.Commit);
+            _context.Commits.RecordCommit(_disk.Term, leadership.Commit);
         }
         else if (_autopilot is null)
         {
-            _autopilot = new(Process, leadership, Gossip.Members, _site);
+            _autopilot = new(Process, leadership, Gossip.Members, _context);
             if (_initial is { } initial && _disk.Term == initial.Term)
             {
                 _autopilot.Resume(initial);
@@ -184,7 +184,7 @@ internal sealed class NomadAgent
     private void EstablishLeadership(NomadLeadership leadership, Duration nextReconcile)
     {
         IsReady = true;
-        _site.Commits.RecordCommit(_disk.Term, leadership.Commit);
+        _context.Commits.RecordCommit(_disk.Term, leadership.Commit);
         ReconcileAll();
         Process.Tick(nextReconcile, _reconcileInterval, () => !leadership.HasEnded && ReconcileAll());
     }

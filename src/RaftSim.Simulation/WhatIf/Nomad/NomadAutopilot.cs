@@ -177,7 +177,7 @@ internal sealed class NomadAutopilot(AgentProcess process, NomadLeadership leade
                 return EventAction.RemoveStale;
             case AutopilotActionKind.RemoveFailed:
                 // The leader removes it when gossip reports that it has left.
-                members.Declare(NomadAddresses.NumberAt(server.Address), GossipStatus.Left);
+                members.SetStatus(NomadAddresses.NumberAt(server.Address), GossipStatus.Left);
                 return EventAction.RemoveFailed;
             default:
                 leadership.Transfer(server.Address);

@@ -77,7 +77,7 @@ internal sealed class NomadBackend : SimBackend
 
     public override Configuration StoredConfig => _disks[0]!.Tip.RaftConfig;
 
-    public override LogIndex Committed => _context.Commits.Progress;
+    public override LogIndex Committed => _context.Commits.HighestCommit;
 
     private int InitialCount => Scenario.ServerCount - Scenario.Cluster.Added;
 
@@ -253,13 +253,13 @@ internal sealed class NomadBackend : SimBackend
         Log("network heals");
     }
 
-    public override void ForceLeave(int server) => LeaderAgent?.Gossip.Members.Declare(server, GossipStatus.Left);
+    public override void ForceLeave(int server) => LeaderAgent?.Gossip.Members.SetStatus(server, GossipStatus.Left);
 
     public override void Request(int server, ServerRequest request) => Forward(server, request, Now + _holdTimeout);
 
     private int[] JoinTargets() => Array.ConvertAll(
         _joinList.ToServers(Enumerable.Range(0, ServerCount).Where(IsUp)),
-        server => _initiallyOff.Contains(server) && !IsUp(server) ? JoinList.Silent : server);
+        server => _initiallyOff.Contains(server) && !IsUp(server) ? JoinList.Unresponsive : server);
 
     // Uses the leader's member list, or else that of the first running server.
     private GossipStatus? ListedStatus(int server) =>

@@ -87,7 +87,7 @@ internal sealed class NomadElections(
         }
     }
 
-    private void ScheduleElectionTimer(int round) => process.After(process.Scheduler.Timeout(timeouts.Election), () =>
+    private void ScheduleElectionTimer(int round) => process.After(process.Scheduler.RandomTimeout(timeouts.Election), () =>
     {
         if (round != _round)
         {
@@ -119,7 +119,7 @@ internal sealed class NomadElections(
             disk.Vote = (term, process.Number);
         }
 
-        process.After(process.Scheduler.Timeout(timeouts.Election), () => InRound(() => Campaign(isTransfer: false)));
+        process.After(process.Scheduler.RandomTimeout(timeouts.Election), () => InRound(() => Campaign(isTransfer: false)));
         foreach (ConfiguredServer voter in request.Tip.RaftConfig.Servers)
         {
             if (voter.Suffrage == Suffrage.Voter && voter.Id != disk.Id)

@@ -31,10 +31,11 @@ internal sealed class NomadInitialState
         LeaderSince = new(-(cluster.Config.ServerStabilizationTime + NomadAutopilot.RoundInterval).Nanos);
         foreach ((int server, AutopilotServer tags) in initial.Index())
         {
-            FirstSeen[tags.Id] = described[server].Waiting is { } healthy ? new((describedAt - healthy).Nanos) : LeaderSince;
+            FirstSeen[tags.Id] =
+                described[server].NonVoterHealthyFor is { } healthy ? new((describedAt - healthy).Nanos) : LeaderSince;
         }
 
-        bool IsVoter(int server) => described[server].Waiting is null
+        bool IsVoter(int server) => described[server].NonVoterHealthyFor is null
             && !(described[server].IsReplica && cluster.Product == Product.NomadEnterprise);
         Configuration config = new([.. initial.Select((tags, server) => new ConfiguredServer(
             tags.Id, tags.Address, default, IsVoter(server) ? Suffrage.Voter : Suffrage.NonVoter, default))]);
@@ -44,7 +45,7 @@ internal sealed class NomadInitialState
         Leader = cluster.Leader ?? scheduler.Pick(candidates, 1).Cast<int?>().FirstOrDefault();
 
         // If the scenario lists the non-voters explicitly, the promotion policy is not applied.
-        bool usesPolicy = Array.TrueForAll(described, static one => one.Waiting is null);
+        bool usesPolicy = Array.TrueForAll(described, static one => one.NonVoterHealthyFor is null);
         for (int round = 0; usesPolicy && round < RoundsMax && Leader is not null; round++)
         {
             ApplyPolicy(Leader.Value);

@@ -19,7 +19,7 @@ internal sealed class NomadLeadership(
 {
     private static readonly Duration _leaseCheckMin = Duration.Milliseconds(10);
 
-    private readonly List<(ConfiguredServer Server, FollowerReplication Feed)> _followers = [];
+    private readonly List<(ConfiguredServer Server, FollowerReplication Replication)> _followers = [];
     private readonly Queue<Func<Configuration, ConfiguredServer[]>> _changes = [];
     private readonly LogIndex _firstIndex = disk.Tip.Index.Next;
     private Duration _transferUntil;
@@ -44,7 +44,7 @@ internal sealed class NomadLeadership(
     public void End()
     {
         HasEnded = true;
-        _followers.ForEach(static follower => follower.Feed.IsStopped = true);
+        _followers.ForEach(static follower => follower.Replication.IsStopped = true);
     }
 
     /// <summary>Appends a write, which may change the autopilot settings. It is rejected during a leadership transfer.</summary>
@@ -75,13 +75,13 @@ internal sealed class NomadLeadership(
     /// <summary>Transfers leadership: makes a voter start an election immediately.</summary>
     public void Transfer(ServerAddress to)
     {
-        foreach ((ConfiguredServer server, FollowerReplication feed) in _followers)
+        foreach ((ConfiguredServer server, FollowerReplication replication) in _followers)
         {
             if (server.Address == to && server.Suffrage == Suffrage.Voter)
             {
                 (Term term, LogTip tip) = (disk.Term, Tip);
                 _transferUntil = process.Scheduler.Now + timeouts.Election;
-                network.Call(process, feed.Follower, agent =>
+                network.Call(process, replication.Follower, agent =>
                 {
                     if (agent.Elections.Append(process.Number, term, tip) == term)
                     {
@@ -119,7 +119,7 @@ internal sealed class NomadLeadership(
         disk.Tip = next with { Term = disk.Term, Index = Tip.Index.Next };
 
         // A server that is removed gets this entry, too.
-        _followers.ForEach(static follower => follower.Feed.Send());
+        _followers.ForEach(static follower => follower.Replication.Send());
         if (isNewConfig)
         {
             UpdateFollowers();
@@ -130,19 +130,19 @@ internal sealed class NomadLeadership(
 
     private void UpdateFollowers()
     {
-        (ConfiguredServer Server, FollowerReplication Feed)[] before = [.. _followers];
+        (ConfiguredServer Server, FollowerReplication Replication)[] before = [.. _followers];
         _followers.Clear();
         foreach (ConfiguredServer server in Tip.RaftConfig.Servers)
         {
             int number = NomadAddresses.NumberAt(server.Address);
             if (number != process.Number)
             {
-                FollowerReplication? feed = Array.Find(before, old => old.Server.Id == server.Id).Feed;
-                _followers.Add((server, feed ?? new(process, disk, network, timeouts, number, OnReply)));
+                FollowerReplication? replication = Array.Find(before, old => old.Server.Id == server.Id).Replication;
+                _followers.Add((server, replication ?? new(process, disk, network, timeouts, number, OnReply)));
             }
         }
 
-        Array.ForEach(before, old => old.Feed.IsStopped = !Tip.RaftConfig.Contains(old.Server.Id));
+        Array.ForEach(before, old => old.Replication.IsStopped = !Tip.RaftConfig.Contains(old.Server.Id));
     }
 
     private void OnReply(Term peerTerm)
@@ -159,7 +159,7 @@ internal sealed class NomadLeadership(
 
     private void AdvanceCommit()
     {
-        LogIndex reached = new((ulong)QuorumValue(static feed => (long)feed.Match.Value, (long)Tip.Index.Value));
+        LogIndex reached = new((ulong)QuorumValue(static replication => (long)replication.Match.Value, (long)Tip.Index.Value));
         if (reached < _firstIndex || reached <= Commit)
         {
             return;
@@ -184,7 +184,8 @@ internal sealed class NomadLeadership(
         }
 
         Duration now = process.Scheduler.Now;
-        Duration remaining = new Duration(QuorumValue(static feed => feed.LastContact.Nanos, now.Nanos)) + timeouts.Lease - now;
+        Duration remaining =
+            new Duration(QuorumValue(static replication => replication.LastContact.Nanos, now.Nanos)) + timeouts.Lease - now;
         if (remaining < Duration.Zero)
         {
             elections.BecomeFollower(disk.Term);
@@ -201,11 +202,11 @@ internal sealed class NomadLeadership(
         Span<long> values = stackalloc long[Tip.RaftConfig.VoterCount];
         values.Fill(local);
         int count = 0;
-        foreach ((ConfiguredServer server, FollowerReplication feed) in _followers)
+        foreach ((ConfiguredServer server, FollowerReplication replication) in _followers)
         {
             if (server.Suffrage == Suffrage.Voter)
             {
-                values[count++] = measure(feed);
+                values[count++] = measure(replication);
             }
         }
 

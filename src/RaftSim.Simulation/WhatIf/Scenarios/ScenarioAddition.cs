@@ -9,38 +9,38 @@ internal static class ScenarioAddition
     private const string Syntax = "add N [version V] [zone ZONE]";
 
     /// <summary>The number of servers that the line adds.</summary>
-    public static int CountOf(string[] words) => int.Parse(words[1], CultureInfo.InvariantCulture);
+    public static int CountOf(string[] tokens) => int.Parse(tokens[1], CultureInfo.InvariantCulture);
 
     /// <summary>Adds the servers to the cluster, numbered after the existing ones.</summary>
-    /// <param name="words">The tokens of the line, starting with its verb.</param>
+    /// <param name="tokens">The tokens of the line, starting with its verb.</param>
     /// <param name="initialCount">The number of servers at the start of the run.</param>
     /// <param name="cluster">The cluster.</param>
-    public static LineError? TryRead(string[] words, int initialCount, ref ScenarioCluster cluster)
+    public static LineError? TryRead(string[] tokens, int initialCount, ref ScenarioCluster cluster)
     {
         int first = initialCount + cluster.Added;
         bool isValid = int.TryParse(
-            words.Length > 1 ? words[1] : "", NumberStyles.None, CultureInfo.InvariantCulture, out int count);
+            tokens.Length > 1 ? tokens[1] : "", NumberStyles.None, CultureInfo.InvariantCulture, out int count);
         if (!isValid || count < 1 || count > SimWorld.ServersMax - first)
         {
-            return new($"{Syntax}: N must be a whole number from 1 to {SimWorld.ServersMax - first}", words[^1]);
+            return new($"{Syntax}: N must be a whole number from 1 to {SimWorld.ServersMax - first}", tokens[^1]);
         }
 
         ScenarioServer added = cluster.JoiningServer(first, initialCount);
-        for (int i = 2; i < words.Length; i += 2)
+        for (int i = 2; i < tokens.Length; i += 2)
         {
-            string value = i + 1 < words.Length ? words[i + 1] : "";
-            switch (words[i])
+            string value = i + 1 < tokens.Length ? tokens[i + 1] : "";
+            switch (tokens[i])
             {
                 case "version" when UpgradeVersion.Parse(value).IsValid:
                     added = added with { Version = value };
                     break;
                 case "version":
-                    return new($"{Syntax}: V must be a version, such as 1.9.0", value.Length > 0 ? value : words[i]);
+                    return new($"{Syntax}: V must be a version, such as 1.9.0", value.Length > 0 ? value : tokens[i]);
                 case "zone" when value.Length > 0:
                     added = added with { Zone = value };
                     break;
                 default:
-                    return new(Syntax, words[i], ["version", "zone"]);
+                    return new(Syntax, tokens[i], ["version", "zone"]);
             }
         }
 

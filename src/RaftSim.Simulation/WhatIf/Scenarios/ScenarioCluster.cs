@@ -47,13 +47,13 @@ internal sealed record ScenarioCluster
     /// <summary>
     /// Whether the scenario lists the non-voters. If so, every other server is a voter unless it is a read replica.
     /// </summary>
-    public bool ListsNonVoters => Servers.Any(static server => server.Waiting is not null);
+    public bool ListsNonVoters => Servers.Any(static server => server.NonVoterHealthyFor is not null);
 
     /// <summary>
     /// Whether the scenario describes an initial cluster state, which holds at a given time. Autopilot changes nothing before
     /// that time.
     /// </summary>
-    public bool IsSnapshot => Leader is not null || ListsNonVoters || Servers.Any(static server => server.HasJustFailed);
+    public bool HasInitialState => Leader is not null || ListsNonVoters || Servers.Any(static server => server.HasJustFailed);
 
     /// <summary>The settings that the first leader writes.</summary>
     public AutopilotConfig Config
@@ -66,9 +66,9 @@ internal sealed record ScenarioCluster
             return config with
             {
                 EnableRedundancyZones = config.EnableRedundancyZones
-                    || (hasZones && !IsNamed(nameof(config.EnableRedundancyZones))),
+                    || (hasZones && !IsSpecified(nameof(config.EnableRedundancyZones))),
                 EnableCustomUpgrades = config.EnableCustomUpgrades
-                    || (hasVersions && !IsNamed(nameof(config.EnableCustomUpgrades))),
+                    || (hasVersions && !IsSpecified(nameof(config.EnableCustomUpgrades))),
             };
         }
     }
@@ -160,9 +160,9 @@ internal sealed record ScenarioCluster
             : 0;
     }
 
-    private bool IsNamed(int server, string name) => string.Equals(NameOf(server), name, StringComparison.Ordinal);
+    private bool IsSpecified(int server, string name) => string.Equals(NameOf(server), name, StringComparison.Ordinal);
 
-    private bool IsNamed(string setting) => ExplicitSettings.Contains(setting, StringComparer.Ordinal);
+    private bool IsSpecified(string setting) => ExplicitSettings.Contains(setting, StringComparer.Ordinal);
 
     private ServerOptions Configure(int server, int initialCount, ServerOptions options) => Timing.ApplyTo(options) with
     {
@@ -238,8 +238,8 @@ internal sealed record ScenarioCluster
                 (server.IsReplica, $"replica {name}"),
                 (server.IsDown, $"down {name}"),
                 (server.HasJustFailed, $"just-died {name}"),
-                (server.Waiting == Duration.Zero, $"waiting {name}"),
-                (server.Waiting > Duration.Zero, $"waiting {name} healthy {server.Waiting}"),
+                (server.NonVoterHealthyFor == Duration.Zero, $"waiting {name}"),
+                (server.NonVoterHealthyFor > Duration.Zero, $"waiting {name} healthy {server.NonVoterHealthyFor}"),
             ];
             foreach ((_, string line) in traits.Where(static trait => trait.Applies))
             {
@@ -252,7 +252,7 @@ internal sealed record ScenarioCluster
             yield return $"leads {names[leader]}";
         }
 
-        foreach (int number in Enumerable.Range(0, initialCount).Where(number => !IsNamed(number, names[number])))
+        foreach (int number in Enumerable.Range(0, initialCount).Where(number => !IsSpecified(number, names[number])))
         {
             yield return $"name {NameOf(number)} {names[number]}";
         }

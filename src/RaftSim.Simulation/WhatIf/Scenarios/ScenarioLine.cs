@@ -56,7 +56,7 @@ internal sealed class ScenarioLine
     /// <summary>Adds the line and column to an error.</summary>
     public ScenarioMistake Locate(LineError error)
     {
-        int index = Math.Max(0, Array.FindIndex(Words, word => ReferenceEquals(word, error.Word)));
+        int index = Math.Max(0, Array.FindIndex(Words, word => ReferenceEquals(word, error.Token)));
         return new(Number, _columns[index], Text, error.Rule) { Word = Words[index], Choices = error.Choices ?? [] };
     }
 

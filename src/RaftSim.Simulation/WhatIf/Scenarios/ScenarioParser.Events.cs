@@ -33,7 +33,7 @@ internal sealed partial class ScenarioParser
             "waiting" when !Enumerable.Range(0, InitialCount).Any(server => cluster.At(server).IsVoter) =>
                 "at least one server must have a vote",
             "timing" when cluster.Product == Product.RaftSim => cluster.Timing.Validate(),
-            "timing" when new Nomad.JoinList(cluster, InitialCount).Unknown is { } word
+            "timing" when new Nomad.JoinList(cluster, InitialCount).FirstInvalidItem is { } word
                 && Array.Exists(line.Words, one => one.EndsWith($"={cluster.Timing.RetryJoin}", StringComparison.Ordinal)) =>
                 $"retry_join '{word}': must be an initial server, {ScenarioTiming.SilentAddress} or {ScenarioTiming.AutoJoin}",
             _ => null,
@@ -64,10 +64,10 @@ internal sealed partial class ScenarioParser
             ["timing", ..] => ReadTiming(words[1..]),
             _ when template is not null => null,
             ["leads", _] when Scenario.Cluster.Leader is not null => "appears twice",
-            ["waiting", _, .., "healthy", string time] => TryReadTime(time, out Duration healthy)
-                ? ReadTrait(words[..^2], healthy)
+            ["waiting", _, .., "healthy", string time] => TryReadTime(time, out Duration healthyFor)
+                ? ReadServerLine(words[..^2], healthyFor)
                 : new("healthy must be followed by a time, such as 5s", time),
-            _ => ReadTrait(words, Duration.Zero),
+            _ => ReadServerLine(words, Duration.Zero),
         };
     }
 
@@ -110,7 +110,7 @@ internal sealed partial class ScenarioParser
         return null;
     }
 
-    private LineError? ReadTrait(string[] words, Duration healthy)
+    private LineError? ReadServerLine(string[] words, Duration healthyFor)
     {
         bool hasValue = words[0] is not ("replica" or "down" or "just-died" or "waiting" or "leads");
         string value = hasValue ? words[1] : "";
@@ -170,7 +170,7 @@ internal sealed partial class ScenarioParser
             "upgrade-version" => server with { UpgradeVersion = value },
             "name" => server with { Name = value },
             "replica" => server with { IsReplica = true },
-            "waiting" => server with { Waiting = healthy },
+            "waiting" => server with { NonVoterHealthyFor = healthyFor },
             "just-died" => server with { HasJustFailed = true },
             _ => server with { IsDown = true },
         };

@@ -32,8 +32,8 @@ internal sealed record ScenarioServer
     /// <summary>
     /// For a declared non-voter, how long it has been healthy; null if the promotion policy decides its suffrage.
     /// </summary>
-    public Duration? Waiting { get; init; }
+    public Duration? NonVoterHealthyFor { get; init; }
 
     /// <summary>Whether it is neither a read replica nor a declared non-voter.</summary>
-    public bool IsVoter => !IsReplica && Waiting is null;
+    public bool IsVoter => !IsReplica && NonVoterHealthyFor is null;
 }

@@ -66,6 +66,6 @@ internal static class ScenarioSettings
 
     private static string Flag(bool value) => value ? "true" : "false";
 
-    private static bool IsSame(string name, string typed) =>
-        string.Equals(name, typed.Replace("-", "", StringComparison.Ordinal), StringComparison.OrdinalIgnoreCase);
+    private static bool IsSame(string name, string input) =>
+        string.Equals(name, input.Replace("-", "", StringComparison.Ordinal), StringComparison.OrdinalIgnoreCase);
 }

@@ -88,9 +88,9 @@ internal sealed partial class ScenarioVerb
 
     private LineError? Configure()
     {
-        bool isNamed = !words[1].Contains('=', StringComparison.Ordinal);
+        bool hasServer = !words[1].Contains('=', StringComparison.Ordinal);
         AutopilotConfig config = cluster.Config;
-        string[] changes = words[(isNamed ? 2 : 1)..];
+        string[] changes = words[(hasServer ? 2 : 1)..];
         foreach (string setting in changes)
         {
             if (ScenarioSettings.TryRead(setting, ref config) is { } error)
@@ -101,7 +101,7 @@ internal sealed partial class ScenarioVerb
 
         return changes.Length == 0
             ? new("autopilot must be followed by SETTING=VALUE, such as MinQuorum=3", words[^1])
-            : ForOne(isNamed ? words[1] : Leader, (backend, server) =>
+            : ForOne(hasServer ? words[1] : Leader, (backend, server) =>
             {
                 backend.ReportAction($"the operator sets {string.Join(", ", changes)}");
                 Send(backend, server, new SetAutopilotConfigRequest(config, null));

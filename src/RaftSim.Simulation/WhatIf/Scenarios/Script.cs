@@ -12,7 +12,7 @@ internal sealed class Script(SimBackend backend)
     private Duration _duration;
     private bool _isPollScheduled;
     private bool _isPartitioned;
-    private ulong _choices;
+    private ulong _drawCount;
 
     /// <summary>The interval at which the callbacks of <see cref="AddPoll"/> are polled.</summary>
     public static Duration PollInterval { get; } = Duration.Milliseconds(100);
@@ -25,7 +25,7 @@ internal sealed class Script(SimBackend backend)
     {
         StartedAt = backend.Now;
         _duration = duration;
-        if (backend.Scenario.Cluster.IsSnapshot)
+        if (backend.Scenario.Cluster.HasInitialState)
         {
             Duration described = backend.Scenario.DescribedAt;
             backend.Schedule(described < duration ? described : duration, () => RunGuarded(EnterDescribedState));
@@ -36,9 +36,9 @@ internal sealed class Script(SimBackend backend)
             backend.Schedule(step.At, () => Execute(step));
         }
 
-        foreach (ForbiddenCondition never in backend.Scenario.Forbidden)
+        foreach (ForbiddenCondition forbidden in backend.Scenario.Forbidden)
         {
-            Forbid(never);
+            Forbid(forbidden);
         }
 
         backend.Recorder?.Begin();
@@ -47,7 +47,7 @@ internal sealed class Script(SimBackend backend)
     /// <summary>Returns random servers that are up, in the order of their numbers. The seed decides which.</summary>
     public int[] PickRunning(int count, Func<int, bool> filter)
     {
-        Draw draw = Draw.Of(backend.Scenario.Seed, RandomStream.Scenario).At(++_choices);
+        Draw draw = Draw.Of(backend.Scenario.Seed, RandomStream.Scenario).At(++_drawCount);
         int[] up = [.. Enumerable.Range(0, backend.ServerCount).Where(server => backend.IsUp(server) && filter(server))];
         return [.. up.OrderBy(server => draw.At(server).Bits(Draw.OnlyValue)).Take(count).Order()];
     }
@@ -228,18 +228,18 @@ internal sealed class Script(SimBackend backend)
     }
 
     // A cluster that is still forming has no leader, so forbidden conditions are checked only after the first election.
-    private void Forbid(ForbiddenCondition never)
+    private void Forbid(ForbiddenCondition forbidden)
     {
         Duration? since = null;
         bool hasBegun = false;
         AddPoll(() =>
         {
             hasBegun |= backend.Leader is not null;
-            since = hasBegun && never.UnmetReason(backend) is null ? since ?? backend.Now : null;
-            if (since is { } begin && backend.Now - begin >= never.Span)
+            since = hasBegun && forbidden.UnmetReason(backend) is null ? since ?? backend.Now : null;
+            if (since is { } begin && backend.Now - begin >= forbidden.MaxDuration)
             {
-                throw ScenarioVerb.Failure($"{never.Text}: but it was true at {(begin - StartedAt).Rounded()}"
-                    + (never.Span > Duration.Zero ? $", for at least {never.Span}" : ""));
+                throw ScenarioVerb.Failure($"{forbidden.Line}: but it was true at {(begin - StartedAt).Rounded()}"
+                    + (forbidden.MaxDuration > Duration.Zero ? $", for at least {forbidden.MaxDuration}" : ""));
             }
 
             return true;

@@ -165,8 +165,8 @@ public sealed record SimScenario
 
         Profile profile = isChecked || MayLoseData ? Profile.Checked : Profile.RecordOnly;
         SimWorld world = effective.World(adjust: options => options with { Profile = profile });
-        ReportRecorder recorder = new(world.Runner.Stage!);
-        world.Runner.Stage!.Recorder = recorder;
+        ReportRecorder recorder = new(world.Runner.Backend!);
+        world.Runner.Backend!.Recorder = recorder;
         world.IsCancelled = isCancelled;
         prepare?.Invoke(world);
         return recorder.End(seed, world.Runner.RunWithoutRecovery(Duration));
@@ -240,7 +240,7 @@ public sealed record SimScenario
         lines.Add($"for {Duration}");
         AddIf(Planned is { } planned && planned != Duration, $"planned {Planned}");
         lines.AddRange(Requirements.Select(requirement => $"require {requirement}"));
-        lines.AddRange(Forbidden.Select(never => never.Text));
+        lines.AddRange(Forbidden.Select(forbidden => forbidden.Line));
         lines.AddRange(Steps.Select(step => step.ToString()));
         AddIf(Only is { Count: 0 }, "only nothing");
         foreach (Decision decision in Only ?? [])

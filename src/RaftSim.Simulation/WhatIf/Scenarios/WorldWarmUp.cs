@@ -37,7 +37,7 @@ internal sealed class WorldWarmUp(WorldBackend backend)
         SuspendAutopilot(_cluster.ListsNonVoters);
         _world.RunUntil(() => HasReadyLeader, WaitTimeout);
         MoveLeadership();
-        bool hasDown = !_cluster.IsSnapshot && KillDownServers();
+        bool hasDown = !_cluster.HasInitialState && KillDownServers();
         if (!hasDown)
         {
             AwaitHealthCheck(static server => server.Health.Healthy && server.Server.Version.Length > 0);
@@ -48,7 +48,7 @@ internal sealed class WorldWarmUp(WorldBackend backend)
             AwaitSteadyState();
         }
 
-        if (_cluster.IsSnapshot)
+        if (_cluster.HasInitialState)
         {
             SuspendAutopilot(true);
             MoveLeadership();
@@ -76,7 +76,7 @@ internal sealed class WorldWarmUp(WorldBackend backend)
             SimServer leading = _world.At(leader);
             WallTime now = leading.WallClockOrigin + new Duration(leading.TimeAt(_world.Timeline.Now).Nanos);
             RewriteTimestamps(static first => first, (server, since) =>
-                _cluster.At(server).Waiting is { } healthy ? now + new Duration(-ClampAge(healthy).Nanos) : since);
+                _cluster.At(server).NonVoterHealthyFor is { } healthy ? now + new Duration(-ClampAge(healthy).Nanos) : since);
         }
     }
 

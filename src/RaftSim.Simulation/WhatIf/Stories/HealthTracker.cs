@@ -19,7 +19,7 @@ internal sealed class HealthTracker(SimBackend backend, ReportEventLog log, Memb
     private readonly SortedDictionary<int, ServerFault> _undetected = [];
     private AutopilotState? _state;
     private StoryHealth _lastLeaderHealth;
-    private bool _isAtMinQuorum;
+    private bool _hasNoMargin;
 
     /// <summary>Every change of the reported health.</summary>
     public IReadOnlyList<HealthSample> Samples => _samples;
@@ -168,12 +168,12 @@ internal sealed class HealthTracker(SimBackend backend, ReportEventLog log, Memb
     // A tolerance of 0 alone is not enough: a voter that is merely slow would still vote.
     private void CheckQuorumMargin(int leader, HealthSample sample)
     {
-        int margin = sample.Tolerance == 0 || _isAtMinQuorum ? members.QuorumMargin(leader) : 1;
-        if (margin == 0 && !_isAtMinQuorum)
+        int margin = sample.Tolerance == 0 || _hasNoMargin ? members.QuorumMargin(leader) : 1;
+        if (margin == 0 && !_hasNoMargin)
         {
-            log.Add(ReportEventKind.AtMinQuorum, "one more failure would stop the cluster");
+            log.Add(ReportEventKind.NoQuorumMargin, "one more failure would stop the cluster");
         }
 
-        _isAtMinQuorum = margin == 0 || (margin < 0 && _isAtMinQuorum);
+        _hasNoMargin = margin == 0 || (margin < 0 && _hasNoMargin);
     }
 }

@@ -134,7 +134,7 @@ internal sealed class MemberTracker(SimBackend backend, ReportEventLog log)
     }
 
     /// <summary>Records the servers that autopilot has removed before the clock started.</summary>
-    public void RecordAbsent()
+    public void RecordEarlierRemovals()
     {
         foreach (int server in Enumerable.Range(0, backend.ServerCount).Where(one => backend.IsPresent(one) && Find(one) is null))
         {

@@ -40,7 +40,7 @@ internal enum ReportEventKind : byte
     UndetectedFault,
 
     /// <summary>One more failure would stop the cluster.</summary>
-    AtMinQuorum,
+    NoQuorumMargin,
 
     /// <summary>A write outage begins that is long enough to be reported.</summary>
     WritesStop,

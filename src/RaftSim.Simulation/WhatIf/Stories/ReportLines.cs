@@ -75,10 +75,11 @@ internal static class ReportLines
     // Servers share a sentence, unless something else happens to one of them in between.
     private static string Sentences(ReportEvent[] events, Func<int, string> nameOf)
     {
-        List<(string Form, SortedSet<int> Servers)> sentences = [];
+        List<(string Template, SortedSet<int> Servers)> sentences = [];
         foreach (ReportEvent one in events)
         {
-            int same = sentences.FindLastIndex(sentence => string.Equals(sentence.Form, one.Template, StringComparison.Ordinal));
+            int same =
+                sentences.FindLastIndex(sentence => string.Equals(sentence.Template, one.Template, StringComparison.Ordinal));
             if (same < 0 || sentences.FindLastIndex(sentence => sentence.Servers.Contains(one.Server)) > same)
             {
                 same = sentences.Count;
@@ -89,7 +90,7 @@ internal static class ReportLines
         }
 
         return string.Join(' ', sentences.Select(sentence =>
-            ReportText.Sentence(sentence.Form, [.. sentence.Servers.Where(static server => server >= 0).Select(nameOf)])));
+            ReportText.Sentence(sentence.Template, [.. sentence.Servers.Where(static server => server >= 0).Select(nameOf)])));
     }
 
     // A flapping link would otherwise fill pages.

@@ -19,8 +19,8 @@ internal sealed class ReportRecorder
     private readonly MemberTracker _members;
     private readonly LeaderTracker _leaders;
     private readonly HealthTracker _health;
-    private readonly OutageTracker _writes;
-    private readonly LaneTracker _lanes;
+    private readonly OutageTracker _outages;
+    private readonly TimelineTracker _timeline;
     private readonly List<(Duration At, Resilience Resilience)> _resilience = [];
     private readonly List<string> _unmetExpectations = [];
     private readonly SortedDictionary<int, Duration> _restarting = [];
@@ -37,8 +37,8 @@ internal sealed class ReportRecorder
         _members = new(backend, _log);
         _leaders = new(backend, _log, _members);
         _health = new(backend, _log, _members);
-        _writes = new(backend, _log, _members);
-        _lanes = new(backend, _members);
+        _outages = new(backend, _log, _members);
+        _timeline = new(backend, _members);
     }
 
     /// <summary>Handles the start of the run.</summary>
@@ -48,7 +48,7 @@ internal sealed class ReportRecorder
         Poll();
         _before = _members.ResilienceOf(_backend.Leader);
         _log.IsRecording = _isListening = true;
-        _members.RecordAbsent();
+        _members.RecordEarlierRemovals();
         if (_backend.Leader is null)
         {
             _log.Add(ReportEventKind.NoLeader, "there is no leader");
@@ -98,7 +98,7 @@ internal sealed class ReportRecorder
         string[] words = message.Split(' ', 2);
         if (words[0] is "scenario:")
         {
-            _writes.BeforeAction();
+            _outages.BeforeAction();
         }
         else if (Decision.TryParseServer(words[0], out int server) && !words[1].StartsWith("and ", StringComparison.Ordinal))
         {
@@ -149,7 +149,7 @@ internal sealed class ReportRecorder
             && _members.QuorumMargin(leader) >= 0;
         if (_isListening && !isUnreachable)
         {
-            _writes.OnWriteSent();
+            _outages.OnWriteSent();
         }
     }
 
@@ -190,7 +190,7 @@ internal sealed class ReportRecorder
         string state = Describe(leader);
         Resilience after = _members.ResilienceOf(leader);
         result = CheckSurvival(result, end);
-        if (_writes.ResumedAfterEnd is { } delay)
+        if (_outages.ResumedAfterEnd is { } delay)
         {
             state += $". Writes would resume {RunStory.Round(delay)} later";
         }
@@ -213,7 +213,7 @@ internal sealed class ReportRecorder
             Result = result,
             Events = events,
             HealthSamples = samples,
-            Lanes = _lanes.Changes,
+            StateChanges = _timeline.Changes,
             Before = _before,
             After = after,
             Lowest = new(
@@ -222,8 +222,8 @@ internal sealed class ReportRecorder
             Leader = leader,
             Voters = [.. _members.All.Where(static member => member.IsVoter).Select(static member => member.Number)],
             NonVoters = [.. _members.All.Where(static member => !member.IsVoter).Select(static member => member.Number)],
-            LongestOutage = _writes.Longest,
-            LostAt = _writes.LostAt,
+            LongestOutage = _outages.Longest,
+            LostAt = _outages.LostAt,
             HasDataLoss = _hasLostData,
             Removed = [.. _members.Removed.Select(_backend.NameOf)],
             FinalFaults = faults,
@@ -259,8 +259,8 @@ internal sealed class ReportRecorder
         }
 
         _health.Poll(leader);
-        _writes.Poll(leader);
-        _lanes.Poll(leader);
+        _outages.Poll(leader);
+        _timeline.Poll(leader);
 
         // If the leader is partitioned from the majority, ignore it when computing the resilience of the others.
         Resilience resilience = _members.ResilienceOf(leader is int server && _members.QuorumMargin(server) >= 0 ? leader : null);
@@ -278,14 +278,14 @@ internal sealed class ReportRecorder
         }
 
         // The report already mentions a requested stop and a planned restart.
-        bool isKnown = _isSuppressed || action is "stops" || action.StartsWith("receives request", StringComparison.Ordinal)
+        bool isReported = _isSuppressed || action is "stops" || action.StartsWith("receives request", StringComparison.Ordinal)
             || (action is "starts" && _restarting.Remove(server, out Duration until) && _backend.SinceStart <= until);
         string description = Rename(TraceRewording.OfAction(action), _backend.NameOf);
-        if (!isKnown && server < _backend.ServerCount)
+        if (!isReported && server < _backend.ServerCount)
         {
             _log.Add(ReportEventKind.Action, $"{Who} {description}", server);
         }
-        else if (!isKnown)
+        else if (!isReported)
         {
             _log.Add(ReportEventKind.Action, $"a copy {description}");
         }
@@ -300,7 +300,7 @@ internal sealed class ReportRecorder
         {
             if (result.Violation is null)
             {
-                _writes.End();
+                _outages.End();
             }
         }
         catch (SimulationFailedException failed)
@@ -311,7 +311,7 @@ internal sealed class ReportRecorder
         // No Raft invariant holds if a majority loses its disks, so a violation is then not a bug.
         if (result.Violation is { } violation)
         {
-            _writes.Abort(end);
+            _outages.Abort(end);
             _hasLostData |= isWiped;
             ReportEvent found = isWiped
                 ? _log.Create(ReportEventKind.DataLost, "committed data is lost, because most voters were wiped")

@@ -83,9 +83,9 @@ internal sealed class ReportSummary(IReadOnlyList<RunStory> runs)
     private static string DescribeLossTime(RunStory[] lost)
     {
         TimeRange times = TimeRange.Of(lost.Select(static run => run.LostAt!.Value));
-        return times.Latest - times.Earliest <= _noise
+        return times.Max - times.Min <= _noise
             ? $"at {RunStory.Round(times.Median)}"
-            : $"between {RunStory.Round(times.Earliest)} and {RunStory.Round(times.Latest)}";
+            : $"between {RunStory.Round(times.Min)} and {RunStory.Round(times.Max)}";
     }
 
     private string DescribeOutages(RunStory[] survivors)
@@ -94,13 +94,13 @@ internal sealed class ReportSummary(IReadOnlyList<RunStory> runs)
         bool isRepeated = Array.Exists(
             survivors, static run => run.Events.Count(static one => one.Kind == ReportEventKind.WritesStop) > 1);
         RunStory longest = survivors.AsEnumerable().Reverse().MaxBy(static run => RunStory.Round(run.Standstill))!;
-        string worst = $"{outages.Latest} at worst"
+        string worst = $"{outages.Max} at worst"
             + (ReferenceEquals(longest, runs[^1]) ? "" : string.Create(CultureInfo.InvariantCulture, $" (seed {longest.Seed})"));
         string stop = isRepeated ? "writes stop more than once, and the longest outage lasts" : "writes stop for";
         return outages switch
         {
-            { Latest.Nanos: 0 } => "writes do not stop",
-            _ when outages.Earliest == outages.Latest => $"{stop} {outages.Latest}",
+            { Max.Nanos: 0 } => "writes do not stop",
+            _ when outages.Min == outages.Max => $"{stop} {outages.Max}",
             { Median.Nanos: 0 } => $"writes usually do not stop, and stop for {worst}",
             _ => $"{stop} {outages.Median} in a typical run, and {worst}",
         };

@@ -61,7 +61,7 @@ public sealed record RunStory
     internal IReadOnlyList<StoryLine> ShortLines { get => field ?? Lines; init; }
 
     /// <summary>Every change of a server's state, for the timeline chart.</summary>
-    internal IReadOnlyList<(Duration At, int Server, LaneState State)> Lanes { get; init; } = [];
+    internal IReadOnlyList<(Duration At, int Server, TimelineStatus State)> StateChanges { get; init; } = [];
 
     /// <summary>The resilience at the start.</summary>
     internal Resilience Before { get; init; }

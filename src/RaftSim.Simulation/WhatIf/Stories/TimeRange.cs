@@ -1,10 +1,10 @@
 namespace RaftSim.Simulation.Stories;
 
 /// <summary>The minimum, median and maximum of a time over many runs.</summary>
-/// <param name="Earliest">The lowest value.</param>
+/// <param name="Min">The lowest value.</param>
 /// <param name="Median">The median.</param>
-/// <param name="Latest">The highest value.</param>
-internal readonly record struct TimeRange(Duration Earliest, Duration Median, Duration Latest)
+/// <param name="Max">The highest value.</param>
+internal readonly record struct TimeRange(Duration Min, Duration Median, Duration Max)
 {
     /// <summary>Returns the range of at least one time.</summary>
     public static TimeRange Of(IEnumerable<Duration> times)
@@ -14,7 +14,7 @@ internal readonly record struct TimeRange(Duration Earliest, Duration Median, Du
     }
 
     /// <summary>Returns "38s to 47s", or a single time if both are rounded to the same.</summary>
-    public override string ToString() => RunStory.Round(Earliest) == RunStory.Round(Latest)
-        ? RunStory.Round(Latest).ToString()
-        : $"{RunStory.Round(Earliest)} to {RunStory.Round(Latest)}";
+    public override string ToString() => RunStory.Round(Min) == RunStory.Round(Max)
+        ? RunStory.Round(Max).ToString()
+        : $"{RunStory.Round(Min)} to {RunStory.Round(Max)}";
 }

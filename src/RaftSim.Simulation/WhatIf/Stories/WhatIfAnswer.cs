@@ -4,8 +4,8 @@ namespace RaftSim.Simulation.Stories;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WhatIfAnswer
 {
-    private readonly RunStory[] _fromBest;
-    private readonly bool _hasWorstUsualOutcome;
+    private readonly RunStory[] _sorted;
+    private readonly bool _worstHasTypicalOutcome;
 
     /// <summary>Aggregates the reports of all runs. Throws <see cref="ArgumentException"/> if there are none.</summary>
     public WhatIfAnswer(IEnumerable<RunStory> stories)
@@ -13,7 +13,7 @@ public sealed class WhatIfAnswer
         ArgumentNullException.ThrowIfNull(stories);
 
         // The worst run must be the one that the grade describes.
-        _fromBest =
+        _sorted =
         [
             .. stories.OrderBy(static run => run.Result.Violation is not null)
                 .ThenBy(static run => !run.Survives)
@@ -29,23 +29,23 @@ public sealed class WhatIfAnswer
                 .ThenBy(static run => Seconds(run.HealthyFrom ?? SimWorld.DurationMax))
                 .ThenByDescending(static run => run.Seed),
         ];
-        if (_fromBest.Length == 0)
+        if (_sorted.Length == 0)
         {
             throw new ArgumentException("must have at least one report", nameof(stories));
         }
 
         RunStory[] modalRuns =
-            [.. _fromBest.GroupBy(RunComparison.OutcomeKey, StringComparer.Ordinal).MaxBy(static group => group.Count())!];
+            [.. _sorted.GroupBy(RunComparison.OutcomeKey, StringComparer.Ordinal).MaxBy(static group => group.Count())!];
         Usual = modalRuns[modalRuns.Length / 2];
         UsualCount = modalRuns.Length;
-        _hasWorstUsualOutcome = ReferenceEquals(modalRuns[^1], Worst);
+        _worstHasTypicalOutcome = ReferenceEquals(modalRuns[^1], Worst);
     }
 
     /// <summary>The number of runs.</summary>
-    public int Count => _fromBest.Length;
+    public int Count => _sorted.Length;
 
     /// <summary>All runs, from best to worst.</summary>
-    public IReadOnlyList<RunStory> FromBest => _fromBest;
+    public IReadOnlyList<RunStory> FromBest => _sorted;
 
     /// <summary>The typical run: the median of the runs with the most frequent outcome.</summary>
     public RunStory Usual { get; }
@@ -58,33 +58,33 @@ public sealed class WhatIfAnswer
     /// end and at any time, no leader at the end, the longest time without writes, without a leader, and without failure
     /// tolerance, and the slowest recovery.
     /// </summary>
-    public RunStory Worst => _fromBest[^1];
+    public RunStory Worst => _sorted[^1];
 
     /// <summary>Whether the worst run has the events of the typical one, in the same order and at about the same times.</summary>
-    public bool IsWorstUsual => _hasWorstUsualOutcome && RunComparison.AreSimilar(Usual, Worst);
+    public bool IsWorstUsual => _worstHasTypicalOutcome && RunComparison.AreSimilar(Usual, Worst);
 
     /// <summary>The number of runs in which the cluster survives.</summary>
-    internal int SurvivorCount => _fromBest.Count(static run => run.Survives);
+    internal int SurvivorCount => _sorted.Count(static run => run.Survives);
 
     /// <summary>The number of runs with an unmet expectation.</summary>
-    internal int UnmetExpectationCount => _fromBest.Count(static run => run.Broken.Count > 0);
+    internal int UnmetExpectationCount => _sorted.Count(static run => run.Broken.Count > 0);
 
     /// <summary>The range of the longest write outages in the runs that survive; null if none does.</summary>
     internal TimeRange? Outages => SurvivorCount == 0
         ? null
-        : TimeRange.Of(_fromBest.Where(static run => run.Survives).Select(static run => run.Standstill));
+        : TimeRange.Of(_sorted.Where(static run => run.Survives).Select(static run => run.Standstill));
 
     /// <summary>One line: whether the cluster survives, in how many runs, and for how long writes stop.</summary>
-    internal string Verdict => new ReportSummary(_fromBest).Verdict();
+    internal string Verdict => new ReportSummary(_sorted).Verdict();
 
     /// <summary>The grade, determined by the worst runs.</summary>
-    internal Grade Grade => new(_fromBest);
+    internal Grade Grade => new(_sorted);
 
     /// <summary>Sentences about the health in which the runs end.</summary>
-    internal IReadOnlyList<string> Summary => new ReportSummary(_fromBest).Health();
+    internal IReadOnlyList<string> Summary => new ReportSummary(_sorted).Health();
 
     // The times of each event, by its name, in all runs that have it.
-    private ILookup<string, Duration> Times => field ??= _fromBest
+    private ILookup<string, Duration> Times => field ??= _sorted
         .SelectMany(static run => RunComparison.NamesOf(run).Zip(run.Events))
         .ToLookup(static one => one.First, static one => one.Second.At, StringComparer.Ordinal);
 
@@ -96,7 +96,7 @@ public sealed class WhatIfAnswer
     {
         if (line.Events.Equals(default))
         {
-            return TimeRange.Of(_fromBest.Select(static run => run.Lines[^1].At));
+            return TimeRange.Of(_sorted.Select(static run => run.Lines[^1].At));
         }
 
         RunStory run = Usual.Lines.Concat(Usual.ShortLines).Any(candidate => ReferenceEquals(candidate, line)) ? Usual : Worst;
@@ -107,7 +107,7 @@ public sealed class WhatIfAnswer
                     && one.Second.At < line.At + ReportLines.MergeWindow))
                 .Select(one => TimeRange.Of(Times[one.First])),
         ];
-        return new(ranges.Min(static range => range.Earliest), ranges[0].Median, ranges.Max(static range => range.Latest));
+        return new(ranges.Min(static range => range.Min), ranges[0].Median, ranges.Max(static range => range.Max));
     }
 
     private static long Seconds(Duration time) => time.Nanos / Duration.Seconds(1).Nanos;

@@ -44,10 +44,11 @@ internal sealed class RequestDispatcher(SimWorld world)
         if (world.IsUp(server))
         {
             return Send(
-                server, world.Commands.Translate(server, request, mayBeMalformed: true), world.Runner.Work.HasBursts, onReply);
+                server, world.Commands.Translate(server, request, mayBeMalformed: true), world.Runner.Workload.HasBursts,
+                    onReply);
         }
 
-        world.Callers.After(Duration.Zero, () => onReply?.Invoke(HostReplies.Unavailable($"server {server} is down")));
+        world.Clients.After(Duration.Zero, () => onReply?.Invoke(HostReplies.Unavailable($"server {server} is down")));
         return null;
     }
 
@@ -82,7 +83,7 @@ internal sealed class RequestDispatcher(SimWorld world)
                 check(server, request);
             }
 
-            world.Callers.Hosts[target.Number].Call(sent, mayBatch);
+            world.Clients.Hosts[target.Number].Call(sent, mayBatch);
         });
         return sent;
     }
@@ -114,7 +115,7 @@ internal sealed class RequestDispatcher(SimWorld world)
             request.Reply = reply;
             request.AnsweredAt = world.Now;
             server.PendingRequests.Remove(request);
-            world.Callers.Hosts[server.Number].DeliverReply(request, reply);
+            world.Clients.Hosts[server.Number].DeliverReply(request, reply);
             world.Calls.ReplyCount++;
             world.Calls.Acknowledged += reply is CommandReply ? 1 : 0;
             world.Tracer.Mix(requestId);
@@ -157,7 +158,7 @@ internal sealed class RequestDispatcher(SimWorld world)
         {
             world.Tracer.Mix(OutputDigest.Of(serverEvent));
             world.Record?.RecordServerEvent(server.Number, serverEvent);
-            world.Runner.Stage?.Recorder?.OnEvent(serverEvent);
+            world.Runner.Backend?.Recorder?.OnEvent(serverEvent);
             if (world.Trace is not null)
             {
                 world.Tracer.Log(server, $"{serverEvent.Kind}: {serverEvent.Text}");
@@ -170,7 +171,7 @@ internal sealed class RequestDispatcher(SimWorld world)
 
             if (serverEvent.Kind == ServerEventKind.Fatal)
             {
-                server.Failure = serverEvent.Text;
+                server.FatalError = serverEvent.Text;
             }
         }
     }

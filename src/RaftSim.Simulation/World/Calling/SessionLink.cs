@@ -22,7 +22,7 @@ internal sealed class SessionLink(SimWorld world, Draw draws)
         Duration delay = draw.Around(LinkKey.Delay, Duration.Milliseconds(1L << draw.Below(LinkKey.Scale, 10)));
         if (draw.PerMille(LinkKey.IsDenied, _denialsPerMille))
         {
-            world.Callers.After(Duration.Zero, () => onReply(_denied));
+            world.Clients.After(Duration.Zero, () => onReply(_denied));
             return null;
         }
 
@@ -33,12 +33,12 @@ internal sealed class SessionLink(SimWorld world, Draw draws)
                 return world.Calls.CallAsClient(server, request, _ => onReply(_broken));
             case 1:
                 // The request is delayed.
-                world.Callers.After(delay, () => Deliver(server, request));
-                world.Callers.After(Duration.Zero, () => onReply(_broken));
+                world.Clients.After(delay, () => Deliver(server, request));
+                world.Clients.After(Duration.Zero, () => onReply(_broken));
                 return null;
             case 2 or 3:
                 // The next attempt runs concurrently with this one.
-                world.Callers.After(Duration.Zero, () => onReply(_broken));
+                world.Clients.After(Duration.Zero, () => onReply(_broken));
                 return world.Calls.CallAsClient(server, request);
             default:
                 return world.Calls.CallAsClient(server, request, onReply);
@@ -48,7 +48,7 @@ internal sealed class SessionLink(SimWorld world, Draw draws)
     // After the faults, the checks need a cluster without client traffic.
     private void Deliver(int server, ServerRequest request)
     {
-        if (!world.Callers.HaveStopped)
+        if (!world.Clients.HaveStopped)
         {
             world.Calls.CallAsClient(server, request);
         }

@@ -26,14 +26,14 @@ internal sealed class SharedReaders(SimWorld world, ServerRequest query)
 
         if (draw.PerMille(ReaderKey.Cancels, 200))
         {
-            world.Callers.After(draw.Around(ReaderKey.CancelDelay, _cancelDelay), () => Leave(round));
+            world.Clients.After(draw.Around(ReaderKey.CancelDelay, _cancelDelay), () => Leave(round));
         }
     }
 
     private void Send(Round round, Draw draw)
     {
         round.Draw = draw;
-        world.Callers.After(ReadLimits.PreviousRoundTimeout, () => ScheduleNextRound(round));
+        world.Clients.After(ReadLimits.PreviousRoundTimeout, () => ScheduleNextRound(round));
 
         round.Request = world.Calls.CallAsClient(round.Server.Number, query with { }, _ =>
         {
@@ -51,7 +51,7 @@ internal sealed class SharedReaders(SimWorld world, ServerRequest query)
 
         if (_rounds.Leave(round) && round.Request is { } request)
         {
-            world.Callers.Hosts[request.Server].StopWaiting(request);
+            world.Clients.Hosts[request.Server].StopWaiting(request);
             ScheduleNextRound(round);
         }
     }
@@ -65,7 +65,7 @@ internal sealed class SharedReaders(SimWorld world, ServerRequest query)
         }
 
         round.IsNextScheduled = true;
-        world.Callers.After(round.Draw.Between(ReaderKey.BatchDelay, Duration.Zero, ReadLimits.BatchDelayMax), () =>
+        world.Clients.After(round.Draw.Between(ReaderKey.BatchDelay, Duration.Zero, ReadLimits.BatchDelayMax), () =>
         {
             if (_rounds.Next() is { } next)
             {

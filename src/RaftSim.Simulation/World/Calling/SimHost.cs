@@ -36,7 +36,7 @@ internal sealed class SimHost
         _calls = new(fullBatch, () => _isPoolBusy);
     }
 
-    private MonoTime Now => _world.Callers.Now;
+    private MonoTime Now => _world.Clients.Now;
 
     /// <summary>Returns an error if too many requests are pending. Only tests reach that limit.</summary>
     public ErrorReply? RejectionReason(ServerRequest request) => _calls.RejectionReason(request);
@@ -98,7 +98,7 @@ internal sealed class SimHost
     {
         if (client?.OnReply is { } onReply)
         {
-            _world.Callers.After(Duration.Zero, () => onReply(reply));
+            _world.Clients.After(Duration.Zero, () => onReply(reply));
         }
     }
 
@@ -175,7 +175,7 @@ internal sealed class SimHost
         After(draw.Around(HostKey.PoolDelay, draw.PerMille(HostKey.IsPoolStarved, 100) ? _starvedPoolDelay : _poolDelay), work);
     }
 
-    private void After(Duration delay, Action work) => _world.Callers.After(delay, () =>
+    private void After(Duration delay, Action work) => _world.Clients.After(delay, () =>
     {
         if (!_isClosed)
         {

@@ -51,7 +51,7 @@ internal sealed class SimSession
     // Retry timeouts. The first two backoffs add up to exactly 60 ms.
     private static ReadOnlySpan<int> RetryMilliseconds => [0, 60, 2_000, 60_000, 60_000, 60_000];
 
-    private MonoTime Now => _world.Callers.Now;
+    private MonoTime Now => _world.Clients.Now;
 
     /// <summary>Begins to open the session.</summary>
     public void Open() => Attempt(Begin(_session.Open(Now)));
@@ -122,7 +122,7 @@ internal sealed class SimSession
     {
         ServerReply? final = _session.HandleReply(call.State, reply, Now);
         _lifetimeCheck.CheckReply(reply, sentAt, Now);
-        _world.Callers.HasUsedSession |= reply is CommandReply or DoneReply;
+        _world.Clients.HasUsedSession |= reply is CommandReply or DoneReply;
         if (final is null)
         {
             After(call.State.Backoff, call, () => Attempt(call));
@@ -152,7 +152,7 @@ internal sealed class SimSession
         _calls.Remove(call);
         if (call.Sent is { IsOver: false } sent)
         {
-            _world.Callers.Hosts[sent.Server].StopWaiting(sent);
+            _world.Clients.Hosts[sent.Server].StopWaiting(sent);
         }
 
         foreach (SessionCall admitted in _session.End(call.State))
@@ -175,7 +175,7 @@ internal sealed class SimSession
 
         if (_session.RenewAt > Now)
         {
-            _world.Callers.After(_session.RenewAt - Now, KeepAlive);
+            _world.Clients.After(_session.RenewAt - Now, KeepAlive);
             return;
         }
 
@@ -185,9 +185,9 @@ internal sealed class SimSession
     }
 
     // A session that is being closed has no client that could end it when the workload ends.
-    private void After(Duration delay, Call call, Action action) => _world.Callers.After(delay, () =>
+    private void After(Duration delay, Call call, Action action) => _world.Clients.After(delay, () =>
     {
-        if (!call.IsEnded && !_world.Callers.HaveStopped)
+        if (!call.IsEnded && !_world.Clients.HaveStopped)
         {
             action();
         }

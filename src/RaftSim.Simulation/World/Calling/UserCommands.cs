@@ -14,9 +14,9 @@ internal sealed class UserCommands(SimWorld world)
 
     // WithWorkload may set only the request rate, and leave the payloads to the options.
     private Workload? CustomWorkload =>
-        world.Runner.Work.Command is null && world.Options.Workload is { Command: not null } custom ? custom : RunWorkload;
+        world.Runner.Workload.Command is null && world.Options.Workload is { Command: not null } custom ? custom : RunWorkload;
 
-    private Workload? RunWorkload => world.Runner.Work.Command is null ? null : world.Runner.Work;
+    private Workload? RunWorkload => world.Runner.Workload.Command is null ? null : world.Runner.Workload;
 
     /// <summary>Creates the custom clients of <see cref="Workload.Caller"/>, if there are any.</summary>
     public ISimCaller? CreateClient() => CustomWorkload?.Caller?.Invoke();

@@ -149,7 +149,7 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
 
     public void Stop()
     {
-        _isStopped = world.Callers.HaveStopped = true;
+        _isStopped = world.Clients.HaveStopped = true;
         Array.ForEach(_clients, static client => client.Abandon());
     }
 
@@ -166,9 +166,9 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
         Draw draw = _draw.At(_count);
         Draw kind = _bursts.KindOf(_count) ?? draw;
         int? chosen = ChooseServer(_bursts.Of(_count) ?? draw);
-        if (world.Runner.Stage?.Recorder is { } reporter && !kind.PerMille(WorkloadKey.IsRead, workload.ReadsPerMille))
+        if (world.Runner.Backend?.Recorder is { } recorder && !kind.PerMille(WorkloadKey.IsRead, workload.ReadsPerMille))
         {
-            reporter.OnWriteSent(chosen);
+            recorder.OnWriteSent(chosen);
         }
 
         if (chosen is int server && world.Filter.TryBegin(Decision.Request(_count)))

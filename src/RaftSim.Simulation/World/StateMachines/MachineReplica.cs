@@ -19,10 +19,10 @@ internal sealed class MachineReplica
     public IStateMachine Machine { get; }
 
     /// <summary>The number of log entries that it has applied.</summary>
-    public int Count { get; set; }
+    public int AppliedCount { get; set; }
 
     /// <summary>The last entry that it has applied.</summary>
-    public AppliedEntry Last { get; private set; }
+    public AppliedEntry LastEntry { get; private set; }
 
     /// <summary>Whether it was restored from a snapshot.</summary>
     public bool IsRestored { get; private set; }
@@ -30,7 +30,7 @@ internal sealed class MachineReplica
     /// <summary>Applies an entry; returns the result.</summary>
     public ReadOnlyMemory<byte> Apply(in AppliedEntry entry)
     {
-        Last = entry;
+        LastEntry = entry;
         return SimApplyStage.Apply(_runner, entry, server: null).Result;
     }
 
@@ -41,7 +41,7 @@ internal sealed class MachineReplica
     /// Restores another replica from a snapshot of this one. An action runs before the snapshot is read. Returns the error
     /// message, or an empty string. Does nothing if the state machine takes no snapshots.
     /// </summary>
-    public string CopyTo(MachineReplica copy, Action beforeReading)
+    public string CopyTo(MachineReplica target, Action beforeReading)
     {
         Persist();
         SnapshotOpResult captured = _runner.CarryOut(new(1, SnapshotOpKind.Capture))!;
@@ -50,8 +50,8 @@ internal sealed class MachineReplica
             return "";
         }
 
-        copy.Last = Last;
-        copy.IsRestored = true;
+        target.LastEntry = LastEntry;
+        target.IsRestored = true;
         string error = captured.Error;
         if (error.Length == 0)
         {
@@ -59,15 +59,15 @@ internal sealed class MachineReplica
             Persist();
         }
 
-        Step(copy, SnapshotOpKind.BeginRestore, default);
+        Step(target, SnapshotOpKind.BeginRestore, default);
         for (int read = ChunkBytes; read == ChunkBytes;)
         {
             byte[] chunk = new byte[ChunkBytes];
             read = Step(this, SnapshotOpKind.Read, chunk);
-            Step(copy, SnapshotOpKind.Restore, chunk.AsMemory(0, read));
+            Step(target, SnapshotOpKind.Restore, chunk.AsMemory(0, read));
         }
 
-        Step(copy, SnapshotOpKind.CommitRestore, default);
+        Step(target, SnapshotOpKind.CommitRestore, default);
         _runner.CarryOut(new(1, SnapshotOpKind.Release));
         return error;
 
@@ -80,5 +80,5 @@ internal sealed class MachineReplica
     }
 
     // No server will open this state, so the checkpoint is empty.
-    private void Persist() => (Machine as IDiskStateMachine)?.Persist(Last.Index + Last.IndexShift, []);
+    private void Persist() => (Machine as IDiskStateMachine)?.Persist(LastEntry.Index + LastEntry.IndexShift, []);
 }

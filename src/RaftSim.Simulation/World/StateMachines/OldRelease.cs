@@ -64,18 +64,18 @@ internal sealed record OldRelease(int Level)
     /// </summary>
     public bool TryDowngrade(ref Envelope envelope)
     {
-        ServerMessage? known = envelope.Message.Body switch
+        ServerMessage? supported = envelope.Message.Body switch
         {
             Announcement announcement => ServerMessage.Of(announcement with { CommandLevel = Level }),
             StatsRequest request => ServerMessage.Of(new StatsRequest(request.Round)),
             StatsReply reply => ServerMessage.Of(new StatsReply(reply.Round, reply.Stats) { IsDiskFull = reply.IsDiskFull }),
             ForwardedRequest { Request: QueryRequest query } forwarded =>
-                ServerMessage.Of(forwarded with { Request = query with { TakesReadIndex = false } }),
+                ServerMessage.Of(forwarded with { Request = query with { PrefersReadIndex = false } }),
             ForwardedRequest forwarded when LevelOf(forwarded.Request) > Level => null,
             _ => envelope.Message,
         };
-        envelope = envelope with { Message = known ?? envelope.Message };
-        return known is not null;
+        envelope = envelope with { Message = supported ?? envelope.Message };
+        return supported is not null;
     }
 
     private sealed class FilteredTransport(OldRelease release, ITransport transport) : ITransport

@@ -8,12 +8,12 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
 {
     private readonly int _incarnation = server.Incarnation;
     private readonly Queue<Job> _jobs = new();
-    private readonly List<ServerInput> _reports = [];
+    private readonly List<ServerInput> _completions = [];
     private readonly SortedDictionary<int, ConcurrentQuery> _concurrentQueries = [];
     private int _lastSlot;
     private ulong _count;
     private readonly StateMachineRunner _runner = RunnerOf(machine, server.StateDirectory?.Path ?? "");
-    private int _batch;
+    private int _batchSize;
     private ChecksumReport _checksums = ChecksumReport.Empty;
 
     public IStateMachine Machine => machine.Inner;
@@ -22,9 +22,9 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
     public LogIndex LastApplied { get; private set; }
 
     /// <summary>The last entry in the snapshot that it was last restored from; 0 for none.</summary>
-    public LogIndex Restored { get; private set; }
+    public LogIndex RestoredIndex { get; private set; }
 
-    private StatesOnDisk.Extras Extras => new(machine.SessionCount, machine.Checksums.Running);
+    private StatesOnDisk.CheckpointMetadata CheckpointMetadata => new(machine.SessionCount, machine.Checksums.Running);
 
     /// <summary>Creates a runner like that of a real server, except that checker and invariant violations fail the run.</summary>
     public static StateMachineRunner RunnerOf(SessionMachine machine, string directory = "") => new(
@@ -92,9 +92,9 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
         }
 
         List<ApplyResult> results = new(entries);
-        LogIndex reached = default;
-        _reports.Clear();
-        for (; _batch > 0; _batch--)
+        LogIndex appliedThrough = default;
+        _completions.Clear();
+        for (; _batchSize > 0; _batchSize--)
         {
             Job job = _jobs.Dequeue();
             if (job.QueryNumber is { } number)
@@ -103,13 +103,13 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
                 continue;
             }
 
-            if (job.Snapshot is { } step)
+            if (job.Snapshot is { } boxed)
             {
-                Execute(step.Op);
+                Execute(boxed.Op);
                 continue;
             }
 
-            reached = job.Through;
+            appliedThrough = job.Through;
             foreach (ref readonly AppliedEntry entry in job.Entries.Span)
             {
                 KnownCommands.Require(server, Machine, world.Versions.Validator, entry);
@@ -122,7 +122,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
                 results.Add(result);
                 bool isCommand = SessionMachine.IsForMachine(entry, result);
                 world.Checkers.Results?.HandleApplied(
-                    new(entry, result.Result, isCommand, server.Number, Restored, server.Code.RunsNew));
+                    new(entry, result.Result, isCommand, server.Number, RestoredIndex, server.Code.RunsNew));
                 world.Checkers.Watches?.Published(server.Number, entry, result.Events);
                 if (isCommand)
                 {
@@ -131,22 +131,22 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
                 else if (entry.Restore is { Verb: RestoreVerb.Commit })
                 {
                     world.Checkers.Order.Restored(entry);
-                    world.Checkers.StatesOnDisk?.Replaced(server.Number, entry.Index);
+                    world.Checkers.StatesOnDisk?.RestoredThrough(server.Number, entry.Index);
                 }
             }
         }
 
         if (_jobs.Count > 0)
         {
-            Begin();
+            BeginBatch();
         }
 
-        if (reached > LogIndex.Zero)
+        if (appliedThrough > LogIndex.Zero)
         {
-            _reports.Insert(0, ServerInput.Applied(reached, results));
+            _completions.Insert(0, ServerInput.Applied(appliedThrough, results));
         }
 
-        return _reports;
+        return _completions;
     }
 
     /// <summary>Finishes the concurrent query in a slot; returns the resulting server inputs.</summary>
@@ -211,7 +211,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
 
         if (op is { Kind: SnapshotOpKind.Persist, Checkpoint: not null })
         {
-            world.Checkers.StatesOnDisk?.Persisted(server.Number, op.Through, Extras);
+            world.Checkers.StatesOnDisk?.Persisted(server.Number, op.Through, CheckpointMetadata);
         }
 
         if (op.Kind == SnapshotOpKind.Open && result.Error.Length == 0)
@@ -221,22 +221,22 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
 
         if (op.Kind == SnapshotOpKind.CommitRestore && result.Error.Length == 0)
         {
-            LastApplied = Restored = op.Through;
+            LastApplied = RestoredIndex = op.Through;
             world.Observer.Observe(server, op.Through);
         }
 
-        _reports.Add(ServerInput.SnapshotStep(op.Number, result));
+        _completions.Add(ServerInput.SnapshotStep(op.Number, result));
     }
 
     private void RecordOpened(LogIndex index)
     {
-        LastApplied = Restored = index;
+        LastApplied = RestoredIndex = index;
         if (index > LogIndex.Zero)
         {
             world.Observer.Observe(server, index);
         }
 
-        world.Checkers.StatesOnDisk?.Opened(server.Number, index, Extras);
+        world.Checkers.StatesOnDisk?.Opened(server.Number, index, CheckpointMetadata);
         world.Checkers.Results?.HandleOpened(server.Number, this);
     }
 
@@ -244,7 +244,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
     {
         // A concurrent query is evaluated twice. The checkers see the result that is computed immediately.
         QueryResult outcome = _runner.BeginQuery(query, out Func<QueryResult>? finish) ?? _runner.Query(query);
-        world.Checkers.Results?.HandleQueried(server.Number, Restored, LastApplied, query, outcome);
+        world.Checkers.Results?.HandleQueried(server.Number, RestoredIndex, LastApplied, query, outcome);
         if (outcome.Result is { } result)
         {
             world.Observer.Observe(server, query, LastApplied, result);
@@ -252,7 +252,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
 
         if (finish is null)
         {
-            _reports.Add(ServerInput.Queried(number, outcome));
+            _completions.Add(ServerInput.Queried(number, outcome));
             return;
         }
 
@@ -263,16 +263,16 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
     private void Enqueue(in Job job)
     {
         _jobs.Enqueue(job);
-        if (_batch == 0)
+        if (_batchSize == 0)
         {
-            Begin();
+            BeginBatch();
         }
     }
 
     // All queued jobs form one batch, so that a slow stage lags by at most one batch.
-    private void Begin()
+    private void BeginBatch()
     {
-        _batch = _jobs.Count;
+        _batchSize = _jobs.Count;
         Schedule(server.ApplyTime(world.Options.ApplyMean), slot: 0);
     }
 
@@ -289,8 +289,8 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
         LogIndex Through,
         ulong? QueryNumber,
         ReadOnlyMemory<byte> Query,
-        Step? Snapshot);
+        BoxedOp? Snapshot);
 
     // Boxes the operation, which is large and rare among jobs.
-    private sealed record Step(SnapshotOp Op);
+    private sealed record BoxedOp(SnapshotOp Op);
 }

@@ -19,13 +19,13 @@ internal sealed class SimJobs
     private readonly SimWorld _world;
     private readonly Func<ulong, byte[]> _command;
     private readonly LeaderJobs _checker;
-    private readonly Run?[] _runs;
+    private readonly JobRun?[] _runs;
     private bool _areCommandsStopped;
 
     public SimJobs(SimWorld world, Func<ulong, byte[]> command, LeaderJobs checker)
     {
         (_world, _command, _checker) = (world, command, checker);
-        _runs = new Run?[world.ServerCount];
+        _runs = new JobRun?[world.ServerCount];
         ScheduleNext();
     }
 
@@ -47,7 +47,7 @@ internal sealed class SimJobs
             }
             else if (_world.IsUp(server))
             {
-                Run next = _runs[server] = new Run(_world.At(server).Incarnation);
+                JobRun next = _runs[server] = new JobRun(_world.At(server).Incarnation);
                 _world.Calls.RequestLeadershipSession(server, next);
             }
         }
@@ -56,14 +56,14 @@ internal sealed class SimJobs
     /// <summary>Reports the state of a server's job to the checker, after a step of that server.</summary>
     public void Stepped(SimServer server)
     {
-        if (!_world.IsCopy(server.Number) && FencingTokenOf(server.Number) is { } token)
+        if (!_world.IsClone(server.Number) && FencingTokenOf(server.Number) is { } token)
         {
             _checker.CheckRunning(new JobObservation(server.Number, token, server.Status)
             {
                 Entry = _world.Checkers.Order.ToLogIndex(new LogIndex(token)),
                 Applied = server.Apply!.LastApplied,
                 IsStopping = server.IsStopping,
-                Remaining = _runs[server.Number]!.Until - server.TimeAt(_world.Timeline.Now),
+                Remaining = _runs[server.Number]!.ExpiresAt - server.TimeAt(_world.Timeline.Now),
                 ElectionTimeout = server.Options.ElectionTimeout,
             }, _world.Now);
         }
@@ -72,7 +72,7 @@ internal sealed class SimJobs
     /// <summary>
     /// After the faults, runs the world until the leader runs the job. Its leadership session must then be extended.
     /// </summary>
-    public void RequireRun()
+    public void RequireRunning()
     {
         if (!_world.RunUntil(() => _world.Leader is int leader && FencingTokenOf(leader) is not null, _timeout))
         {
@@ -81,19 +81,19 @@ internal sealed class SimJobs
 
         // On a slow network, a leadership confirmation may arrive too late without any fault.
         SimServer server = _world.At(_world.Leader!.Value);
-        (Run run, Term term) = (_runs[server.Number]!, server.Status.Term);
+        (JobRun run, Term term) = (_runs[server.Number]!, server.Status.Term);
         if (_world.Options.Network.DelayMean <= _lowLatencyMax
             && _world.RunUntil(() => !run.IsActive, server.Options.ElectionTimeout * 2)
-            && server.Status.Term == term && server.TimeAt(_world.Timeline.Now) >= run.Until)
+            && server.Status.Term == term && server.TimeAt(_world.Timeline.Now) >= run.ExpiresAt)
         {
             _world.Fail(_checker.Name, $"the leadership session of server {server.Number} has expired without any fault");
         }
     }
 
-    private Run? RunOf(int server) =>
+    private JobRun? RunOf(int server) =>
         _runs[server] is { } run && _world.IsUp(server) && run.Incarnation == _world.At(server).Incarnation ? run : null;
 
-    private void Act(int server, Run run)
+    private void Act(int server, JobRun run)
     {
         if (run.FencingToken is not { } token || _areCommandsStopped)
         {
@@ -121,7 +121,7 @@ internal sealed class SimJobs
 
     private void ScheduleNext() => _world.Timeline.Schedule(_world.Timeline.Now + _interval.Nanos, SimEventKind.Job, 0, 0);
 
-    private sealed class Run(int incarnation) : ILeadershipSessionHolder
+    private sealed class JobRun(int incarnation) : ILeadershipSessionHolder
     {
         public int Incarnation { get; } = incarnation;
 
@@ -129,13 +129,13 @@ internal sealed class SimJobs
 
         public ulong? FencingToken { get; private set; }
 
-        public MonoTime Until { get; private set; }
+        public MonoTime ExpiresAt { get; private set; }
 
         public int Commands { get; set; }
 
-        public void Begin(ulong fencingToken, MonoTime until) => (FencingToken, Until) = (fencingToken, until);
+        public void Begin(ulong fencingToken, MonoTime expiresAt) => (FencingToken, ExpiresAt) = (fencingToken, expiresAt);
 
-        public void Extend(MonoTime until) => Until = until;
+        public void Extend(MonoTime expiresAt) => ExpiresAt = expiresAt;
 
         public void End() => IsActive = false;
     }

@@ -13,7 +13,7 @@ internal sealed class StateDirectories(SimWorld world)
     {
         try
         {
-            foreach (SimServer server in world.Servers.Concat(world.Copies.All).Where(
+            foreach (SimServer server in world.Servers.Concat(world.Clones.All).Where(
                 static server => server.StateDirectory is RealStateDirectory))
             {
                 server.Apply?.Close();
@@ -47,7 +47,7 @@ internal sealed class StateDirectories(SimWorld world)
             directory.Watch();
         }
 
-        IReadOnlyList<ServerInput> reports = server.Apply!.Execute();
+        IReadOnlyList<ServerInput> completions = server.Apply!.Execute();
         if (!server.IsUp)
         {
             return [];
@@ -56,7 +56,7 @@ internal sealed class StateDirectories(SimWorld world)
         if (!isCrashPending || !directory.TryInterrupt(DirectoryDraw(server).At(DirectoryKey.Interruption).Stream()))
         {
             world.Checkers.StatesOnDisk?.RecordDurable(server.Number, machine.DurableIndex);
-            return reports;
+            return completions;
         }
 
         world.Log(server, "will not finish the writes of its state machine");
@@ -82,11 +82,11 @@ internal sealed class StateDirectories(SimWorld world)
         world.Checkers.StatesOnDisk?.Wiped(server.Number);
     }
 
-    public void CopyStateDirectory(SimServer original, SimServer copy) =>
-        copy.StateDirectory = original.StateDirectory?.Copy(DirectoryDraw(copy).At(DirectoryKey.Copy).Stream());
+    public void CopyStateDirectory(SimServer original, SimServer clone) =>
+        clone.StateDirectory = original.StateDirectory?.Copy(DirectoryDraw(clone).At(DirectoryKey.Copy).Stream());
 
     private Draw DirectoryDraw(SimServer server) =>
-        Draw.Of(world.Seed, RandomStream.StateFolder).At(server.Number).At(server.Incarnation);
+        Draw.Of(world.Seed, RandomStream.StateDirectory).At(server.Number).At(server.Incarnation);
 
     // Draw keys for one incarnation.
     private static class DirectoryKey

@@ -8,7 +8,7 @@ namespace RaftSim.Simulation;
 internal sealed class TallyServices(TallyFeatures features)
 {
     /// <summary>The number of events that fill one watch reply.</summary>
-    public const int PartEvents = 1_024;
+    public const int EventsPerReply = 1_024;
 
     private const int MalformedLength = 13;
 
@@ -20,7 +20,7 @@ internal sealed class TallyServices(TallyFeatures features)
     /// <summary>The command that sets the alarm to <see cref="LongAlarm"/> from its time.</summary>
     public static ReadOnlyMemory<byte> AlarmCommand { get; } = "long alarm"u8.ToArray();
 
-    /// <summary>The command that publishes <see cref="PartEvents"/> empty events.</summary>
+    /// <summary>The command that publishes <see cref="EventsPerReply"/> empty events.</summary>
     public static ReadOnlyMemory<byte> ManyEventsCommand { get; } = "many events"u8.ToArray();
 
     /// <summary>The command that publishes one event of 1 MiB.</summary>
@@ -112,7 +112,7 @@ internal sealed class TallyServices(TallyFeatures features)
         ReadOnlySpan<byte> command = entry.Payload.Span;
         (int count, byte[] data) = command switch
         {
-            _ when command.SequenceEqual(ManyEventsCommand.Span) => (PartEvents, []),
+            _ when command.SequenceEqual(ManyEventsCommand.Span) => (EventsPerReply, []),
             _ when command.SequenceEqual(LargeEventCommand.Span) => (1, new byte[1 << 20]),
             _ when hash % 16 == 0 => (1 + (int)(hash % 3), BitConverter.GetBytes(hash)),
             _ => (0, Array.Empty<byte>()),

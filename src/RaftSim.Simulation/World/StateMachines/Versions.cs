@@ -65,7 +65,7 @@ internal sealed class Versions(SimWorld world)
         }
 
         // A server that was removed may still receive entries or a snapshot, and no leader knows the version of a cloned server.
-        bool isMember = !world.IsCopy(server.Number) && Array.TrueForAll(
+        bool isMember = !world.IsClone(server.Number) && Array.TrueForAll(
             world.Servers, other => other.Status.Configuration.Contains(server.Node.Id) || !other.IsObserved);
         if (isMember && !server.Code.HasRunNew)
         {

@@ -201,20 +201,20 @@ internal sealed record ClusterShape
 
         // The joining servers are just enough to take over, or one too few, or include standbys, or grow the cluster to the next
         // odd size.
-        int enough = zones == 0 ? initialSize : zones + (hasZoneless ? 1 : 0);
+        int minJoining = zones == 0 ? initialSize : zones + (hasZoneless ? 1 : 0);
         (int standbys, int growth) = draw.Below(ShapeKey.ExtraJoining, 8) switch
         {
             0 => (losesDisks ? 0 : -1, 0),
             1 => (0, 0),
-            2 or 3 => (Math.Max(0, initialSize - enough), 0),
-            _ => (0, enough == 3 ? 2 : 1),
+            2 or 3 => (Math.Max(0, initialSize - minJoining), 0),
+            _ => (0, minJoining == 3 ? 2 : 1),
         };
         int newReplicas = hasJoining && replicas > 0 && draw.PerMille(ShapeKey.HasNewReplica, 500) ? 1 : 0;
         return new(initialSize)
         {
             Zones = zones,
             Replicas = replicas,
-            JoiningServers = hasJoining ? enough + standbys + growth + newReplicas : 0,
+            JoiningServers = hasJoining ? minJoining + standbys + growth + newReplicas : 0,
             NewZones = hasJoining && zones > 0 ? growth : 0,
             IsReversed = draw.PerMille(ShapeKey.IsReversed, 300),
             StableChecks = draw.Below(ShapeKey.StableChecks, 8) switch { 0 => 0, 1 => 1, 2 => 2, _ => 5 },

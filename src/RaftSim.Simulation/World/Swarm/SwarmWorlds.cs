@@ -55,7 +55,7 @@ internal static class SwarmWorlds
             NewcomersJoin = shape.JoinsByRequest,
             Configure = (server, options) => shape.ApplyTo(server, Configure(options)),
         };
-        Workload work = DrawWorkload(draw, plan, disabled, hasLeases);
+        Workload workload = DrawWorkload(draw, plan, disabled, hasLeases);
         options = Has(SwarmTraits.Pace) ? WithLatencies(options, draw) : options;
         options = Has(SwarmTraits.Jitter) ? options : WithoutJitter(options);
         options = Has(SwarmTraits.Snapshots) ? WithStateOnDisk(options, draw) : options;
@@ -69,9 +69,10 @@ internal static class SwarmWorlds
         SimWorld world = new(seed, count, hasOld ? OldRelease.AddTo(limited, seed, shape.Servers) : withServices)
         {
             Origin = new(
-                plan, adjusted.Workload?.WithDefaultsFrom(work) ?? work, disabled, zones, !ReferenceEquals(adjusted, options)),
+                plan, adjusted.Workload?.WithDefaultsFrom(workload) ?? workload, disabled, zones,
+                    !ReferenceEquals(adjusted, options)),
         };
-        return world.WithFaults(plan).WithWorkload(world.Origin.Work);
+        return world.WithFaults(plan).WithWorkload(world.Origin.Workload);
 
         bool Has(SwarmTraits trait) => (disabled & trait) == SwarmTraits.None;
 
@@ -217,7 +218,7 @@ internal static class SwarmWorlds
         StateLimits limits = new(
             isCustom ? defaults.SavedPartBytes : 48 + draw.Below(LimitKey.PartBytes, 8 << draw.Below(LimitKey.PartScale, 8)),
             draw.PerMille(LimitKey.LimitsRecords, 600) ? 150 + draw.Below(LimitKey.RecordBytes, 500) : defaults.RecordBytes,
-            draw.PerMille(LimitKey.LimitsChanges, 600) ? 64 << draw.Below(LimitKey.ChangesChars, 4) : defaults.ChangesChars);
+            draw.PerMille(LimitKey.LimitsChanges, 600) ? 64 << draw.Below(LimitKey.ChangesChars, 4) : defaults.ChangeLogChars);
         return options with { Configure = (number, server) => options.Configure(number, server) with { StateLimits = limits } };
     }
 

@@ -29,8 +29,8 @@ public enum DecisionKind : byte
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct Decision : IComparable<Decision>
 {
-    private const string StrikeWord = "strike";
-    private const string BlowWord = "blow";
+    private const string InjectionWord = "strike";
+    private const string TriggeredWord = "blow";
     private const string MessageWord = "message";
     private const string RequestWord = "request";
     private const string EveryRequestWord = "requests";
@@ -111,7 +111,7 @@ public readonly record struct Decision : IComparable<Decision>
         decision = default;
         switch (text.Split(' ', StringSplitOptions.RemoveEmptyEntries))
         {
-            case [StrikeWord, string name, string number, "at", string at]
+            case [InjectionWord, string name, string number, "at", string at]
                 when FaultCounts.TryFind(name, out FaultKind fault)
                     && FaultCatalogue.IsDiscrete(fault)
                     && TryParse(number, out ulong n)
@@ -119,13 +119,13 @@ public readonly record struct Decision : IComparable<Decision>
                     && time >= Duration.Zero:
                 decision = Strike(fault, n, time);
                 return true;
-            case [BlowWord, string number, string part, string server, "at", string at]
+            case [TriggeredWord, string number, string part, string server, "at", string at]
                 when TryParse(number, out ulong n)
                     && int.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out int p)
-                    && TryParseServer(server, out int victim)
+                    && TryParseServer(server, out int target)
                     && Duration.TryParse(at, out Duration time, out _)
                     && time >= Duration.Zero:
-                decision = Blow(n, p, victim, time);
+                decision = Blow(n, p, target, time);
                 return true;
             case [MessageWord, string name, string from, string to, string number]
                 when FaultCounts.TryFind(name, out FaultKind fault)
@@ -164,8 +164,8 @@ public readonly record struct Decision : IComparable<Decision>
         CultureInfo culture = CultureInfo.InvariantCulture;
         return Kind switch
         {
-            DecisionKind.Strike => string.Create(culture, $"{StrikeWord} {FaultCounts.NameOf(Fault)} {Number} at {At}"),
-            DecisionKind.Blow => string.Create(culture, $"{BlowWord} {Number} {Part} s{To} at {At}"),
+            DecisionKind.Strike => string.Create(culture, $"{InjectionWord} {FaultCounts.NameOf(Fault)} {Number} at {At}"),
+            DecisionKind.Blow => string.Create(culture, $"{TriggeredWord} {Number} {Part} s{To} at {At}"),
             DecisionKind.Message =>
                 string.Create(culture, $"{MessageWord} {FaultCounts.NameOf(Fault)} s{From} s{To} {Number}"),
             _ => Number == 0 ? EveryRequestWord : string.Create(culture, $"{RequestWord} {Number}"),

@@ -44,7 +44,7 @@ internal sealed class Tracer(SimWorld world)
     public void Report(string message)
     {
         Trace?.Write($"{world.Now} {message}\n");
-        world.Runner.Stage?.Recorder?.OnLog(message);
+        world.Runner.Backend?.Recorder?.OnLog(message);
         Record?.RecordWorldEvent(message, world.Filter.Cause is int index ? world.Decisions?.Entries[index].Decision : null);
         if (world.Filter.Cause is int cause)
         {

@@ -25,9 +25,9 @@ internal sealed class WorldDescription(SimWorld world)
     // Whether the seed alone determines the run, with nothing filtered, added or adjusted.
     private bool IsReplayable =>
         world.Origin is { DisabledTraits: SwarmTraits.None, IsAdjusted: false } drawn && !world.Filter.IsFiltering
-        && world.Runner.Stage?.Scenario.Steps.Count is null or 0
-        && (world.Runner.Planned ?? world.Runner.Length) == world.Runner.Length
-        && ReferenceEquals(world.Runner.Work, drawn.Work) && ReferenceEquals(world.Runner.Plan, drawn.Plan);
+        && world.Runner.Backend?.Scenario.Steps.Count is null or 0
+        && (world.Runner.PlannedLength ?? world.Runner.Length) == world.Runner.Length
+        && ReferenceEquals(world.Runner.Workload, drawn.Workload) && ReferenceEquals(world.Runner.Plan, drawn.Plan);
 
     private bool IsAdjusted => world.Origin is { IsAdjusted: true };
 
@@ -61,16 +61,18 @@ internal sealed class WorldDescription(SimWorld world)
                 + $"entries or {options.AppendBytesMax} bytes, {options.InflightAppendsMax} in flight"),
             string.Create(culture, $"at most {options.UncommittedEntriesMax} uncommitted entries"),
             string.Create(culture, $"{options.LogMemoryBytes} bytes of log in memory"),
-            string.Create(culture, $"fault duration {FaultInjector.SpanOf(world.Seed, world.Runner.Plan).Rounded()}"),
+            string.Create(culture, $"fault duration {FaultInjector.MeanDurationOf(world.Seed, world.Runner.Plan).Rounded()}"),
             DescribeGaps(),
             string.Create(culture, $"MinQuorum {options.InitialAutopilot.MinQuorum}"),
             FaultInjector.IgnoresSuspects(world.Seed, world.Runner.Plan)
                 ? "disk loss even while other servers seem dead"
                 : "disk loss only within safe limits",
             string.Create(
-                culture, $"a request every {world.Runner.Work.Gap.Rounded()}{(world.Runner.Work.HasWaves ? " in waves" : "")} "
-                + $"(per 1000 requests: {world.Runner.Work.ReadsPerMille} reads, "
-                + $"{world.Runner.Work.SessionsPerMille} in sessions), session clients: {world.Runner.Work.SessionClients}"));
+                culture,
+                    $"a request every {world.Runner.Workload.Gap.Rounded()}{(world.Runner.Workload.HasWaves ? " in waves" : "")} "
+                + $"(per 1000 requests: {world.Runner.Workload.ReadsPerMille} reads, "
+                + $"{world.Runner.Workload.SessionsPerMille} in sessions), session clients: "
+                + $"{world.Runner.Workload.SessionClients}"));
     }
 
     private string DescribeStateOnDisk() => world.Versions.Validator switch
@@ -100,7 +102,7 @@ internal sealed class WorldDescription(SimWorld world)
             ServerMetadata one = world.Membership.GroundTruthOf(server.Number);
             string zone = server.Options.Meta.GetValueOrDefault(ServerTraits.ZoneTag, "no zone");
             string version = one.GetVersion(server.Options.InitialAutopilot);
-            string replica = one.IsReplica ? " replica" : "";
+            string replica = one.IsReadReplica ? " replica" : "";
             string suffix = server.Number < world.ServerCount - world.Options.Newcomers ? "" : " (joins later)";
             servers.Add(string.Create(culture, $"s{server.Number} {zone} {version}{replica}{suffix}"));
         }
@@ -124,7 +126,7 @@ internal sealed class WorldDescription(SimWorld world)
         [
             .. world.Runner.RequestedKinds.Where(FaultCatalogue.IsDiscrete)
                 .Select(kind =>
-                    $"{FaultCounts.NameOf(kind)} every {FaultRates.MeanGap(world.Seed, world.Runner.Plan, kind).Rounded()}"),
+                    $"{FaultCounts.NameOf(kind)} every {FaultRates.MeanInterval(world.Seed, world.Runner.Plan, kind).Rounded()}"),
         ];
         return gaps.Length == 0 ? "no timed faults" : $"on average {string.Join(", ", gaps)}";
     }

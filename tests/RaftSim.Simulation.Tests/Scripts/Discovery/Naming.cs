@@ -50,14 +50,14 @@ internal static class Naming
     // An error offers only texts that mean one server each: its name if that is enough, otherwise its id.
     private static void RequireOffers(ServerLabel[] labels)
     {
-        string problem = new ServerSelector("absent", labels).Problem;
+        string problem = new ServerSelector("absent", labels).Error;
         IEnumerable<string> offers = labels.Select(label => label.Node.Split('.') is [var name, _]
             && labels.Count(other => other.Node.Equals(label.Node, StringComparison.Ordinal)) == 1
                 ? name
                 : $"{label.Id} at {label.Address}");
         Assert.True(problem.Split("no such server; the servers are ") is [_, var list]
             && new SortedSet<string>(offers, StringComparer.Ordinal).SetEquals(list.Split(", ")), $"the error is {problem}");
-        problem = new ServerSelector(labels[1].Node, labels, toRemove: true).Problem;
+        problem = new ServerSelector(labels[1].Node, labels, toRemove: true).Error;
         Assert.True(problem.Contains($"{labels[0].Address} (name unknown)", StringComparison.Ordinal)
             && problem.Contains($"{labels[1].Address} ({labels[1].Node.Split('.')[0]})", StringComparison.Ordinal),
             $"the error is {problem}");

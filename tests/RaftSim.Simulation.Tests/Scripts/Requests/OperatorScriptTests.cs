@@ -85,7 +85,7 @@ public sealed class OperatorScriptTests
             measured.Add((Now(), 1 + (long)cluster.Random.Below(3), cluster.Random.Between(Hop, Soon)));
             commits.Add(measured[^1].Count, measured[^1].Latency, Now());
             CommitStats? shown = Figures();
-            Duration span = shown?.Span ?? Duration.Zero;
+            Duration span = shown?.Window ?? Duration.Zero;
             List<(MonoTime At, long Count, Duration Latency)> recent = measured.FindAll(one => Now() - one.At <= span);
             Duration total = new(recent.Sum(static one => one.Count * one.Latency.Nanos));
             Duration longest = new(recent.Select(static one => one.Latency.Nanos).DefaultIfEmpty().Max());

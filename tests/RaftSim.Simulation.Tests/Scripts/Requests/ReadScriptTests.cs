@@ -155,9 +155,9 @@ public sealed class ReadScriptTests
 
         public MonoTime Until { get; private set; }
 
-        public void Begin(ulong fencingToken, MonoTime until) => Until = until;
+        public void Begin(ulong fencingToken, MonoTime expiresAt) => Until = expiresAt;
 
-        public void Extend(MonoTime until) => Until = until;
+        public void Extend(MonoTime expiresAt) => Until = expiresAt;
 
         public void End() => IsActive = false;
     }

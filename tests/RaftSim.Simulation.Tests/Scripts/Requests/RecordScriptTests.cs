@@ -15,7 +15,7 @@ public sealed class RecordScriptTests
     public void Many_records_change(ulong seed)
     {
         TimedCluster cluster = new(seed);
-        cluster.Form(static options => options with { StateLimits = new(ChangesChars: 340) }, servers: 1);
+        cluster.Form(static options => options with { StateLimits = new(ChangeLogChars: 340) }, servers: 1);
         List<LogIndex> written = [];
         for (int i = 10; i < 40; i++)
         {

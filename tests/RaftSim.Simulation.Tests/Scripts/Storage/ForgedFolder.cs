@@ -164,7 +164,7 @@ internal sealed class ForgedFolder
     {
         Snapshot = (last.Index, Random.Chance(1, 2));
         byte[] prefix = SnapshotPrefix.Of(SnapshotMap.Encode(
-            new SnapshotManifest(new(1), _configuration, null, default, default, default) { IsStub = Snapshot.IsStub }));
+            new SnapshotManifest(new(1), _configuration, null, default, default, default) { IsMetadataOnly = Snapshot.IsStub }));
         int padding = (2 * ChunkBytes) - (prefix.Length % ChunkBytes) + Random.OneOf(0, 0, 7);
         List<byte[]> chunks = [.. prefix.Concat(Random.Filler(padding)).Chunk(ChunkBytes)];
         return WriteSnapshot(last, chunks[^1].Length == ChunkBytes && Random.Chance(1, 2) ? [.. chunks, []] : chunks, change);

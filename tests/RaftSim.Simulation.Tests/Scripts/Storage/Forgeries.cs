@@ -47,7 +47,7 @@ internal static class Forgeries
         static f => f.BeginSegment("the file was renamed", static head => head with { Number = 9 }),
         static f => f.BeginSegment("belongs to server other", static head => head with { Id = new ServerId("other") }),
         static f => f.BeginSegment("the segment belongs to", static head => head with { Disk = new(1, 1) }),
-        static f => f.BeginSegment("continues a log that ends at 0", static head => head with { Before = default }),
+        static f => f.BeginSegment("continues a log that ends at 0", static head => head with { Checkpoint = default }),
         static f => new LogDamage(f.File, f.At, "") with
         {
             Rule = f.BeginSegment("the frames end", static head => head with { FirstOrdinal = 99 }).Rule,
@@ -100,7 +100,7 @@ internal static class Forgeries
         static f => f.WriteSnapshot(new(f.Random.Within(new(1), f.Last.Index), new(2))),
         static f => f.Files[new FileId($"log-{f.Number + 9:X15}A.seg")] = f.Files[new FileId("snapshot-notes.snap")] = [1],
         static f => f.Files[new FileId(SnapshotFormat.NameOf(f.Last).Name.Replace("-0", "-A", StringComparison.Ordinal))] = [1],
-        static f => Cut(f, "", f.BeginSegment("", static head => head with { FilledTo = 1_024 }).File, 1_024),
+        static f => Cut(f, "", f.BeginSegment("", static head => head with { AllocatedTo = 1_024 }).File, 1_024),
         FillSegment, Restart, ReplaceDeleted,
     ];
 

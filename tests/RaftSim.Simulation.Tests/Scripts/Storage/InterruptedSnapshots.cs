@@ -175,7 +175,7 @@ internal sealed class InterruptedSnapshots
     private int Count(SnapshotStoreEventKind kind) => _events.Count(happened => happened.Kind == kind);
 
     private void RequireAlone(string when) => Assert.True(
-        _disk.AfterCrash(_server).Files.Keys.Where(static file => !SnapshotFormat.IsUnfinished(file))
+        _disk.AfterCrash(_server).Files.Keys.Where(static file => !SnapshotFormat.IsTempFile(file))
             .SequenceEqual([SnapshotFormat.NameOf(_finished!.Value.Last)]),
         $"{when}, the last finished snapshot is not the only durable one");
 

@@ -100,7 +100,7 @@ internal sealed class ProbedCluster : ScriptedCluster
     /// <summary>Returns the stored snapshot of a server, as <c>raftsim storage</c> finds it.</summary>
     public SnapshotReading? Stored(int server) => DataDirectoryCopy.Of(World.At(server)).Inspect().Snapshot;
 
-    public bool HasUnfinished(int server) => World.At(server).Disk.Files.Any(SnapshotFormat.IsUnfinished);
+    public bool HasUnfinished(int server) => World.At(server).Disk.Files.Any(SnapshotFormat.IsTempFile);
 
     /// <summary>Sends commands to the leader, one after the other, and leaves time for a snapshot after each.</summary>
     public void Write(int commands, int bytes = 4)

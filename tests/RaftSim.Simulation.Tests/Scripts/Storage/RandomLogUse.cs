@@ -147,11 +147,11 @@ internal sealed class RandomLogUse
         (_held, _bench) = ([held!], new(_disk, _options));
         RecoveredState opened = _bench.Log.Recovered;
         Assert.True((opened.HardState, opened.LogStart, opened.LastIndex) == (found.HardState, found.LogStart, found.LastIndex)
-            && IsSame(opened.Loaded, Latest), "a start finds another log than the tool");
+            && IsSame(opened.LoadedEntries, Latest), "a start finds another log than the tool");
         Assert.True(opened.Unloaded is null
             ? opened.Entries.Count == found.Entries.Count
                 && (_options.Paging is null || LogBudget.CostOf([.. opened.Entries]) <= MemoryBytes / 2)
-            : opened.Loaded.Select(static entry => entry.Index).SequenceEqual(
+            : opened.LoadedEntries.Select(static entry => entry.Index).SequenceEqual(
                 found.Entries.Where(static entry => entry.Kind == EntryKind.Configuration).Select(static entry => entry.Index)),
             "a start loads more entries than fit into the memory, or too few");
     }

@@ -180,8 +180,8 @@ internal readonly struct JsonInput
     /// <summary>Creates the exception for a value that fails validation.</summary>
     public UsageException Invalid(string rule)
     {
-        string shown = IsMissing ? "" : Truncate(_value.GetRawText());
-        return new($"{string.Join(' ', new[] { _path, shown }.Where(part => part.Length > 0))}: {rule}");
+        string preview = IsMissing ? "" : Truncate(_value.GetRawText());
+        return new($"{string.Join(' ', new[] { _path, preview }.Where(part => part.Length > 0))}: {rule}");
     }
 
     /// <summary>Truncates a long string for display, without splitting a surrogate pair.</summary>

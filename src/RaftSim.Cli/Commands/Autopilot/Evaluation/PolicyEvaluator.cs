@@ -4,8 +4,8 @@ using RaftSim.Autopilot;
 namespace RaftSim.Cli.Commands.Evaluation;
 
 /// <summary>
-/// Evaluates the full policy for a cluster: zones, read replicas and versions. An input line is a response of <c>GET
-/// …/autopilot/state</c>, from this program or from Consul, with the settings added under <c>config</c>. Health is used as
+/// Evaluates the full policy for a cluster: zones, read replicas and versions. An input line is a response of
+/// <c>GET …/autopilot/state</c>, from this program or from Consul, with the settings added under <c>config</c>. Health is used as
 /// reported.
 /// </summary>
 internal static class PolicyEvaluator

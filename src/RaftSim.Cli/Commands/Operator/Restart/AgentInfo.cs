@@ -27,6 +27,6 @@ internal sealed record AgentInfo(
                 ? applied
                 : throw new FormatException("it has no applied_index"),
             config["RaftSim"][nameof(StartTime)] is { Exists: true } start ? start.Text : null,
-            config["RaftSim"]["AutopilotStateInterval"].Span ?? TimeSpan.FromSeconds(2));
+            config["RaftSim"]["AutopilotStateInterval"].Duration ?? TimeSpan.FromSeconds(2));
     }
 }

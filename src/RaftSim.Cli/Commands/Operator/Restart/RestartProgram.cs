@@ -79,7 +79,7 @@ internal sealed class RestartProgram
 
     private string Locate()
     {
-        string[] dirs = _command.Contains('/', StringComparison.Ordinal) ? [""] : _terminal.Variable("PATH")?.Split(':') ?? [];
+        string[] dirs = _command.Contains('/', StringComparison.Ordinal) ? [""] : _terminal.EnvVar("PATH")?.Split(':') ?? [];
         string localPath = Path.Combine(_terminal.CurrentDirectory, _command);
         return dirs.Select(dir => Path.Combine(_terminal.CurrentDirectory, dir, _command)).FirstOrDefault(IsExecutable)
             ?? throw new UsageException($"COMMAND \"{_command}\": " + (File.Exists(localPath), IsExecutable(localPath)) switch

@@ -239,5 +239,5 @@ internal sealed class RollingRestart(
         }
     }
 
-    private void Log(string subject, string message) => terminal.Out.WriteLine(PlainText.Cell($"{subject}: {message}"));
+    private void Log(string subject, string message) => terminal.Out.WriteLine(PlainText.EscapeCell($"{subject}: {message}"));
 }

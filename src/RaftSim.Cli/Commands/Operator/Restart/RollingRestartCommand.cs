@@ -46,7 +46,8 @@ internal static class RollingRestartCommand
                 Description = "Servers that are not restarted, such as those that an interrupted run has finished.",
                 HelpName = "LIST",
             },
-            new Option<bool>(AllowOutage) { Description = "Also restarts one or two voters, although writes pause meanwhile." },
+            new Option<bool>(
+                AllowOutage) { Description = "Allows a cluster of one or two voters, whose writes pause meanwhile." },
             new Option<bool>(TlsUpgrade) { Description = "Sends the token unencrypted to servers that have no TLS yet." },
         });
         command.SetAction((parsed, _) => RunAsync(parsed, terminal));

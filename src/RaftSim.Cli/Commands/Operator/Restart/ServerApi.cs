@@ -33,7 +33,7 @@ internal sealed class ServerApi(EndpointClient client, EndpointClient? plaintext
 
     /// <summary>Returns the Raft addresses of the server's cluster. This needs no token.</summary>
     public Task<string[]> PeersAsync(CancellationToken cancellation) =>
-        ReadAsync("/v1/status/peers?stale", static peers => peers.Texts, cancellation);
+        ReadAsync("/v1/status/peers?stale", static peers => peers.Strings, cancellation);
 
     /// <summary>Whether the server's port refuses connections.</summary>
     public async Task<bool> IsDownAsync(CancellationToken cancellation) =>

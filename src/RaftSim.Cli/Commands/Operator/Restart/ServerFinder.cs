@@ -27,7 +27,7 @@ internal sealed class ServerFinder(ParseResult parsed, Terminal terminal) : IDis
             .. arguments.Select(argument => argument.Split('=', 2) switch
             {
                 [var word, var address] when address.Contains("://", StringComparison.Ordinal) => (word, Connect(word, address)),
-                [var word, var address] => (word, Connect(word, (usesTls ? "https://" : "http://") + address, isBare: true)),
+                [var word, var address] => (word, Connect(word, (usesTls ? "https://" : "http://") + address, hasNoScheme: true)),
                 _ => (argument, (ServerApi?)null),
             }),
         ];
@@ -88,20 +88,21 @@ internal sealed class ServerFinder(ParseResult parsed, Terminal terminal) : IDis
                 + $":{peer.Port - queried.Port + knownHttp.Port}"
             : throw new UsageException($"its Raft address {raft} has no host and port");
 
-    private ServerApi Connect(string name, string address, bool isBare = false, bool isAnonymous = false) =>
-        WithFallback(Open(name, address, isAnonymous), isBare, isAnonymous);
+    private ServerApi Connect(string name, string address, bool hasNoScheme = false, bool isAnonymous = false) =>
+        WithFallback(Open(name, address, isAnonymous), hasNoScheme, isAnonymous);
 
     // An attacker can make TLS fail to force a downgrade, so secrets are sent in plaintext only if the user opts in.
-    private ServerApi WithFallback(OperatorClient client, bool isBare = false, bool isAnonymous = false)
+    private ServerApi WithFallback(OperatorClient client, bool hasNoScheme = false, bool isAnonymous = false)
     {
         const string Option = RollingRestartCommand.TlsUpgrade;
-        bool isMixed = parsed.GetValue<bool>(Option);
-        if (isMixed && !IsSecure(client.Address))
+        bool isTlsUpgrade = parsed.GetValue<bool>(Option);
+        if (isTlsUpgrade && !IsSecure(client.Address))
         {
             throw new UsageException($"{Option}: needs --ca-cert, and an address with https in place of {client.Address}");
         }
 
-        bool allowsPlaintext = IsSecure(client.Address) && (isMixed || (isBare && !client.Servers.Current.HasCredentials));
+        bool allowsPlaintext =
+            IsSecure(client.Address) && (isTlsUpgrade || (hasNoScheme && !client.Servers.Current.HasCredentials));
         OperatorClient? plaintext = allowsPlaintext ? Open(Option, "http" + client.Address["https".Length..], isAnonymous) : null;
         return new(client.Servers.Current, plaintext?.Servers.Current);
     }

@@ -8,14 +8,14 @@ namespace RaftSim.Cli.Commands.Simulated;
 /// <param name="Operation">The operation, as worded in violation messages.</param>
 /// <param name="LockId">The lock under which the operation ran; <see langword="null"/> for none.</param>
 /// <param name="Index">The index in the reply.</param>
-/// <param name="Restores">The number of snapshot restores before it.</param>
+/// <param name="RestoreCount">The number of snapshot restores before it.</param>
 /// <param name="SentAt">When the request was sent.</param>
 /// <param name="RepliedAt">When the reply arrived.</param>
 internal sealed record LockObservation(
-    string Path, string Operation, string? LockId, LogIndex Index, int Restores, Duration SentAt, Duration RepliedAt)
+    string Path, string Operation, string? LockId, LogIndex Index, int RestoreCount, Duration SentAt, Duration RepliedAt)
 {
     /// <summary>The parameters of the lock that the client acquired or renewed.</summary>
-    public LockTerms? Grant { get; init; }
+    public LockParameters? Grant { get; init; }
 
     /// <inheritdoc/>
     public override string ToString() => $"{Operation} {(LockId is null ? "without a lock" : $"by {LockId}")} at index {Index} "
@@ -30,7 +30,7 @@ internal sealed record LockObservation(
 internal sealed class LockChecker
 {
     /// <summary>The invariant that no two clients hold a lock within their TTLs.</summary>
-    public const string OneHolder = "one-holder";
+    public const string MutualExclusion = "one-holder";
 
     /// <summary>The invariant that only the holder modifies a locked variable.</summary>
     public const string LockedWrites = "locked-writes";
@@ -39,7 +39,7 @@ internal sealed class LockChecker
     public const string LockDelay = "lock-delay";
 
     /// <summary>The liveness property that an abandoned lock is eventually freed.</summary>
-    public const string LocksEnd = "locks-end";
+    public const string LockLiveness = "locks-end";
 
     private const string WriterKey = "writer";
 
@@ -70,7 +70,8 @@ internal sealed class LockChecker
         _history.RemoveAll(old => old.RepliedAt + _retention < observation.RepliedAt);
         foreach (LockObservation other in _history)
         {
-            if (string.Equals(other.Path, observation.Path, StringComparison.Ordinal) && other.Restores == observation.Restores
+            if (string.Equals(other.Path, observation.Path, StringComparison.Ordinal)
+                && other.RestoreCount == observation.RestoreCount
                 && !string.Equals(other.LockId, observation.LockId, StringComparison.Ordinal))
             {
                 CheckPair(other, observation, onCovered);
@@ -83,24 +84,25 @@ internal sealed class LockChecker
 
     private void CheckPair(LockObservation held, LockObservation later, Action<string> onCovered)
     {
-        if (held.Grant is not { } terms || later.Index < held.Index)
+        if (held.Grant is not { } parameters || later.Index < held.Index)
         {
             return;
         }
 
-        if (_releasedAt.TryGetValue(terms.Id, out Duration releasedAt) && releasedAt <= later.RepliedAt)
+        if (_releasedAt.TryGetValue(parameters.Id, out Duration releasedAt) && releasedAt <= later.RepliedAt)
         {
             onCovered("a lock was released");
             return;
         }
 
         Duration age = later.RepliedAt - held.SentAt;
-        if (age < (terms.Ttl * 2) + terms.Delay)
+        if (age < (parameters.Ttl * 2) + parameters.Delay)
         {
-            string withinTtl = later.Grant is null ? LockedWrites : OneHolder;
+            string withinTtl = later.Grant is null ? LockedWrites : MutualExclusion;
             throw new ViolationException(
-                age >= terms.Ttl ? LockDelay : withinTtl,
-                $"{held.Path} was {held} with a TTL of {terms.Ttl} and a delay of {terms.Delay}, and not released; but it was "
+                age >= parameters.Ttl ? LockDelay : withinTtl,
+                $"{held.Path} was {held} with a TTL of {parameters.Ttl} and a delay of {parameters.Delay}, and not released; "
+                    + "but it was "
                     + $"{later}");
         }
 

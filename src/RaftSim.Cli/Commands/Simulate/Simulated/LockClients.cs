@@ -58,7 +58,7 @@ internal sealed class LockClients : ISimCaller
                 if (world.Now > end)
                 {
                     throw new ViolationException(
-                        LockChecker.LocksEnd, $"{path} cannot be locked after {_acquireTimeout} without faults or renewals");
+                        LockChecker.LockLiveness, $"{path} cannot be locked after {_acquireTimeout} without faults or renewals");
                 }
 
                 world.RunFor(Duration.Seconds(2));
@@ -77,7 +77,7 @@ internal sealed class LockClients : ISimCaller
         SimRequest request = Send(world, leader, path, acquire);
         world.RunUntil(() => request.IsOver, _acquireTimeout);
         ProcessReplies(world);
-        return _holders.Exists(holder => holder.Terms == acquire.Terms);
+        return _holders.Exists(holder => holder.Parameters == acquire.Terms);
     }
 
     private AcquireLock Acquire(string path, Duration delay)
@@ -88,7 +88,7 @@ internal sealed class LockClients : ISimCaller
 
     private void ActAsHolder(Holder holder, SimWorld world, int server, Prng random)
     {
-        (string path, string id) = (holder.Path, holder.Terms.Id);
+        (string path, string id) = (holder.Path, holder.Parameters.Id);
         switch (random.Below(20))
         {
             case 0:
@@ -111,11 +111,11 @@ internal sealed class LockClients : ISimCaller
     // A null command sends a read of the variable.
     private SimRequest Send(SimWorld world, int server, string path, VariableCommand? command, Holder? holder = null)
     {
-        int restores = world.Restores;
+        int restoreCount = world.Restores;
         SimRequest request = world.Request(server, command is null
             ? new QueryRequest(VariableJson.Serializer.ToBytes<VariableQuery>(new ReadVariable(path)))
             : new ProposeRequest(VariableJson.Serializer.ToBytes(command)));
-        _pending.Add(new(path, command, holder, request, restores));
+        _pending.Add(new(path, command, holder, request, restoreCount));
         return request;
     }
 
@@ -131,7 +131,7 @@ internal sealed class LockClients : ISimCaller
             };
 
             // Skips a request that overlapped a restore, because it may have taken effect before or after it.
-            if (observation is not null && call.Restores == world.Restores)
+            if (observation is not null && call.RestoreCount == world.Restores)
             {
                 _checker.Check(observation, world.Sometimes);
             }
@@ -155,8 +155,8 @@ internal sealed class LockClients : ISimCaller
 
         return call.Command switch
         {
-            AcquireLock(_, _, var terms) => call.Observe(reply.Index, "locked", terms.Id) with { Grant = terms },
-            RenewLock renew => call.Observe(reply.Index, "renewed", renew.LockId) with { Grant = call.Holder!.Terms },
+            AcquireLock(_, _, var parameters) => call.Observe(reply.Index, "locked", parameters.Id) with { Grant = parameters },
+            RenewLock renew => call.Observe(reply.Index, "renewed", renew.LockId) with { Grant = call.Holder!.Parameters },
             ReleaseLock release => call.Observe(reply.Index, "released", release.LockId),
             SetVariable set => call.Observe(reply.Index, "written", set.LockId),
             _ => call.Observe(reply.Index, "deleted", null),
@@ -170,18 +170,18 @@ internal sealed class LockClients : ISimCaller
         return call.Observe(reply.Index, "read as last written", LockChecker.OwnerOf(found));
     }
 
-    private sealed class Holder(string path, LockTerms terms)
+    private sealed class Holder(string path, LockParameters parameters)
     {
         public string Path => path;
 
-        public LockTerms Terms => terms;
+        public LockParameters Parameters => parameters;
 
         public Duration SleepsUntil { get; set; }
     }
 
-    private sealed record Call(string Path, VariableCommand? Command, Holder? Holder, SimRequest Request, int Restores)
+    private sealed record Call(string Path, VariableCommand? Command, Holder? Holder, SimRequest Request, int RestoreCount)
     {
         public LockObservation Observe(LogIndex index, string operation, string? lockId) =>
-            new(Path, operation, lockId, index, Restores, Request.AskedAt, Request.AnsweredAt!.Value);
+            new(Path, operation, lockId, index, RestoreCount, Request.AskedAt, Request.AnsweredAt!.Value);
     }
 }

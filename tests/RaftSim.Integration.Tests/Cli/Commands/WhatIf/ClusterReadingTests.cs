@@ -35,14 +35,14 @@ public sealed class ClusterReadingTests
                 "n4 is no longer a member.",
                 "Autopilot has MinQuorum=3. n1 has raft_multiplier=5 and leave_on_terminate=true.",
             ],
-            read.Found);
+            read.Findings);
         Assert.Equal(
             [
                 "The leader is new, and may give votes sooner than the simulated one.",
                 "All servers have the timing of n1, which reports only its own.",
                 "The network and the disks are fast, and the load is light.",
             ],
-            read.Assumed);
+            read.Assumptions);
     }
 
     [Fact]
@@ -80,7 +80,7 @@ public sealed class ClusterReadingTests
         WhatIfCluster read = await (nomad with { Settings = Zones }).ReadAsync();
 
         HasLines(read, line, "zone a n2");
-        Assert.Contains("Zones: a (n1, n2).", read.Found);
+        Assert.Contains("Zones: a (n1, n2).", read.Findings);
         Assumes(read, assumed);
     }
 
@@ -99,7 +99,7 @@ public sealed class ClusterReadingTests
 
         Assert.Equal(isDown, LinesOf(read).Any(static line => line is "down n4" or "just-died n4"));
         HasLines(read, "version 1.11.3 n4");
-        Assert.Contains(read.Found.Concat(read.Assumed), line => line.Contains(said, StringComparison.Ordinal));
+        Assert.Contains(read.Findings.Concat(read.Assumptions), line => line.Contains(said, StringComparison.Ordinal));
     }
 
     [Theory]
@@ -113,7 +113,7 @@ public sealed class ClusterReadingTests
         WhatIfCluster read = await nomad.ReadAsync();
 
         HasLines(read, "waiting n4 healthy 10s");
-        Assert.Equal(isOverdue, read.Assumed.Any(static line => line.StartsWith("n4 should have", StringComparison.Ordinal)));
+        Assert.Equal(isOverdue, read.Assumptions.Any(static line => line.StartsWith("n4 should have", StringComparison.Ordinal)));
     }
 
     // A cluster is read when it has no leader, which is when an operator needs an answer most.
@@ -125,7 +125,7 @@ public sealed class ClusterReadingTests
         WhatIfCluster read = await nomad.ReadAsync();
 
         HasLines(read, "down n2", "down n3");
-        Assert.Contains("There is no leader.", read.Found[0], StringComparison.Ordinal);
+        Assert.Contains("There is no leader.", read.Findings[0], StringComparison.Ordinal);
         Assumes(read, "Without a leader");
         const string Lines = "at 5s expect no-leader\nat 10s restart n2\nexpect leader";
         Assert.True(SimScenario.TryRead(Lines, read.Cluster, out SimScenario question, out _));
@@ -180,7 +180,7 @@ public sealed class ClusterReadingTests
     {
         WhatIfCluster read = await (FakeNomad.With() with { IsRaftSim = true, Config = "{}" }).ReadAsync();
 
-        Assert.StartsWith("RaftSim 1.11.3, 3 servers.", read.Found[0], StringComparison.Ordinal);
+        Assert.StartsWith("RaftSim 1.11.3, 3 servers.", read.Findings[0], StringComparison.Ordinal);
         Assumes(read, "n1 does not report its timing", "assumed to have the default timing and the built-in engine");
     }
 
@@ -202,7 +202,7 @@ public sealed class ClusterReadingTests
 
         HasLines(read, "timing ElectionTimeout=1s HeartbeatInterval=50ms FailureTimeout=1s AutopilotStateInterval=100ms "
             + "AutopilotReconcileInterval=200ms");
-        Assert.Contains($", engine {engine}, 3 servers.", read.Found[0], StringComparison.Ordinal);
+        Assert.Contains($", engine {engine}, 3 servers.", read.Findings[0], StringComparison.Ordinal);
         Assumes(read, assumed);
     }
 
@@ -212,5 +212,5 @@ public sealed class ClusterReadingTests
         Assert.All(lines, line => Assert.Contains(line, LinesOf(read), StringComparer.Ordinal));
 
     private static void Assumes(WhatIfCluster read, params string[] parts) =>
-        Assert.All(parts, part => Assert.Contains(part, string.Join('\n', read.Assumed), StringComparison.Ordinal));
+        Assert.All(parts, part => Assert.Contains(part, string.Join('\n', read.Assumptions), StringComparison.Ordinal));
 }

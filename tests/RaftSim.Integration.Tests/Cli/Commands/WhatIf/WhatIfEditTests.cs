@@ -62,7 +62,7 @@ public sealed class WhatIfEditTests
     {
         RootCommand root =
             CommandLine.CreateRoot(new Terminal { Out = TextWriter.Null, Error = TextWriter.Null, CurrentDirectory = "." });
-        return new WhatIfSubject("q.txt", question.Replace(';', '\n'))
+        return new WhatIfInput("q.txt", question.Replace(';', '\n'))
             .BuildScenario(WhatIfArguments.Of(root.Parse($"what-if {options}")));
     }
 }

@@ -10,17 +10,17 @@ using RaftSim.Server;
 namespace RaftSim.Http;
 
 /// <summary>The parameters and headers of blocking queries. Source: Nomad HTTP API, "Blocking Queries".</summary>
-internal static class BlockingRead
+internal static class BlockingQuery
 {
     private static readonly TimeSpan _waitMax = TimeSpan.FromMinutes(5);
 
     /// <summary>Returns the client's last seen index, or 0, and how long to wait for a higher one.</summary>
     public static (ulong After, TimeSpan Wait) ParseWait(GoQuery query)
     {
-        TimeSpan wait = Duration.TryParse(query.First("wait") ?? "", out Duration given, out _) ? given.ToTimeSpan() : default;
+        TimeSpan wait = Duration.TryParse(query.First("wait") ?? "", out Duration parsed, out _) ? parsed.ToTimeSpan() : default;
         return (
             Strconv.TryParseUint64(query.First("index") ?? "", out ulong after, out _) ? after : 0,
-            given > Duration.Zero && wait < _waitMax ? wait : _waitMax);
+            parsed > Duration.Zero && wait < _waitMax ? wait : _waitMax);
     }
 
     /// <summary>Creates a token source that is cancelled when the client disconnects or the application stops.</summary>

@@ -6,7 +6,7 @@ namespace RaftSim.Wire;
 /// <summary>
 /// Converts ids, addresses and tags to and from the strings in generated classes, where an empty string means "none".
 /// </summary>
-internal static class WireText
+internal static class WireStrings
 {
     public static ServerId Id(string text)
     {
@@ -22,12 +22,12 @@ internal static class WireText
     public static ServerAddress Address(string text) => text.Length == 0 ? default : new(text);
 
     /// <summary>Rejects a list with more items than the maximum number of servers in a configuration.</summary>
-    public static void CheckCount(int count, string what)
+    public static void CheckCount(int count, string subject)
     {
         if (count > Limits.ConfigurationServersMax)
         {
             throw new WireFormatException(
-                FormattableString.Invariant($"{count} {what}, more than {Limits.ConfigurationServersMax}"));
+                FormattableString.Invariant($"{count} {subject}, more than {Limits.ConfigurationServersMax}"));
         }
     }
 

@@ -5,7 +5,7 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation.Ending;
 
 /// <summary>Requires equal checksums after the faults, or that injected divergence is reported in time.</summary>
-internal sealed class FinalChecksums(SimWorld world) : IChecker
+internal sealed class FinalChecksumCheck(SimWorld world) : IChecker
 {
     private static readonly Duration _bound = Duration.Seconds(60);
 
@@ -79,9 +79,9 @@ internal sealed class FinalChecksums(SimWorld world) : IChecker
         foreach ((AutopilotServerState seen, string own) in members)
         {
             bool diverges =
-                members.Count(other => ReferenceRules.Votes(other.Seen) && own.Equals(other.State, StringComparison.Ordinal))
+                members.Count(other => ReferenceRules.IsVoter(other.Seen) && own.Equals(other.State, StringComparison.Ordinal))
                 < majority;
-            if (diverges != seen.Stats.Divergence.At > LogIndex.Zero || (diverges && seen.Health.Healthy))
+            if (diverges != seen.Stats.Divergence.Index > LogIndex.Zero || (diverges && seen.Health.Healthy))
             {
                 return diverges ? $"{seen.Server.Name} diverged, but is not reported" : $"{seen.Server.Name} is still reported";
             }

@@ -9,7 +9,7 @@ namespace RaftSim.Simulation.Ending;
 /// autopilot must be healthy, too.
 /// </summary>
 /// <param name="world">The world; its faults must have ended.</param>
-internal sealed class FalseAlarms(SimWorld world)
+internal sealed class FalseAlarmCheck(SimWorld world)
 {
     public const string Name = "false-alarms";
 
@@ -36,17 +36,17 @@ internal sealed class FalseAlarms(SimWorld world)
         Term term = world.Status(old).Term;
 
         // The first entry reaches one server a little later than autopilot's first stats request.
-        Verdict late = Verdict.Delay(world.Servers[old].Options.AutopilotStateInterval / 20);
+        Verdict delayed = Verdict.Delay(world.Servers[old].Options.AutopilotStateInterval / 20);
         Func<int, int, Envelope, Verdict>? rule = world.Network.Rule;
         world.Network.Rule ??= (_, to, envelope) =>
             to == old && envelope.Message is { Kind: ServerMessageKind.Raft, Raft.Kind: RaftMessageKind.Append }
-                ? late
+                ? delayed
                 : Verdict.Keep;
         SimRequest transfer = world.Request(old, new TransferLeadershipRequest(null, null));
         AutopilotState? first = null;
-        bool isMoved = world.RunUntil(() => transfer.Reply is ErrorReply || (first = FirstAfter(term)) is not null, _bound);
+        bool hasEnded = world.RunUntil(() => transfer.Reply is ErrorReply || (first = FirstAfter(term)) is not null, _bound);
         world.Network.Rule = rule;
-        if (isMoved && first is not null)
+        if (hasEnded && first is not null)
         {
             HasChecked = true;
             if (!first.Healthy)

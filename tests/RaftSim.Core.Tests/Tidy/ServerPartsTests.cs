@@ -5,7 +5,7 @@ using RaftSim.Simulation;
 namespace RaftSim.Core.Tests.Tidy;
 
 /// <summary>A server consists of small parts that own their state. docs/ARCHITECTURE.md has the picture.</summary>
-public sealed class ServerResourcesTests
+public sealed class ServerPartsTests
 {
     private const int FieldsMax = 60;
     private const BindingFlags Fields = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;

@@ -4,7 +4,7 @@ namespace RaftSim.Server;
 /// Parses an initial peer: <c>NAME=ADDRESS</c>, or only the address. It accepts any string, because .NET's binder silently drops
 /// a list entry that a converter rejects. Validation of the options reports an invalid address.
 /// </summary>
-internal sealed class ListedPeerConverter : TextConverter<ListedPeer>
+internal sealed class InitialPeerConverter : TextConverter<ListedPeer>
 {
     /// <inheritdoc/>
     protected override ListedPeer Read(string text) =>

@@ -12,7 +12,7 @@ namespace RaftSim.Cli.Commands.WhatIf;
 /// </summary>
 /// <param name="run">The run.</param>
 /// <param name="cluster">Provides the server names.</param>
-internal sealed class LaneChart(RunStory run, ScenarioCluster cluster)
+internal sealed class TimelineChart(RunStory run, ScenarioCluster cluster)
 {
     private const int TicksMax = 6;
 
@@ -21,12 +21,12 @@ internal sealed class LaneChart(RunStory run, ScenarioCluster cluster)
     /// <summary>Returns the chart with its caption.</summary>
     public string Draw(string caption)
     {
-        string[] lanes =
+        string[] rows =
         [
-            Lane("writes", Writes()),
-            Lane("health", run.HealthSamples.Select(SegmentOf)),
-            .. run.Lanes.GroupBy(static change => change.Server).OrderBy(static lane => lane.Key)
-                .Select(lane => Lane(cluster.NameOf(lane.Key), lane.Select(static change => SegmentOf(change.At, change.State)))),
+            Row("writes", Writes()),
+            Row("health", run.HealthSamples.Select(SegmentOf)),
+            .. run.StateChanges.GroupBy(static change => change.Server).OrderBy(static row => row.Key)
+                .Select(row => Row(cluster.NameOf(row.Key), row.Select(static change => SegmentOf(change.At, change.State)))),
             $"<b class=\"corner\"></b><div class=\"ticks\">{string.Concat(Ticks())}</div>",
         ];
         (string Style, string Text)[] legend =
@@ -35,40 +35,40 @@ internal sealed class LaneChart(RunStory run, ScenarioCluster cluster)
             ("vote sick", "reported as unhealthy"), ("stop", "no writes or no leader"),
         ];
         return $"<figure class=\"lanes\"><div role=\"img\" aria-label=\"{WhatIfPage.Encode(run.Lines[^1].Text)}\">\n"
-            + $"{string.Join('\n', lanes)}\n</div><figcaption>{WhatIfPage.Encode(caption)} "
+            + $"{string.Join('\n', rows)}\n</div><figcaption>{WhatIfPage.Encode(caption)} "
             + string.Join(' ', legend.Select(static one => $"<span><i class=\"{one.Style}\"></i>{one.Text}</span>"))
             + "</figcaption></figure>\n";
     }
 
-    private static LaneSegment SegmentOf(HealthSample report) => report.Health switch
+    private static RowSegment SegmentOf(HealthSample report) => report.Health switch
     {
         StoryHealth.NoLeader => new(report.At, "stop", "no leader"),
         StoryHealth.Healthy => new(report.At, "fine", $"healthy, tolerance {report.Tolerance}"),
         _ => new(report.At, "warn", $"unhealthy, tolerance {report.Tolerance}"),
     };
 
-    private static LaneSegment SegmentOf(Duration at, LaneState state)
+    private static RowSegment SegmentOf(Duration at, TimelineStatus state)
     {
         (string style, string text) = state switch
         {
             { Fault: not ServerFault.None } => ("off", FaultCounts.Kebab(state.Fault.ToString()).Replace('-', ' ')),
-            { Role: LaneRole.Leader } => ("lead", "leader"),
-            { Role: LaneRole.Voter } => ("vote", "voter"),
-            { Role: LaneRole.NonVoter } => ("wait", "no vote"),
+            { Role: TimelineRole.Leader } => ("lead", "leader"),
+            { Role: TimelineRole.Voter } => ("vote", "voter"),
+            { Role: TimelineRole.NonVoter } => ("wait", "no vote"),
             _ => ("out", "not a member"),
         };
         return new(at, state.IsUnhealthy ? $"{style} sick" : style, text);
     }
 
-    private IEnumerable<LaneSegment> Writes() => run.Events
+    private IEnumerable<RowSegment> Writes() => run.Events
         .Where(static one => one.Kind is ReportEventKind.WritesStop or ReportEventKind.WritesResume)
         .Select(static one =>
-            one.Kind == ReportEventKind.WritesStop ? new LaneSegment(one.At, "stop", "stopped") : new(one.At, "fine", "succeed"))
+            one.Kind == ReportEventKind.WritesStop ? new RowSegment(one.At, "stop", "stopped") : new(one.At, "fine", "succeed"))
         .Prepend(new(Duration.Zero, "fine", "succeed"));
 
-    private string Lane(string name, IEnumerable<LaneSegment> changes)
+    private string Row(string name, IEnumerable<RowSegment> changes)
     {
-        LaneSegment[] all = [.. changes];
+        RowSegment[] all = [.. changes];
         IEnumerable<string> bars = all.Zip([.. all.Skip(1).Select(static next => next.From), _end], (one, until) =>
             $"<i class=\"{one.Style}\" style=\"left:{PercentOf(one.From)};width:{PercentOf(until - one.From)}\" "
                 + $"title=\"{ReportTable.TimeOf(one.From)} to {ReportTable.TimeOf(until)}: {one.Text}\"><u>{one.Text}</u></i>");
@@ -86,5 +86,5 @@ internal sealed class LaneChart(RunStory run, ScenarioCluster cluster)
 
     private string PercentOf(Duration time) => Invariant($"{100.0 * time.Nanos / _end.Nanos:0.##}%");
 
-    private sealed record LaneSegment(Duration From, string Style, string Text);
+    private sealed record RowSegment(Duration From, string Style, string Text);
 }

@@ -14,10 +14,10 @@ namespace RaftSim.Cli.Commands.WhatIf;
 /// </summary>
 /// <param name="Source">The name of the file or example; empty for none.</param>
 /// <param name="Text">Its text.</param>
-internal sealed record WhatIfSubject(string Source, string Text)
+internal sealed record WhatIfInput(string Source, string Text)
 {
     /// <summary>The time of the first event that an option causes.</summary>
-    public static Duration Start { get; } = Duration.Seconds(10);
+    public static Duration FirstEventTime { get; } = Duration.Seconds(10);
 
     /// <summary>The running cluster; null for none.</summary>
     public SimScenario? Cluster { get; init; }
@@ -39,8 +39,8 @@ internal sealed record WhatIfSubject(string Source, string Text)
     /// </summary>
     public IEnumerable<string> SuspectWarning => new[]
     {
-        ClusterFindings.About(Servers.Where(static one => one.IsUnresponsive), "does not respond", "do not respond"),
-        ClusterFindings.About(Servers.Where(static one => one.IsLeaving), "is leaving", "are leaving"),
+        ClusterFindings.DescribeServers(Servers.Where(static one => one.IsUnresponsive), "does not respond", "do not respond"),
+        ClusterFindings.DescribeServers(Servers.Where(static one => one.IsLeaving), "is leaving", "are leaving"),
     }.Where(static part => part.Length > 0).ToArray() is [_, ..] parts
         ? [$"In doubt, and treated as down: {string.Join("; ", parts)}."]
         : [];
@@ -50,17 +50,17 @@ internal sealed record WhatIfSubject(string Source, string Text)
         new[] { ("Found", Findings), ("Assumed", Assumptions) }.Where(static list => list.Item2.Count > 0);
 
     /// <summary>Reads a file or an example, if one is named.</summary>
-    public static WhatIfSubject Open(string? nameOrPath, Terminal terminal)
+    public static WhatIfInput Open(string? nameOrPath, Terminal terminal)
     {
         if (nameOrPath is null)
         {
             return new("", "");
         }
 
-        if (terminal.CurrentDirectory is "" ? File.Exists(nameOrPath) : OptionFile.Use(
+        if (terminal.CurrentDirectory is "" ? File.Exists(nameOrPath) : OptionFile.WithPath(
             "what-if", nameOrPath, terminal.CurrentDirectory, File.Exists))
         {
-            return new(nameOrPath, OptionFile.Use("what-if", nameOrPath, terminal.CurrentDirectory, File.ReadAllText));
+            return new(nameOrPath, OptionFile.WithPath("what-if", nameOrPath, terminal.CurrentDirectory, File.ReadAllText));
         }
 
         if (WhatIfExamples.Names.Contains(nameOrPath, StringComparer.Ordinal))
@@ -68,7 +68,7 @@ internal sealed record WhatIfSubject(string Source, string Text)
             return new(nameOrPath, WhatIfExamples.Read(nameOrPath));
         }
 
-        string hint = ParseErrors.Nearest(nameOrPath, WhatIfExamples.Names) is { } match
+        string hint = ParseErrors.Suggest(nameOrPath, WhatIfExamples.Names) is { } match
             ? $"did you mean \"{match}\"?"
             : "--list shows the examples";
         throw new UsageException($"\"{nameOrPath}\": no such file or example; {hint}");
@@ -91,12 +91,12 @@ internal sealed record WhatIfSubject(string Source, string Text)
             scenario = RollingPlan.Apply(scenario, rolling, TimeOf(arguments, WhatIfOptions.RestartAfter));
         }
 
-        bool isSplit = arguments.Has(WhatIfOptions.OneAtATime);
+        bool isOneAtATime = arguments.Has(WhatIfOptions.OneAtATime);
         if (TimeOf(arguments, WhatIfOptions.Spacing) is { } spacing)
         {
-            scenario = Pacing.Space(scenario, spacing, isSplit);
+            scenario = Pacing.ApplySpacing(scenario, spacing, isOneAtATime);
         }
-        else if (isSplit)
+        else if (isOneAtATime)
         {
             throw new UsageException("--one-at-a-time: needs the time between two servers, such as --spacing 1m");
         }
@@ -130,21 +130,21 @@ internal sealed record WhatIfSubject(string Source, string Text)
     private void AddEvents(ScenarioSource builder, WhatIfArguments arguments)
     {
         string? version = arguments.ValueOf(WhatIfOptions.NewVersion);
-        Add(WhatIfOptions.Stop, selector => $"at {Start} stop {SelectorOf(selector)}");
-        Add(WhatIfOptions.Kill, selector => $"at {Start} kill {SelectorOf(selector)}");
-        Add(WhatIfOptions.Isolate, selector => $"at {Start} isolate {SelectorOf(selector)}");
+        Add(WhatIfOptions.Stop, selector => $"at {FirstEventTime} stop {SelectorOf(selector)}");
+        Add(WhatIfOptions.Kill, selector => $"at {FirstEventTime} kill {SelectorOf(selector)}");
+        Add(WhatIfOptions.Isolate, selector => $"at {FirstEventTime} isolate {SelectorOf(selector)}");
         Add(WhatIfOptions.Delay, delay => delay.LastIndexOf('=') is > 0 and int sign
-            ? $"at {Start} delay {SelectorOf(delay[..sign])} {delay[(sign + 1)..]}"
-            : $"at {Start} delay all {delay}");
-        Add(WhatIfOptions.Upgrade, selector => $"at {Start} upgrade {SelectorOf(selector)} {version ?? "newer"}");
+            ? $"at {FirstEventTime} delay {SelectorOf(delay[..sign])} {delay[(sign + 1)..]}"
+            : $"at {FirstEventTime} delay all {delay}");
+        Add(WhatIfOptions.Upgrade, selector => $"at {FirstEventTime} upgrade {SelectorOf(selector)} {version ?? "newer"}");
         Add(WhatIfOptions.Add, count => $"at 20s add {count}{(version is null ? "" : $" version {version}")}");
         if (arguments.ValueOf(WhatIfOptions.Rolling) is not RollingPlan.Reboot
             && TimeOf(arguments, WhatIfOptions.RestartAfter) is { } downtime)
         {
-            Add(WhatIfOptions.RestartAfter, _ => $"at {Start + downtime} restart all");
+            Add(WhatIfOptions.RestartAfter, _ => $"at {FirstEventTime + downtime} restart all");
             if (arguments.ValueOf(WhatIfOptions.Isolate) is not null)
             {
-                Add(WhatIfOptions.RestartAfter, _ => $"at {Start + downtime} heal");
+                Add(WhatIfOptions.RestartAfter, _ => $"at {FirstEventTime + downtime} heal");
             }
         }
 

@@ -10,27 +10,27 @@ using RaftSim.Runtime;
 using RaftSim.Server;
 using static RaftSim.Http.ApiPipeline;
 
-namespace RaftSim.Http.Lab;
+namespace RaftSim.Http.Control;
 
 /// <summary><c>/ui/lab</c>: lists the servers of a local cluster and executes actions on them.</summary>
-internal sealed class LabApi(ApiPipeline calls, BodyReader bodies, ClusterLab lab)
+internal sealed class ControlApi(ApiPipeline pipeline, BodyReader bodies, ClusterControl control)
 {
     private const string ExpectedBody = """must be an object such as {"Action":"kill","Server":"s2"}""";
 
-    private static readonly SortedDictionary<string, LabAction> _actions = new(StringComparer.Ordinal)
+    private static readonly SortedDictionary<string, ControlAction> _actions = new(StringComparer.Ordinal)
     {
-        ["kill"] = LabAction.Kill,
-        ["start"] = LabAction.Start,
-        ["pause"] = LabAction.Pause,
-        ["resume"] = LabAction.Resume,
-        ["cut-off"] = LabAction.CutOff,
-        ["reconnect"] = LabAction.Reconnect,
-        ["add"] = LabAction.Add,
-        ["lead"] = LabAction.Lead,
+        ["kill"] = ControlAction.Kill,
+        ["start"] = ControlAction.Start,
+        ["pause"] = ControlAction.Pause,
+        ["resume"] = ControlAction.Resume,
+        ["cut-off"] = ControlAction.Partition,
+        ["reconnect"] = ControlAction.Reconnect,
+        ["add"] = ControlAction.Add,
+        ["lead"] = ControlAction.TransferLeadership,
     };
 
     /// <summary><c>GET</c> returns the servers' states. <c>POST</c> executes an action and returns the same response.</summary>
-    public Task LabAsync(HttpContext context) => calls.ServeAsync(context, request => request.Method switch
+    public Task HandleAsync(HttpContext context) => pipeline.ServeAsync(context, request => request.Method switch
     {
         "GET" => Task.FromResult(Rejection(request) ?? Servers(request)),
         "POST" => ExecuteAsync(request),
@@ -44,30 +44,30 @@ internal sealed class LabApi(ApiPipeline calls, BodyReader bodies, ClusterLab la
             return rejection;
         }
 
-        (ApiResult? error, LabAction action, LocalServer? server) =
+        (ApiResult? error, ControlAction action, LocalServer? server) =
             await bodies.ReadAsync(request.Context, Read).ConfigureAwait(false);
         if (error is not null)
         {
             return error.Value;
         }
 
-        string? reason = await lab.ExecuteAsync(action, server, request.Context.RequestAborted).ConfigureAwait(false);
+        string? reason = await control.ExecuteAsync(action, server, request.Context.RequestAborted).ConfigureAwait(false);
         return reason is null ? Servers(request) : ApiResult.Error(StatusCodes.Status409Conflict, reason);
     }
 
-    private (ApiResult? Error, LabAction Action, LocalServer? Server) Read(Body body)
+    private (ApiResult? Error, ControlAction Action, LocalServer? Server) Read(Body body)
     {
-        if (body.Fault is { } fault)
+        if (body.ReadError is { } readError)
         {
-            return fault.Status == StatusCodes.Status400BadRequest
+            return readError.Status == StatusCodes.Status400BadRequest
                 ? Invalid($"Request body: {ExpectedBody}")
-                : Invalid(fault.Reason, fault.Status);
+                : Invalid(readError.Reason, readError.Status);
         }
 
-        LabBody? parsed;
+        ControlBody? parsed;
         try
         {
-            parsed = JsonSerializer.Deserialize(body.Bytes.Span, UiJsonContext.Default.LabBody);
+            parsed = JsonSerializer.Deserialize(body.Bytes.Span, UiJsonContext.Default.ControlBody);
         }
         catch (JsonException)
         {
@@ -79,24 +79,24 @@ internal sealed class LabApi(ApiPipeline calls, BodyReader bodies, ClusterLab la
             return Invalid($"Request body: {ExpectedBody}");
         }
 
-        if (!_actions.TryGetValue(parsed.Action, out LabAction action))
+        if (!_actions.TryGetValue(parsed.Action, out ControlAction action))
         {
             return Invalid($"Action {GoText.Quote(parsed.Action)}: must be {string.Join(", ", _actions.Keys)}");
         }
 
-        IReadOnlyList<LocalServer> servers = lab.Servers;
+        IReadOnlyList<LocalServer> servers = control.Servers;
         ServerLabel[] labels = [.. servers.Select(static candidate =>
             new ServerLabel($"{candidate.Status.Id.Value}", $"{candidate.Name}.{candidate.Region}", candidate.Address.ToString(),
                 candidate.Region))];
         LocalServer? server = new ServerSelector(parsed.Server ?? "", labels).Server is { } match
             ? servers[Array.IndexOf(labels, match)]
             : null;
-        return server is null && action != LabAction.Add
+        return server is null && action != ControlAction.Add
             ? Invalid($"Server {GoText.Quote(parsed.Server ?? "")}: must be "
                 + string.Join(", ", servers.Select(static candidate => candidate.Name)))
             : (null, action, server);
 
-        static (ApiResult? Error, LabAction Action, LocalServer? Server) Invalid(
+        static (ApiResult? Error, ControlAction Action, LocalServer? Server) Invalid(
             string reason, int status = StatusCodes.Status400BadRequest) => (ApiResult.Error(status, reason), default, null);
     }
 
@@ -104,11 +104,11 @@ internal sealed class LabApi(ApiPipeline calls, BodyReader bodies, ClusterLab la
     {
         json.BeginObject();
         json.Name("Servers");
-        json.Array(lab.Servers, server =>
+        json.Array(control.Servers, server =>
         {
             json.BeginObject();
             json.Text("Name", server.Name);
-            json.Text("Http", lab.HttpAddressOf(server));
+            json.Text("Http", control.HttpAddressOf(server));
             json.Text("State", server.State switch
             {
                 LocalServerState.Running => "running",
@@ -118,33 +118,33 @@ internal sealed class LabApi(ApiPipeline calls, BodyReader bodies, ClusterLab la
             });
             json.EndObject();
         });
-        json.Bool("CanAdd", lab.CanAdd);
+        json.Bool("CanAdd", control.CanAdd);
         json.EndObject();
     });
 }
 
 /// <summary>The body of a request to the control API.</summary>
-internal sealed record LabBody(string? Action, string? Server);
+internal sealed record ControlBody(string? Action, string? Server);
 
 /// <summary>Maps the control API's endpoint.</summary>
-internal static class LabEndpoints
+internal static class ControlEndpoints
 {
     /// <summary>
-    /// Maps <c>/ui/lab</c> if a <see cref="ClusterLab"/> is registered. Returns the server for the web UI to poll: the given one,
-    /// with failover to another while it is killed.
+    /// Maps <c>/ui/lab</c> if a <see cref="ClusterControl"/> is registered. Returns the server for the web UI to poll: the given
+    /// one, with failover to another while it is killed.
     /// </summary>
-    public static IOperator MapClusterLab(this IEndpointRouteBuilder endpoints, IOperator server)
+    public static IOperator MapClusterControl(this IEndpointRouteBuilder endpoints, IOperator server)
     {
-        if (endpoints.ServiceProvider.GetService<ClusterLab>() is not { } lab)
+        if (endpoints.ServiceProvider.GetService<ClusterControl>() is not { } control)
         {
             return server;
         }
 
-        FailoverOperator failover = new(server, lab);
-        ApiPipeline calls = OperatorEndpoints.CreatePipeline(endpoints, failover, nameof(MapClusterLab));
+        FailoverOperator failover = new(server, control);
+        ApiPipeline pipeline = OperatorEndpoints.CreatePipeline(endpoints, failover, nameof(MapClusterControl));
         HttpLimits limits = endpoints.ServiceProvider.GetService<IOptions<OperatorApiOptions>>()?.Value.Limits ?? new();
-        LabApi api = new(calls, new BodyReader(limits), lab);
-        endpoints.MapGroup("").Serve("/ui/lab", api.LabAsync, AclPermissions.OperatorRead, AclPermissions.OperatorWrite);
+        ControlApi api = new(pipeline, new BodyReader(limits), control);
+        endpoints.MapGroup("").Serve("/ui/lab", api.HandleAsync, AclPermissions.OperatorRead, AclPermissions.OperatorWrite);
         return failover;
     }
 }

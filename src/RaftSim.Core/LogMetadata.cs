@@ -4,7 +4,7 @@ namespace RaftSim;
 /// Metadata (terms and sizes) of consecutive entries whose payloads are not in memory. Run-length encoded: one record for each
 /// run of up to 1,024 entries or 1 MiB.
 /// </summary>
-internal sealed class LogOutline
+internal sealed class LogMetadata
 {
     private const int RunEntriesMax = 1_024;
     private const int RunBytesMax = 1 << 20;

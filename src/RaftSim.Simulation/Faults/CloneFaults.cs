@@ -4,7 +4,7 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Faults;
 
 // Faults that run a clone of a server (a copy of its data directory) beside the original, as when a machine is cloned.
-internal static class CopyFaults
+internal static class CloneFaults
 {
     // The part of a clone's draw that belongs to its clients. The disturbances have the parts from 1 on.
     private const int RequestPart = 0;
@@ -12,38 +12,38 @@ internal static class CopyFaults
     private static readonly Duration _lifetimeMin = Duration.Seconds(2);
     private static readonly Duration _lifetimeMean = Duration.Seconds(15);
     private static readonly Duration _disturbMean = Duration.Seconds(3);
-    private static readonly Duration _requestGap = Duration.Milliseconds(50);
+    private static readonly Duration _requestInterval = Duration.Milliseconds(50);
 
     public static FaultCatalogue.Entry[] All =>
     [
-        new(FaultKind.CopiedDisk, 30, Copy),
+        new(FaultKind.CopiedDisk, 30, InjectClone),
     ];
 
-    private static void Copy(FaultContext fault)
+    private static void InjectClone(FaultContext fault)
     {
         SimWorld world = fault.World;
         int original = fault.LeaderOrServer;
-        bool isInPlace = fault.Draw.PerMille(CopyKey.IsInPlace, 500) && world.Copies.MayCopy(original, isInPlace: true);
-        if (world.Committed == LogIndex.Zero || !world.Copies.MayCopy(original, isInPlace))
+        bool isInPlace = fault.Draw.PerMille(CopyKey.IsInPlace, 500) && world.Clones.CanClone(original, isInPlace: true);
+        if (world.Committed == LogIndex.Zero || !world.Clones.CanClone(original, isInPlace))
         {
             return;
         }
 
-        int copy = world.CopyDisk(original, isInPlace);
-        fault.EndLater(_lifetimeMin + fault.Draw.Around(CopyKey.Lifetime, _lifetimeMean), () => world.EndCopy(copy));
-        Disturb(fault, original, copy, 1);
-        SendRequests(fault, copy, 1);
+        int clone = world.CopyDisk(original, isInPlace);
+        fault.EndLater(_lifetimeMin + fault.Draw.Around(CopyKey.Lifetime, _lifetimeMean), () => world.EndCopy(clone));
+        Disturb(fault, original, clone, 1);
+        SendRequests(fault, clone, 1);
     }
 
     // Gives other servers opportunities to wrongly accept the clone, by forcing elections and isolating the original. Also
     // restarts the clone.
-    private static void Disturb(FaultContext fault, int original, int copy, ulong count)
+    private static void Disturb(FaultContext fault, int original, int clone, ulong count)
     {
         SimWorld world = fault.World;
-        Draw draw = fault.Draw.At(copy).At(count);
+        Draw draw = fault.Draw.At(clone).At(count);
         fault.Later(draw.Around(DisturbKey.Gap, _disturbMean), () =>
         {
-            if (!world.IsPresent(copy))
+            if (!world.IsPresent(clone))
             {
                 return;
             }
@@ -58,24 +58,24 @@ internal static class CopyFaults
                     NetworkFaults.IsolateFor(fault, original, span);
                     break;
                 case 2:
-                    fault.CrashAndRestart(copy, span);
+                    fault.CrashAndRestart(clone, span);
                     break;
                 default:
-                    fault.KillAndRestart(copy, Duration.Milliseconds(100));
+                    fault.KillAndRestart(clone, Duration.Milliseconds(100));
                     break;
             }
 
-            Disturb(fault, original, copy, count + 1);
+            Disturb(fault, original, clone, count + 1);
         });
     }
 
     // Lets clients that have the address of the clone write and read through it.
-    private static void SendRequests(FaultContext fault, int copy, ulong count)
+    private static void SendRequests(FaultContext fault, int clone, ulong count)
     {
-        Draw draw = fault.Draw.At(copy).At(RequestPart).At(count);
-        fault.Later(draw.Around(RequestKey.Gap, _requestGap), () =>
+        Draw draw = fault.Draw.At(clone).At(RequestPart).At(count);
+        fault.Later(draw.Around(RequestKey.Gap, _requestInterval), () =>
         {
-            if (!fault.World.IsPresent(copy))
+            if (!fault.World.IsPresent(clone))
             {
                 return;
             }
@@ -83,8 +83,8 @@ internal static class CopyFaults
             byte[] payload = new byte[2 * sizeof(ulong)];
             BinaryPrimitives.WriteUInt64LittleEndian(payload, ulong.MaxValue - 1);
             BinaryPrimitives.WriteUInt64LittleEndian(payload.AsSpan(sizeof(ulong)), draw.Key);
-            fault.Send(copy, draw.PerMille(RequestKey.IsWrite, 500) ? new ProposeRequest(payload) : new QueryRequest(payload));
-            SendRequests(fault, copy, count + 1);
+            fault.Send(clone, draw.PerMille(RequestKey.IsWrite, 500) ? new ProposeRequest(payload) : new QueryRequest(payload));
+            SendRequests(fault, clone, count + 1);
         });
     }
 

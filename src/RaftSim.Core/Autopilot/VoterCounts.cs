@@ -6,14 +6,14 @@ namespace RaftSim.Autopilot;
 /// <param name="Voters">All voters.</param>
 /// <param name="Alive">The voters that membership considers alive, and the leader.</param>
 /// <param name="Healthy">The voters that are healthy.</param>
-internal readonly record struct VoteCount(int Voters, int Alive, int Healthy)
+internal readonly record struct VoterCounts(int Voters, int Alive, int Healthy)
 {
     /// <summary>Counts the voters of a Raft configuration.</summary>
-    public static VoteCount Of(AutopilotInputs view, AutopilotState? state)
+    public static VoterCounts Of(AutopilotInputs view, AutopilotState? state)
     {
-        var known = new ById<AutopilotServer>(view.KnownServers, static server => server.Id);
-        var states = new ById<AutopilotServerState>(state?.Servers ?? [], static server => server.Server.Id);
-        VoteCount votes = default;
+        var known = new IdLookup<AutopilotServer>(view.KnownServers, static server => server.Id);
+        var states = new IdLookup<AutopilotServerState>(state?.Servers ?? [], static server => server.Server.Id);
+        VoterCounts counts = default;
         foreach (RaftServer server in view.RaftServers)
         {
             if (server.Suffrage == RaftSuffrage.Voter)
@@ -21,16 +21,16 @@ internal readonly record struct VoteCount(int Voters, int Alive, int Healthy)
                 bool isAlive = server.Id == view.Leader
                     || (known.TryFind(server.Id, out AutopilotServer? member) && member.NodeStatus == NodeStatus.Alive);
                 bool isHealthy = states.TryFind(server.Id, out AutopilotServerState? seen) && seen.Health.Healthy;
-                votes = votes.With(1, isAlive, isHealthy);
+                counts = counts.With(1, isAlive, isHealthy);
             }
         }
 
-        return votes;
+        return counts;
     }
 
     /// <summary>Returns the count with one voter added (1) or removed (-1).</summary>
-    public VoteCount With(int vote, bool isAlive, bool isHealthy) =>
-        new(Voters + vote, Alive + (isAlive ? vote : 0), Healthy + (isHealthy ? vote : 0));
+    public VoterCounts With(int delta, bool isAlive, bool isHealthy) =>
+        new(Voters + delta, Alive + (isAlive ? delta : 0), Healthy + (isHealthy ? delta : 0));
 
     /// <summary>Returns why a voter must not be demoted; none if it may be.</summary>
     public DecisionReason CheckDemotion(bool isHealthy) => CheckMajority(Healthy - (isHealthy ? 1 : 0), "healthy");

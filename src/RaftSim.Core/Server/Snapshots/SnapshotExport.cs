@@ -5,7 +5,7 @@ namespace RaftSim.Server;
 /// <param name="number">Identifies its operations in the apply stage.</param>
 /// <param name="last">The last entry that it includes.</param>
 /// <param name="prefix">The first bytes of its content.</param>
-internal sealed class StateCopy(ulong saveId, ulong number, LogPosition last, ReadOnlyMemory<byte> prefix)
+internal sealed class SnapshotExport(ulong saveId, ulong number, LogPosition last, ReadOnlyMemory<byte> prefix)
 {
     private readonly List<PendingRequest> _readers = [];
     private ReadOnlyMemory<byte> _prefix = prefix;
@@ -17,7 +17,7 @@ internal sealed class StateCopy(ulong saveId, ulong number, LogPosition last, Re
 
     public ulong Number { get; } = number;
 
-    public string StateMachine { get; set; } = "";
+    public string SnapshotName { get; set; } = "";
 
     /// <summary>
     /// When the export is dropped if it is not read further; <see cref="MonoTime.Never"/> if that time has yet to be set.
@@ -25,7 +25,7 @@ internal sealed class StateCopy(ulong saveId, ulong number, LogPosition last, Re
     public MonoTime ExpiresAt { get; set; } = MonoTime.Never;
 
     /// <summary>The part that was read last; <see langword="null"/> before the first.</summary>
-    public SavedPartReply? Latest { get; private set; }
+    public SavedPartReply? LatestPart { get; private set; }
 
     /// <summary>Whether a part is being read.</summary>
     public bool IsReading { get; private set; }
@@ -34,7 +34,7 @@ internal sealed class StateCopy(ulong saveId, ulong number, LogPosition last, Re
     public bool HasReaders => _readers.Exists(static reader => reader.Stage == PendingStage.Querying);
 
     /// <summary>Whether the given part is the next one.</summary>
-    public bool IsNext(ulong part) => part == _nextPart && Latest is not { IsLast: true };
+    public bool IsNext(ulong part) => part == _nextPart && LatestPart is not { IsLast: true };
 
     /// <summary>Adds a request that is waiting for the next part.</summary>
     public void AddReader(PendingRequest reader) => _readers.Add(reader);
@@ -63,8 +63,8 @@ internal sealed class StateCopy(ulong saveId, ulong number, LogPosition last, Re
     {
         IsReading = false;
         int length = _filled + read;
-        Latest = new SavedPartReply(
-            SaveId, _nextPart++, last, _part.AsMemory(0, length), IsLast: length < _part.Length, StateMachine);
-        return Latest;
+        LatestPart = new SavedPartReply(
+            SaveId, _nextPart++, last, _part.AsMemory(0, length), IsLast: length < _part.Length, SnapshotName);
+        return LatestPart;
     }
 }

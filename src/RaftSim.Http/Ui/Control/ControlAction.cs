@@ -1,7 +1,7 @@
-namespace RaftSim.Http.Lab;
+namespace RaftSim.Http.Control;
 
 /// <summary>An action on a server of an in-process cluster.</summary>
-internal enum LabAction
+internal enum ControlAction
 {
     /// <summary>Stops a server as a crash would.</summary>
     Kill,
@@ -16,7 +16,7 @@ internal enum LabAction
     Resume,
 
     /// <summary>Partitions the server from all others.</summary>
-    CutOff,
+    Partition,
 
     /// <summary>Heals the partition.</summary>
     Reconnect,
@@ -25,5 +25,5 @@ internal enum LabAction
     Add,
 
     /// <summary>Transfers leadership to the server.</summary>
-    Lead,
+    TransferLeadership,
 }

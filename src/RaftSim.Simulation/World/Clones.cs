@@ -8,28 +8,28 @@ namespace RaftSim.Simulation;
 /// Clones: servers that start from a copy of another's data directory and run beside the original, as a cloned VM does. They are
 /// numbered after all others. Faults, clients and liveness checkers skip them.
 /// </summary>
-internal sealed class Copies(SimWorld world)
+internal sealed class Clones(SimWorld world)
 {
     // The number is limited because checkers keep data for each clone.
-    private const int CopiesMax = 8;
+    private const int ClonesMax = 8;
 
-    private readonly List<SimServer> _copies = [];
+    private readonly List<SimServer> _clones = [];
 
     /// <summary>All clones, including those that were stopped.</summary>
-    public IReadOnlyList<SimServer> All => _copies;
+    public IReadOnlyList<SimServer> All => _clones;
 
     /// <inheritdoc cref="SimWorld.CopyDisk"/>
     public int CopyDisk(int server, bool isInPlace = false)
     {
         Rule.RequireServer(server, world.Servers.Length, nameof(server));
-        if (_copies.Count == CopiesMax)
+        if (_clones.Count == ClonesMax)
         {
-            throw new InvalidOperationException($"a world has at most {CopiesMax} copies");
+            throw new InvalidOperationException($"a world has at most {ClonesMax} copies");
         }
 
         SimServer original = world.Servers[server];
         int number = world.SlotCount;
-        ServerAddress address = new($"copy{_copies.Count + 1}:4647");
+        ServerAddress address = new($"copy{_clones.Count + 1}:4647");
         ListedPeer self = new($"s{number}", address);
         ServerOptions options = original.Options with
         {
@@ -40,7 +40,7 @@ internal sealed class Copies(SimWorld world)
         };
         SimServer copy = world.Processes.NewServer(number, options);
         copy.Code.IsNewInstalled = original.Code.RunsNew;
-        _copies.Add(copy);
+        _clones.Add(copy);
         world.Network.Connect(address);
         world.Record?.AddClone(number);
         Draw draw = Draw.Of(world.Seed, RandomStream.Disk).At(server).At(Disks.DiskKey.Copy).At(number);
@@ -53,9 +53,9 @@ internal sealed class Copies(SimWorld world)
     }
 
     /// <inheritdoc cref="SimWorld.EndCopy"/>
-    public void EndCopy(int copy)
+    public void StopClone(int copy)
     {
-        if (!world.IsCopy(world.ServerOf(copy, nameof(copy)).Number))
+        if (!world.IsClone(world.ServerOf(copy, nameof(copy)).Number))
         {
             throw new ArgumentException($"server {copy} is not a copy", nameof(copy));
         }
@@ -67,11 +67,11 @@ internal sealed class Copies(SimWorld world)
     }
 
     /// <summary>Stops all clones permanently.</summary>
-    public void EndCopies()
+    public void StopClones()
     {
-        foreach (SimServer copy in _copies)
+        foreach (SimServer copy in _clones)
         {
-            EndCopy(copy.Number);
+            StopClone(copy.Number);
         }
     }
 
@@ -79,15 +79,15 @@ internal sealed class Copies(SimWorld world)
     /// Returns whether another clone can run beside a server. A clone whose peer list has half of the voters or fewer, and itself
     /// in place of its original, could not be distinguished from a server that has moved.
     /// </summary>
-    public bool MayCopy(int server, bool isInPlace) => _copies.Count < CopiesMax
+    public bool CanClone(int server, bool isInPlace) => _clones.Count < ClonesMax
         && world.IsPresent(server)
         && world.Servers[server].PendingLoss == PendingDiskLoss.None
         && world.Servers[server].StateDirectory is not { CanBeCopied: false }
         && world.Servers[server].Status.Configuration.VoterCount > (isInPlace ? 2 : 1);
 
-    public bool IsCopyAt(ServerAddress address)
+    public bool IsCloneAt(ServerAddress address)
     {
-        foreach (SimServer copy in _copies)
+        foreach (SimServer copy in _clones)
         {
             if (copy.Options.Address == address)
             {
@@ -100,20 +100,20 @@ internal sealed class Copies(SimWorld world)
 
     // Stops a clone when a configuration contains its address. Otherwise the clone would become the server, and the
     // original its clone.
-    public void EndCopiesInConfiguration(in ServerObservation observation)
+    public void StopConfiguredClones(in ServerObservation observation)
     {
-        if (_copies.Count == 0 || (observation.Changes & RaftChanges.Configuration) == RaftChanges.None)
+        if (_clones.Count == 0 || (observation.Changes & RaftChanges.Configuration) == RaftChanges.None)
         {
             return;
         }
 
         foreach (ConfiguredServer member in observation.Now.Configuration.Servers)
         {
-            foreach (SimServer copy in _copies)
+            foreach (SimServer copy in _clones)
             {
                 if (copy.Options.Address == member.Address)
                 {
-                    EndCopy(copy.Number);
+                    StopClone(copy.Number);
                 }
             }
         }

@@ -4,7 +4,7 @@ using RaftSim.Simulation.Faults;
 namespace RaftSim.Simulation.Ending;
 
 /// <summary>Uses the features that an old release lacked, after its last server was upgraded.</summary>
-internal sealed class NewFeatures(SimWorld world)
+internal sealed class NewFeatureCheck(SimWorld world)
 {
     private const string Name = "old-releases";
     private const int TriesMax = 60;
@@ -18,7 +18,7 @@ internal sealed class NewFeatures(SimWorld world)
         int asked = Enumerable.Range(0, world.ServerCount).LastOrDefault(other => other != leader && world.IsUp(other), leader);
         LogIndex restore = Require(asked, () => ReleaseFaults.BeginRestore(Limits.RestoreBytesMax + 1));
         world.Call(asked, new RestoreSnapshotRequest(new(RestoreVerb.Abandon, restore)));
-        Require(asked, () => ReleaseFaults.NewCommand((ulong)world.Requests.Count));
+        Require(asked, () => ReleaseFaults.UpgradedCommand((ulong)world.Requests.Count));
         if (!world.RunUntil(() => world.Node(asked).State.Clock > Duration.Zero, _backoff * TriesMax))
         {
             world.Fail(Name, "every server is upgraded, but the cluster's time has not started");

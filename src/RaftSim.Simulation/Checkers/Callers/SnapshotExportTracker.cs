@@ -5,9 +5,9 @@ namespace RaftSim.Simulation.Checkers;
 /// <summary>
 /// Tracks the snapshot exports (for snapshot saves) that one server incarnation has captured, as seen by its apply stage.
 /// </summary>
-internal sealed class StateCopyTracker
+internal sealed class SnapshotExportTracker
 {
-    private readonly List<Copy> _copies = [];
+    private readonly List<Export> _exports = [];
 
     /// <summary>How many exports are not released.</summary>
     public int Count { get; private set; }
@@ -18,11 +18,11 @@ internal sealed class StateCopyTracker
         ulong number = op.Number;
         if (op.Kind == SnapshotOpKind.CaptureCopy && !isDone)
         {
-            _copies.Add(new(number));
+            _exports.Add(new(number));
             Count++;
         }
 
-        if (_copies.FindLast(copy => copy.Number == number) is not { } used)
+        if (_exports.FindLast(export => export.Number == number) is not { } used)
         {
             return;
         }
@@ -39,14 +39,14 @@ internal sealed class StateCopyTracker
     }
 
     /// <summary>Returns how many exports were in use at or after a time.</summary>
-    public int UsedSince(Duration time) => _copies.Count(copy => !(copy.UsedAt < time));
+    public int UsedSince(Duration time) => _exports.Count(export => !(export.UsedAt < time));
 
     /// <summary>Returns whether an export is still held that was last used before a time.</summary>
     public bool HasUnusedSince(Duration time)
     {
-        foreach (Copy copy in _copies)
+        foreach (Export export in _exports)
         {
-            if (!copy.IsReleased && copy.UsedAt < time)
+            if (!export.IsReleased && export.UsedAt < time)
             {
                 return true;
             }
@@ -55,7 +55,7 @@ internal sealed class StateCopyTracker
         return false;
     }
 
-    private sealed class Copy(ulong number)
+    private sealed class Export(ulong number)
     {
         public ulong Number { get; } = number;
 

@@ -4,7 +4,7 @@ using System.Text;
 namespace RaftSim.Http.Go;
 
 /// <summary>Walks the members of a JSON object that <see cref="GoJsonSyntax"/> has accepted.</summary>
-internal ref struct GoJsonWalk(ReadOnlySpan<byte> value)
+internal ref struct GoJsonReader(ReadOnlySpan<byte> value)
 {
     private readonly ReadOnlySpan<byte> _data = value;
     private int _position = 1;
@@ -28,18 +28,18 @@ internal ref struct GoJsonWalk(ReadOnlySpan<byte> value)
     };
 
     /// <summary>Whether the current member has this name, ignoring case. Allocation-free for most names.</summary>
-    public readonly bool IsNamed(string name) => Ascii.IsValid(_quotedName) && !_quotedName.Contains((byte)'\\')
+    public readonly bool NameEquals(string name) => Ascii.IsValid(_quotedName) && !_quotedName.Contains((byte)'\\')
         ? Ascii.EqualsIgnoreCase(_quotedName[1..^1], name)
         : _quotedName.Length - 2 <= name.Length * "\\u0000".Length && Name.Equals(name, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Moves to the next member; returns false after the last one.</summary>
     public bool MoveNext()
     {
-        SkipTo(out byte next);
+        SkipSpace(out byte next);
         if (next == ',')
         {
             _position++;
-            SkipTo(out next);
+            SkipSpace(out next);
         }
 
         if (next == '}')
@@ -48,9 +48,9 @@ internal ref struct GoJsonWalk(ReadOnlySpan<byte> value)
         }
 
         _quotedName = ReadValue();
-        SkipTo(out _);
+        SkipSpace(out _);
         _position++;
-        SkipTo(out _);
+        SkipSpace(out _);
         Value = ReadValue();
         return true;
     }
@@ -93,7 +93,7 @@ internal ref struct GoJsonWalk(ReadOnlySpan<byte> value)
         return text.Append(Encoding.UTF8.GetString(rest)).ToString();
     }
 
-    private void SkipTo(out byte next)
+    private void SkipSpace(out byte next)
     {
         while (_data[_position] is (byte)' ' or (byte)'\t' or (byte)'\r' or (byte)'\n')
         {

@@ -3,12 +3,12 @@ namespace RaftSim;
 /// <summary>
 /// Collects validation errors for a set of options. Each error is one line with the setting, its value and the rule.
 /// </summary>
-internal sealed class SettingProblems
+internal sealed class SettingErrors
 {
     private readonly List<(string Name, string Line)> _errors = [];
 
     /// <summary>The errors, in the order of the checks.</summary>
-    public IReadOnlyList<string> Lines => [.. _errors.Select(problem => problem.Line)];
+    public IReadOnlyList<string> Messages => [.. _errors.Select(error => error.Line)];
 
     /// <summary>Adds an error unless the rule holds. A string value is quoted.</summary>
     public void Check(bool isValid, string name, object? value, string rule)
@@ -29,7 +29,7 @@ internal sealed class SettingProblems
     public void CheckPositive(Duration value, string name) => Check(value > Duration.Zero, name, value, "must be positive");
 
     /// <summary>Throws <see cref="ArgumentException"/> for the first error, if any.</summary>
-    public void Throw()
+    public void ThrowIfAny()
     {
         if (_errors is [(string name, string line), ..])
         {

@@ -6,7 +6,7 @@ namespace RaftSim.DotNext;
 /// One member's match index and last contact since the leader's election. DotNext calls its failure detector after each
 /// response. This one only records responses, because autopilot decides which servers are removed.
 /// </summary>
-internal sealed class MemberContact(long term, Func<long> ackedIndex, Func<MonoTime> clock) : IFailureDetector
+internal sealed class MemberProgress(long term, Func<long> ackedIndex, Func<MonoTime> clock) : IFailureDetector
 {
     private long _match;
     private long _respondedAt = -1;

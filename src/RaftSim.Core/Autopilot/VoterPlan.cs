@@ -4,7 +4,7 @@ namespace RaftSim.Autopilot;
 internal readonly record struct SuffrageChange(PolicyServer Server, DecisionReason Reason);
 
 /// <summary>Decides which servers of a group should vote. Rules a to e of docs/AUTOPILOT.md, "Redundancy zones".</summary>
-internal sealed class VoterGoal
+internal sealed class VoterPlan
 {
     private readonly SortedSet<ServerId> _extra = [];
 
@@ -14,7 +14,7 @@ internal sealed class VoterGoal
     /// <summary>
     /// The servers to promote, in this order. A change without a reason is made because the server is stable.
     /// </summary>
-    public List<SuffrageChange> Promote { get; } = [];
+    public List<SuffrageChange> Promotions { get; } = [];
 
     /// <summary>
     /// A healthy server that will be promoted as soon as it is stable; <see langword="null"/> if there is no such server. Until
@@ -26,7 +26,7 @@ internal sealed class VoterGoal
     public int Tolerance => _onceStable?.Value.Tolerance ?? 0;
 
     /// <summary>The servers to demote, in this order: the dead first.</summary>
-    public List<SuffrageChange> Demote { get; } = [];
+    public List<SuffrageChange> Demotions { get; } = [];
 
     /// <summary>Whether a server votes, or is to vote, in place of a lost zone.</summary>
     public bool IsExtra(ServerId server) => _extra.Contains(server);
@@ -36,52 +36,52 @@ internal sealed class VoterGoal
     /// The servers that may vote, without read replicas, sorted by <see cref="AutopilotEngine.CompareVoters"/>.
     /// </param>
     /// <param name="config">The settings.</param>
-    public static VoterGoal Of(IEnumerable<PolicyServer> pool, AutopilotConfig config)
+    public static VoterPlan Of(IEnumerable<PolicyServer> pool, AutopilotConfig config)
     {
         PolicyServer[] servers = [.. pool];
-        VoterGoal goal = Plan(servers, config);
+        VoterPlan plan = Plan(servers, config);
         if (Array.Exists(servers, IsStabilizing))
         {
-            goal._onceStable = new(() => PlanOnceStable(servers, config));
+            plan._onceStable = new(() => PlanOnceStable(servers, config));
         }
 
-        return goal;
+        return plan;
     }
 
     private static bool IsStabilizing(PolicyServer server) =>
-        server is { Votes: false, IsHealthy: true, IsStable: false, IsKnown: true };
+        server is { IsVoter: false, IsHealthy: true, IsStable: false, HasMetadata: true };
 
     private static (PolicyServer? NextCandidate, int Tolerance) PlanOnceStable(PolicyServer[] pool, AutopilotConfig config)
     {
         PolicyServer[] stabilized = [.. pool.Select(static server => server with { IsStable = server.IsHealthy })];
-        VoterGoal plan = Plan(stabilized, config);
-        SortedSet<ServerId> promoted = [.. plan.Promote.Select(static change => change.Server.Id)];
+        VoterPlan plan = Plan(stabilized, config);
+        SortedSet<ServerId> promoted = [.. plan.Promotions.Select(static change => change.Server.Id)];
         PolicyServer? first = Array.Find(pool, server => IsStabilizing(server) && promoted.Contains(server.Id));
         return (first, plan.ToleranceOf(stabilized));
     }
 
-    private static VoterGoal Plan(PolicyServer[] pool, AutopilotConfig config)
+    private static VoterPlan Plan(PolicyServer[] pool, AutopilotConfig config)
     {
-        VoterGoal goal = new();
+        VoterPlan plan = new();
         if (config.EnableRedundancyZones)
         {
-            goal.PlanZones(pool, config.CleanupDeadServers);
+            plan.PlanZones(pool, config.CleanupDeadServers);
         }
         else
         {
-            goal.PromoteAll(pool);
+            plan.PromoteAll(pool);
         }
 
-        return goal;
+        return plan;
     }
 
     private int ToleranceOf(PolicyServer[] pool)
     {
-        SortedSet<ServerId> demoted = [.. Demote.Select(static change => change.Server.Id)];
+        SortedSet<ServerId> demoted = [.. Demotions.Select(static change => change.Server.Id)];
         PolicyServer[] voters =
         [
-            .. pool.Where(server => server.Votes && !demoted.Contains(server.Id)),
-            .. Promote.Select(static change => change.Server),
+            .. pool.Where(server => server.IsVoter && !demoted.Contains(server.Id)),
+            .. Promotions.Select(static change => change.Server),
         ];
         return AutopilotEngine.FailureTolerance(voters.Length, voters.Count(static server => server.IsHealthy));
     }
@@ -89,8 +89,8 @@ internal sealed class VoterGoal
     private void PromoteAll(IEnumerable<PolicyServer> pool)
     {
         // In order of id, as in raft-autopilot.
-        Promote.AddRange(pool
-            .Where(static server => server.IsCandidate)
+        Promotions.AddRange(pool
+            .Where(static server => server.IsPromotable)
             .OrderBy(static server => server.Id)
             .Select(static server => new SuffrageChange(server, DecisionReason.None)));
     }
@@ -102,8 +102,8 @@ internal sealed class VoterGoal
         ZonePlan[] zones = [.. PolicyView.ByZone(pool).Select(static zone => new ZonePlan(zone.Key, [.. zone]))];
         foreach (ZonePlan zone in zones)
         {
-            zone.Promote(Promote);
-            zone.DemoteDead(Demote, cleansUpDead);
+            zone.AddPromotion(Promotions);
+            zone.DemoteDead(Demotions, cleansUpDead);
         }
 
         PlanExtraVoters(zones);
@@ -113,9 +113,9 @@ internal sealed class VoterGoal
     // demoted only when the zone has a voter again.
     private void PlanExtraVoters(ZonePlan[] zones)
     {
-        int toKeep = zones.Count(static zone => zone.HasNoVoter);
+        int toKeep = zones.Count(static zone => zone.LacksHealthyVoter);
         int lostZones = zones.Count(static zone => zone.IsLost);
-        var surplus = new List<PolicyServer>(zones.SelectMany(static zone => zone.Surplus));
+        var surplus = new List<PolicyServer>(zones.SelectMany(static zone => zone.SurplusVoters));
         surplus.Sort(static (left, right) => AutopilotEngine.CompareVoters(left.State, right.State));
         for (int i = 0; i < surplus.Count; i++)
         {
@@ -125,7 +125,7 @@ internal sealed class VoterGoal
             }
             else
             {
-                Demote.Add(new(surplus[i], new(ReasonCode.ZoneHasVoter, $"zone {surplus[i].Zone} already has a voter")));
+                Demotions.Add(new(surplus[i], new(ReasonCode.ZoneHasVoter, $"zone {surplus[i].Zone} already has a voter")));
             }
         }
 
@@ -138,7 +138,7 @@ internal sealed class VoterGoal
 
             PolicyServer chosen = zone.Standbys.Dequeue();
             _extra.Add(chosen.Id);
-            Promote.Add(new(chosen, new(ReasonCode.StandsInForZone, "it replaces the voter of a lost zone")));
+            Promotions.Add(new(chosen, new(ReasonCode.StandsInForZone, "it replaces the voter of a lost zone")));
         }
     }
 }

@@ -5,24 +5,24 @@ namespace RaftSim.Simulation;
 /// be full before anything is written. Each callback is called once, at the first effect. So only faults that had an
 /// effect are counted.
 /// </summary>
-internal struct FirstEffect
+internal struct OneShotCallback
 {
-    private Action? _waiting;
+    private Action? _callbacks;
 
     /// <summary>Registers one more callback.</summary>
-    public void Add(Action? onEffect) => _waiting += onEffect;
+    public void Add(Action? onEffect) => _callbacks += onEffect;
 
     /// <summary>Unregisters a callback that was not called yet.</summary>
-    public void Remove(Action? onEffect) => _waiting -= onEffect;
+    public void Remove(Action? onEffect) => _callbacks -= onEffect;
 
     /// <summary>Replaces all registered callbacks; null clears them.</summary>
-    public void Set(Action? onEffect) => _waiting = onEffect;
+    public void Set(Action? onEffect) => _callbacks = onEffect;
 
     /// <summary>Calls all registered callbacks and clears them.</summary>
     public void Fire()
     {
-        Action? waiting = _waiting;
-        _waiting = null;
-        waiting?.Invoke();
+        Action? callbacks = _callbacks;
+        _callbacks = null;
+        callbacks?.Invoke();
     }
 }

@@ -8,7 +8,7 @@ namespace RaftSim.DotNext;
 /// leader in chunks, as with the built-in engine.
 /// </summary>
 /// <param name="last">The last entry that it includes.</param>
-internal sealed class SnapshotEnd(LogPosition last) : ISnapshot
+internal sealed class PlaceholderSnapshot(LogPosition last) : ISnapshot
 {
     private static readonly byte[] _content = [1];
 

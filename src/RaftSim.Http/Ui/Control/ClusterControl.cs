@@ -1,7 +1,7 @@
 using RaftSim.Runtime;
 using RaftSim.Server;
 
-namespace RaftSim.Http.Lab;
+namespace RaftSim.Http.Control;
 
 /// <summary>
 /// Controls an in-process cluster for interactive fault injection, from the keys of <c>raftsim cluster</c> and <c>/ui/lab</c>.
@@ -11,11 +11,11 @@ namespace RaftSim.Http.Lab;
 /// <param name="httpAddressOf">The HTTP address of a server, such as 127.0.0.1:4646; empty if it has none yet.</param>
 /// <param name="addAsync">Adds a server together with its supporting services.</param>
 /// <param name="onAction">Called when an action is executed on a server.</param>
-internal sealed class ClusterLab(
+internal sealed class ClusterControl(
     LocalCluster cluster,
     Func<LocalServer, string> httpAddressOf,
     Func<CancellationToken, Task> addAsync,
-    Action<LocalServer, LabAction> onAction)
+    Action<LocalServer, ControlAction> onAction)
 {
     private int _isAdding;
 
@@ -33,19 +33,19 @@ internal sealed class ClusterLab(
     /// changed.
     /// </summary>
     /// <param name="action">The action.</param>
-    /// <param name="server">The target; <see langword="null"/> for <see cref="LabAction.Add"/>.</param>
+    /// <param name="server">The target; <see langword="null"/> for <see cref="ControlAction.Add"/>.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    public async Task<string?> ExecuteAsync(LabAction action, LocalServer? server, CancellationToken cancellationToken)
+    public async Task<string?> ExecuteAsync(ControlAction action, LocalServer? server, CancellationToken cancellationToken)
     {
         try
         {
-            if (action == LabAction.Add)
+            if (action == ControlAction.Add)
             {
                 return await AddAsync(cancellationToken).ConfigureAwait(false);
             }
 
             ArgumentNullException.ThrowIfNull(server);
-            if (action == LabAction.Lead)
+            if (action == ControlAction.TransferLeadership)
             {
                 return await TransferLeadershipAsync(server, cancellationToken).ConfigureAwait(false);
             }
@@ -66,25 +66,25 @@ internal sealed class ClusterLab(
         }
     }
 
-    private static Task BeginAsync(LabAction action, LocalServer server)
+    private static Task BeginAsync(ControlAction action, LocalServer server)
     {
         switch (action)
         {
-            case LabAction.Kill when server.IsRunning:
+            case ControlAction.Kill when server.IsRunning:
                 return server.KillAsync(CancellationToken.None);
-            case LabAction.Kill:
+            case ControlAction.Kill:
                 throw new InvalidOperationException($"{server.Name} is stopped: it must be running");
-            case LabAction.Start:
+            case ControlAction.Start:
                 return server.StartAsync(CancellationToken.None);
-            case LabAction.Pause:
+            case ControlAction.Pause:
                 return server.PauseAsync();
-            case LabAction.Resume:
+            case ControlAction.Resume:
                 server.Resume();
                 return Task.CompletedTask;
-            case LabAction.CutOff:
+            case ControlAction.Partition:
                 server.CutOff();
                 return Task.CompletedTask;
-            case LabAction.Reconnect:
+            case ControlAction.Reconnect:
                 server.Reconnect();
                 return Task.CompletedTask;
             default:
@@ -117,7 +117,7 @@ internal sealed class ClusterLab(
             return $"{server.Name} cannot become the leader: it must be running and connected";
         }
 
-        onAction(server, LabAction.Lead);
+        onAction(server, ControlAction.TransferLeadership);
         ServerReply reply = await server
             .RequestAsync(new TransferLeadershipRequest(server.Status.Id.Value, null), cancellationToken).ConfigureAwait(false);
         return reply is ErrorReply error ? $"{server.Name} did not become the leader: {error.Text}" : null;

@@ -7,20 +7,20 @@ namespace RaftSim.Autopilot;
 /// up ids in ascending order, which a cursor serves without a binary search.
 /// </summary>
 /// <typeparam name="T">The type of the items.</typeparam>
-internal sealed class ById<T>
+internal sealed class IdLookup<T>
 {
     private readonly IReadOnlyList<T> _items;
     private readonly Func<T, ServerId> _idOf;
     private int _next;
 
-    public ById(IReadOnlyList<T> items, Func<T, ServerId> idOf)
+    public IdLookup(IReadOnlyList<T> items, Func<T, ServerId> idOf)
     {
         _idOf = idOf;
-        _items = Order(items, idOf);
+        _items = Sorted(items, idOf);
     }
 
     /// <summary>Returns the items ordered by id.</summary>
-    public static IReadOnlyList<T> Order(IReadOnlyList<T> items, Func<T, ServerId> idOf) =>
+    public static IReadOnlyList<T> Sorted(IReadOnlyList<T> items, Func<T, ServerId> idOf) =>
         IsOrdered(items, idOf) ? items : [.. items.OrderBy(idOf)];
 
     /// <summary>Finds an item by its id.</summary>

@@ -3,10 +3,10 @@ using RaftSim.Simulation.Scenarios;
 namespace RaftSim.Simulation.Stories;
 
 /// <summary>A server's role in its cluster.</summary>
-internal enum LaneRole : byte
+internal enum TimelineRole : byte
 {
     /// <summary>It does not exist yet.</summary>
-    Absent,
+    NotYetAdded,
 
     /// <summary>It was removed, or is not admitted yet.</summary>
     NonMember,
@@ -25,25 +25,25 @@ internal enum LaneRole : byte
 /// <param name="Role">Its role.</param>
 /// <param name="Fault">Its actual fault, if any.</param>
 /// <param name="IsUnhealthy">Whether a leader reports it as unhealthy.</param>
-internal readonly record struct LaneState(LaneRole Role, ServerFault Fault, bool IsUnhealthy);
+internal readonly record struct TimelineStatus(TimelineRole Role, ServerFault Fault, bool IsUnhealthy);
 
 /// <summary>Tracks the state of each server, for the timeline chart of a run.</summary>
 /// <param name="backend">The cluster.</param>
 /// <param name="members">The members.</param>
-internal sealed class LaneTracker(SimBackend backend, MemberTracker members)
+internal sealed class TimelineTracker(SimBackend backend, MemberTracker members)
 {
-    private readonly List<(Duration At, int Server, LaneState State)> _changes = [];
-    private readonly LaneState[] _states = new LaneState[backend.ServerCount];
+    private readonly List<(Duration At, int Server, TimelineStatus State)> _changes = [];
+    private readonly TimelineStatus[] _states = new TimelineStatus[backend.ServerCount];
 
     /// <summary>Every change, in order of time.</summary>
-    public IReadOnlyList<(Duration At, int Server, LaneState State)> Changes => _changes;
+    public IReadOnlyList<(Duration At, int Server, TimelineStatus State)> Changes => _changes;
 
     /// <summary>Records the changes since the last poll.</summary>
     public void Poll(int? leader)
     {
         for (int server = 0; server < _states.Length; server++)
         {
-            LaneState state = StateOf(server, leader);
+            TimelineStatus state = StateOf(server, leader);
             if (state != _states[server])
             {
                 _changes.Add((backend.SinceStart, server, _states[server] = state));
@@ -51,15 +51,15 @@ internal sealed class LaneTracker(SimBackend backend, MemberTracker members)
         }
     }
 
-    private LaneState StateOf(int server, int? leader)
+    private TimelineStatus StateOf(int server, int? leader)
     {
         if (members.Find(server) is not { } member)
         {
-            return backend.IsPresent(server) ? new(LaneRole.NonMember, ServerFault.None, IsUnhealthy: false) : default;
+            return backend.IsPresent(server) ? new(TimelineRole.NonMember, ServerFault.None, IsUnhealthy: false) : default;
         }
 
-        LaneRole role = member.IsVoter ? LaneRole.Voter : LaneRole.NonVoter;
+        TimelineRole role = member.IsVoter ? TimelineRole.Voter : TimelineRole.NonVoter;
         bool isUnhealthy = leader is not null && member.IsHealthy == false;
-        return new(server == leader ? LaneRole.Leader : role, members.FaultOf(member, leader), isUnhealthy);
+        return new(server == leader ? TimelineRole.Leader : role, members.FaultOf(member, leader), isUnhealthy);
     }
 }
