@@ -73,20 +73,34 @@ public sealed class VariableListTests
         Assert.Equal(1_001, measured.Most);
     }
 
-    [Theory]
-    [InlineData("{{{0}}}", 10_000)]
-    [InlineData("{{\"Items\":{{{0}}}}}", 2_500_000)]
-    public void A_body_with_many_members_is_cheap(string format, int bytesMax)
+    [Fact]
+    public void Unknown_members_of_a_body_cost_no_memory()
     {
-        string members = string.Join(',', Enumerable.Range(100_000, 80_000).Select(static key => $"\"{key}\":\"\""));
-        byte[] body = Encoding.UTF8.GetBytes(string.Format(null, format, members));
+        byte[] body = Encoding.UTF8.GetBytes(ObjectWithManyMembers());
         long before = GC.GetAllocatedBytesForCurrentThread();
 
-        IReadOnlyDictionary<string, string>? items = new RequestFields(body, "Variable").Map("items", VariableRules.ItemBytesMax);
+        IReadOnlyDictionary<string, string>? items = ReadItems(body);
 
-        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, bytesMax);
-        Assert.True(items is null || VariableRules.Validate(new SetVariable("a", items))!.Contains("64KiB"));
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 10_000);
+        Assert.Null(items);
     }
+
+    [Fact]
+    public void Items_are_read_only_up_to_the_first_key_that_exceeds_the_limit()
+    {
+        byte[] body = Encoding.UTF8.GetBytes($"{{\"Items\":{ObjectWithManyMembers()}}}");
+
+        IReadOnlyDictionary<string, string> items = ReadItems(body)!;
+
+        Assert.Equal((VariableRules.ItemBytesMax / "100000".Length) + 1, items.Count);
+        Assert.Contains("64KiB", VariableRules.Validate(new SetVariable("a", items)));
+    }
+
+    private static string ObjectWithManyMembers() =>
+        $"{{{string.Join(',', Enumerable.Range(100_000, 80_000).Select(static key => $"\"{key}\":\"\""))}}}";
+
+    private static IReadOnlyDictionary<string, string>? ReadItems(byte[] body) =>
+        new RequestFields(body, "Variable").Map("items", VariableRules.ItemBytesMax);
 
     private sealed class Measured(IOperator server) : IOperator
     {
