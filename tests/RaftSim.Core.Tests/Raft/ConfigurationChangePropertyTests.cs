@@ -181,7 +181,7 @@ public sealed class ConfigurationChangePropertyTests
     private readonly record struct Event(EventKind Kind, int Amount);
 
     /// <summary>
-    /// The table "Changes of configuration" of docs/RAFT.md, implemented literally over plain values.
+    /// The table "Membership changes" of docs/RAFT.md, implemented literally over plain values.
     /// </summary>
     private sealed class NaiveRules
     {

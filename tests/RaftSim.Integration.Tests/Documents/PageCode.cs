@@ -33,7 +33,8 @@ internal sealed class PageCode
         global using RaftSim.Server; global using RaftSim.Simulation; global using RaftSim.Simulation.Checkers;
         global using RaftSim.Simulation.Crashes; global using RaftSim.Simulation.Faults;
         global using RaftSim.Simulation.Shrinking; global using RaftSim.Storage; global using RaftSim.Wire; global using Xunit;
-        global using System.Text.Json.Serialization;
+        global using System.Text.Json.Serialization; global using FsCheck; global using FsCheck.Fluent;
+        global using FsCheck.Xunit;
         global using static RaftSim.Integration.Tests.Documents.GivenValues;
         """;
 

@@ -1,0 +1,182 @@
+using System.Xml.Linq;
+using Microsoft.Extensions.Logging;
+using RaftSim.Autopilot;
+using RaftSim.Cli.Settings;
+using RaftSim.DotNext;
+using RaftSim.Http;
+using RaftSim.Integration.Tests.Transport;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Documents;
+
+/// <summary>Generates docs/SETTINGS.md from <see cref="KnownSettings"/>. RAFTSIM_UPDATE_GOLDEN=1 rewrites the page.</summary>
+public sealed class SettingsPageTests
+{
+    private const string Api = nameof(OperatorApiOptions) + ".";
+
+    private const string Introduction = """
+        # Settings
+
+        This page is generated from `KnownSettings` by `SettingsPageTests`. Do not edit it: change the code, and run the test with
+        `RAFTSIM_UPDATE_GOLDEN=1`.
+
+        These are all settings of `raftsim server` and `raftsim cluster`. Each has a flag, an environment variable, and a key in
+        the section `RaftSim` of appsettings.json. [CLI.md](CLI.md#settings) has their precedence and the format of durations.
+
+        A C# property belongs to `RaftServerOptions`, unless another type is named. The [engine](OPERATIONS.md#engines) `dotnext`
+        refuses some settings, so that the server does not start, and ignores others with a warning. Both happen only if the value
+        differs from the default.
+
+        """;
+
+    // The commands convert these settings themselves, so Setting.Property does not name their targets.
+    private static readonly Dictionary<Setting, string[]> _converted = new()
+    {
+        [KnownSettings.Name] = [nameof(RaftServerOptions.Name)],
+        [KnownSettings.DataDir] = [nameof(RaftServerOptions.DataFolder)],
+        [KnownSettings.Rpc] = [nameof(RaftServerOptions.Bind)],
+        [KnownSettings.Peers] = [nameof(RaftServerOptions.Peers)],
+        [KnownSettings.Join] = [nameof(RaftServerOptions.Join), nameof(RaftServerOptions.WaitToJoin)],
+        [KnownSettings.Advertise] = [nameof(RaftServerOptions.Address)],
+        [KnownSettings.Id] = [nameof(RaftServerOptions.Id)],
+        [KnownSettings.RedundancyZone] = [Tag(ServerTraits.ZoneTag)],
+        [KnownSettings.RedundancyZones] = [Tag(ServerTraits.ZoneTag)],
+        [KnownSettings.UpgradeVersion] = [Tag(ServerTraits.VersionTag)],
+        [KnownSettings.UpgradeVersions] = [Tag(ServerTraits.VersionTag)],
+        [KnownSettings.NonVotingServer] = [Tag(ServerTraits.NonVoterTag)],
+        [KnownSettings.NonVotingServers] = [Tag(ServerTraits.NonVoterTag)],
+        [KnownSettings.Servers] = [$"{nameof(LocalClusterOptions)}.{nameof(LocalClusterOptions.Servers)}"],
+        [KnownSettings.ClusterDataDir] = [$"{nameof(LocalClusterOptions)}.{nameof(LocalClusterOptions.DataFolder)}"],
+        [KnownSettings.Ephemeral] = [nameof(RaftServerOptions.Ephemeral)],
+        [KnownSettings.Engine] = [nameof(RaftServerOptions.Engine)],
+        [KnownSettings.HttpAllowedOrigins] = [Api + nameof(OperatorApiOptions.AllowedOrigins)],
+        [KnownSettings.HttpPrometheus] = [Api + nameof(OperatorApiOptions.ServesPrometheus)],
+        [KnownSettings.Acl] = [$"{Api}{nameof(OperatorApiOptions.Access)}.{nameof(AccessOptions.Enabled)}"],
+        [KnownSettings.AclFile] = [Api + nameof(OperatorApiOptions.Access)],
+    };
+
+    [Fact]
+    public void The_page_shows_every_setting_of_both_commands()
+    {
+        Setting[] settings =
+        [
+            .. KnownSettings.OfServer.Concat(KnownSettings.OfCluster).DistinctBy(static one => (one.Group, one.Name))
+                .OrderBy(static one => Find(KnownSettings.Common, one) is not null),
+        ];
+        string[] covered = [.. settings.SelectMany(PropertiesOf).Select(static path => path.Split('.', '[')[0])];
+        string[] lines =
+        [
+            Introduction,
+            .. settings.GroupBy(static one => one.Group, StringComparer.Ordinal).SelectMany(Section),
+            "## Properties without a flag", "Only a program can set these properties of `RaftServerOptions`.", "",
+            "| property | description |", "|---|---|",
+            .. typeof(RaftServerOptions).GetProperties().Select(static property => property.Name)
+                .Except(covered, StringComparer.Ordinal).Order(StringComparer.Ordinal)
+                .Select(static name => $"| `{name}` | {SummaryOf(name)} |"),
+        ];
+
+        Golden.Check("docs/SETTINGS.md", string.Join('\n', lines) + "\n");
+    }
+
+    private static string Tag(string name) => $"{nameof(RaftServerOptions.Meta)}[\"{name}\"]";
+
+    private static Setting? Find(IEnumerable<Setting> settings, Setting setting) =>
+        settings.FirstOrDefault(one => (one.Group, one.Name) == (setting.Group, setting.Name));
+
+    private static IEnumerable<string> Section(IGrouping<string, Setting> group)
+    {
+        string[] title = group.Key.TrimEnd(')').Split(" (");
+        string commands = (Find(KnownSettings.OfServer, group.First()), Find(KnownSettings.OfCluster, group.First())) switch
+        {
+            (_, null) => "Only for `raftsim server`",
+            (null, _) => "Only for `raftsim cluster`",
+            _ => "For both commands",
+        };
+        return
+        [
+            $"## {title[0]}", commands + string.Concat(title.Skip(1).Select(static note => $" ({note})")) + ".", "",
+            "| flag, variable, key | description | type | default | C# property | engines |", "|---|---|---|---|---|---|",
+            .. group.Select(static one => $"| `{one.Option}`<br>`{one.Variable}`<br>`{one.Key}` "
+                + $"| {one.Description.Replace("*", "\\*", StringComparison.Ordinal)} | {TypeOf(one)} | {DefaultOf(one)} "
+                + $"| {string.Join(", ", PropertiesOf(one).Select(static path => $"`{path}`"))} | {EnginesOf(one)} |"),
+            "",
+        ];
+    }
+
+    private static string TypeOf(Setting setting) => setting.IsFlag ? "boolean" : $"`{setting.ValuePlaceholder}`";
+
+    private static string DefaultOf(Setting setting)
+    {
+        string text = setting.Default switch { null => "required", "" => "none", var value => value };
+        return Find(KnownSettings.OfCluster, setting) is { } other && other != setting
+            ? $"{text}; `cluster`: {other.Default}"
+            : text;
+    }
+
+    private static string[] PropertiesOf(Setting setting) => setting.Property switch
+    {
+        null => _converted.GetValueOrDefault(setting, []),
+        { DeclaringType.Name: nameof(AutopilotConfig), Name: var name } =>
+            [$"{nameof(RaftServerOptions.InitialAutopilot)}.{name}"],
+        { DeclaringType.Name: nameof(TlsOptions), Name: var name } => [$"{nameof(RaftServerOptions.Tls)}.{name}"],
+        { DeclaringType.Name: nameof(HttpLimits), Name: var name } => [$"{Api}{nameof(OperatorApiOptions.Limits)}.{name}"],
+        { Name: var name } => [name],
+    };
+
+    // Changes the setting, and asks the engine whether it refuses the options or warns about them.
+    private static string EnginesOf(Setting setting)
+    {
+        RaftServerOptions options = new();
+        if (setting.Property is { } property && property.DeclaringType == typeof(RaftServerOptions))
+        {
+            property.SetValue(options, Another(property.GetValue(options)));
+        }
+
+        ListeningLogger log = new();
+        using LoggerFactory loggers = new([log.AsProvider()]);
+        EngineServices services = new()
+        {
+            Name = "s1", Address = new("s1:1"), Folder = "", Transport = null!, Clock = null!, Wake = null!, Fail = null!,
+            Loggers = loggers,
+        };
+
+        // Without an engine, the options of a server in memory limit the size of a segment.
+        options.Engine = new DotNextEngine();
+        DotNextEngine.WarnAboutIgnoredSettings(options.ToServerOptions(services.Address, default), services);
+        return (options.Engine.Problems(options), log.Lines) switch
+        {
+            ([_, ..], _) => "`builtin`; `dotnext` refuses it",
+            (_, [var warning, ..]) => $"`builtin`; `dotnext` ignores it: {warning.Split(": ")[^1]}",
+            _ => "both",
+        };
+    }
+
+    private static object Another(object? value) => value switch
+    {
+        bool isOn => !isOn,
+        int number => number + 1,
+        long number => number + 1,
+        ulong number => number + 1,
+        Duration duration => duration + new Duration(1),
+        string text => text + "1",
+        _ => throw new NotSupportedException($"Add a case for {value?.GetType()}."),
+    };
+
+    // Reads the XML documentation. A forwarded property inherits that of ServerOptions.
+    private static string SummaryOf(string property)
+    {
+        XElement summary = Summary(typeof(RaftServerOptions)) ?? Summary(typeof(ServerOptions))!;
+        string text = string.Concat(summary.Nodes().Select(static node => node switch
+        {
+            XElement { IsEmpty: true } reference => $"`{reference.FirstAttribute!.Value.Split('.')[^1]}`",
+            XElement code => $"`{code.Value}`",
+            _ => ((XText)node).Value,
+        }));
+        return string.Join(' ', text.Split([' ', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries));
+
+        XElement? Summary(Type type) => XDocument.Load(Path.ChangeExtension(type.Assembly.Location, "xml")).Descendants("member")
+            .Single(member => member.Attribute("name")!.Value.Equals($"P:{type.FullName}.{property}", StringComparison.Ordinal))
+            .Element("summary");
+    }
+}
