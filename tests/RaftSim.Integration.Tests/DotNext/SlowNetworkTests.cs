@@ -26,7 +26,12 @@ public sealed class SlowNetworkTests
             link.HandshakeTrips = 4;
         }
 
-        await using LocalCluster cluster = await StartAsync(static options => options.InitialAutopilot = AutopilotConfig.Default);
+        // Autopilot runs at its default pace, because a server is unhealthy if its stats do not arrive within one interval.
+        await using LocalCluster cluster = await StartAsync(static options =>
+        {
+            options.InitialAutopilot = AutopilotConfig.Default;
+            options.AutopilotStateInterval = new RaftServerOptions().AutopilotStateInterval;
+        });
         (LocalServer first, LocalServer[] others) = await Quick.SettledAsync(cluster);
         await Quick.AddAsync(first, times: 1);
 

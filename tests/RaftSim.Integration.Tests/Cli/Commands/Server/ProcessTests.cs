@@ -34,8 +34,10 @@ public sealed class ProcessTests
         Assert.Equal((1, whole.Voters[victim]), (healed.FailureTolerance, healed.Voters[victim]));
         await cluster[victim].StopAsync();
 
-        // After a pause, a server may warn that it has not reached another one in time.
-        Assert.DoesNotMatch(@"(?m)^(?!\S+ warning \S+: Cannot reach .*no response within).+$", cluster[victim].Error.Text);
+        // The PUT has overridden two flags. After a pause, a server may also warn that it has not reached another one in time.
+        Assert.DoesNotMatch(
+            @"(?m)^(?!warning: --\S+ .*the cluster has stored|\S+ warning \S+: Cannot reach .*no response within).+$",
+            cluster[victim].Error.Text);
     }
 
     [Theory]
