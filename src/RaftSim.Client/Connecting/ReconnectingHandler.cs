@@ -1,3 +1,5 @@
+using System.Net.Sockets;
+
 namespace RaftSim.Client;
 
 /// <summary>
@@ -30,12 +32,24 @@ internal sealed class ReconnectingHandler(Func<HttpMessageHandler> create) : Htt
     }
 
     /// <inheritdoc/>
-    protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
+        Task<HttpResponseMessage> response;
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_current is null, this);
-            return _current.SendAsync(request, cancellationToken);
+            response = _current.SendAsync(request, cancellationToken);
+        }
+
+        try
+        {
+            return await response.ConfigureAwait(false);
+        }
+        catch (SocketException e)
+        {
+            // SocketsHttpHandler reads a new connection's remote endpoint before it sends anything. If the server has already
+            // reset the connection, as a dying one does, that exception is not wrapped like other connection errors.
+            throw new HttpRequestException(HttpRequestError.ConnectionError, e.Message, e);
         }
     }
 

@@ -29,6 +29,19 @@ public sealed class ClientConnectionTests
     }
 
     [Fact]
+    public async Task A_connection_that_is_reset_as_it_opens_is_retried()
+    {
+        using ResettingHandler server = new();
+        using ClusterClient client =
+            new(new ClusterClientOptions { Address = "a:1", Handler = () => server, RetryTime = Quick.SafetyNet });
+
+        // Nothing was sent, so even a check-and-set has a known outcome.
+        ClusterException error = await Assert.ThrowsAsync<ClusterException>(() => client.DeleteVariableAsync("a", 3));
+
+        Assert.Equal(ClusterErrorKind.Conflict, error.Kind);
+    }
+
+    [Fact]
     public async Task A_deletion_whose_connection_closes_is_not_reported_as_a_conflict()
     {
         int deletions = 0;
@@ -177,6 +190,17 @@ public sealed class ClientConnectionTests
             cancellationToken.Register(() => never.SetCanceled(cancellationToken));
             return never.Task;
         }
+    }
+
+    // Fails the first request as SocketsHttpHandler does after such a reset, and responds to later ones with a conflict.
+    private sealed class ResettingHandler : HttpMessageHandler
+    {
+        private int _requests;
+
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+            _requests++ == 0
+                ? Task.FromException<HttpResponseMessage>(new SocketException((int)SocketError.NotConnected))
+                : Task.FromResult(new HttpResponseMessage(HttpStatusCode.Conflict) { Content = new StringContent("{}") });
     }
 
     // Gets the number of the connection and the request line, and returns "STATUS BODY", or null to close the connection.
