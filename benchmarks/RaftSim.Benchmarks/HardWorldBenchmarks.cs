@@ -6,6 +6,8 @@ namespace RaftSim.Benchmarks;
 /// <summary>
 /// Measures campaign worlds and large clusters, with all checkers. One operation is one simulated second.
 /// </summary>
+[WarmupCount(2)]
+[IterationCount(7)]
 public class HardWorldBenchmarks
 {
     private const int Seeds = 20;

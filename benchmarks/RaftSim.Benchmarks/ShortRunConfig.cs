@@ -17,9 +17,12 @@ internal sealed class ShortRunConfig : ManualConfig
 {
     public ShortRunConfig()
     {
+        // The toolchain's default timeout of 5 minutes per row would abort the whole run on a slow machine.
+        InProcessEmitToolchain toolchain = new(TimeSpan.FromDays(1), logOutput: true);
+
         // A mutator changes the job that the command line names, and adds none.
         AddJob(Job.Default.WithWarmupCount(5).WithIterationCount(15).AsDefault());
-        AddJob(Job.Default.WithToolchain(InProcessEmitToolchain.Instance).AsMutator());
+        AddJob(Job.Default.WithToolchain(toolchain).AsMutator());
         AddValidator(JitOptimizationsValidator.FailOnError);
         AddDiagnoser(new MemoryDiagnoser(new MemoryDiagnoserConfig(displayGenColumns: false)));
         AddColumnProvider(DefaultColumnProviders.Instance);
