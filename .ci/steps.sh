@@ -53,10 +53,10 @@ run_tests() {
   [ "$skipped" -eq 0 ] || echo "1 0 $name: $skipped were skipped" >> "$work/steps"
 }
 
-# Runs the quick tier, and then the extended one.
+# run_both_tiers OPTION...: runs the quick tier, and then the extended one.
 run_both_tiers() {
-  run_tests quick-tests
-  run_tests extended-tests --no-build --filter Tier=Extended
+  run_tests quick-tests "$@"
+  run_tests extended-tests --no-build --filter Tier=Extended "$@"
 }
 
 # Prints the time of each step, then what failed, then the counts, and exits. A step that failed counts as one failed test.

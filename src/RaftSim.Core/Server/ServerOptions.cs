@@ -185,7 +185,7 @@ public sealed record ServerOptions
     /// once the entries are as large as the last snapshot; an explicit value applies regardless of that size. Not used if the
     /// state machine does not support snapshots. Source: HashiCorp's SnapshotThreshold.
     /// </summary>
-    [Description("Number of entries after which a snapshot is taken; unless set, they must also be as large as the last one")]
+    [Description("Number of entries that triggers a snapshot; by default, their bytes must also reach the last snapshot's size")]
     public ulong SnapshotEntries
     {
         get;
@@ -196,7 +196,7 @@ public sealed record ServerOptions
     /// The number of bytes in such entries that triggers the next snapshot. At least 1. By default 64 MiB, or the size of the
     /// last snapshot if that is larger.
     /// </summary>
-    [Description("Bytes of entries after which a snapshot is taken; unless set, at least the size of the last one")]
+    [Description("Bytes of entries that trigger a snapshot; by default, at least the last snapshot's size")]
     public long SnapshotBytes
     {
         get;

@@ -80,7 +80,7 @@ internal static class StorageRecovery
         }
 
         terminal.Out.WriteLine($"Done: entry {plan.Index} of term {plan.Term} is durable. Start the remaining servers. To add "
-            + "others, empty their directories and list all servers in --peers.");
+            + "others, start them with empty data directories and --join.");
         return 0;
     }
 
