@@ -19,6 +19,9 @@ namespace RaftSim.Http;
 /// <param name="time">The clock for idle times.</param>
 internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, ILogger logger, TimeProvider time) : IStartupFilter
 {
+    // The work items through which a received request passes before it reaches the middleware.
+    private const int RequestHops = 4;
+
     private static readonly TimeSpan _warnInterval = TimeSpan.FromMinutes(1);
 
     // The idle time before eviction. Until then, a request may be in transit, or a response not yet flushed.
@@ -38,6 +41,9 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
     private int _blockingAnonymous;
     private int _querying;
     private long? _warnedAt;
+
+    // Every request that had arrived by this time has reached the middleware.
+    private long _drainedAt;
 
     /// <summary>
     /// Counts a request as a blocking query until it ends. Returns a 429 response if there are too many. There is no limit in
@@ -82,9 +88,24 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
         connection.Features.Set(slot);
         while (Acquire(slot) is (Task freed, TimeSpan wait))
         {
-            Task changed = freed.WaitAsync(wait, time, closing);
-            Warn($"all {slotsMax} connections are in use");
-            await changed.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (wait > TimeSpan.Zero)
+            {
+                Task changed = freed.WaitAsync(wait, time, closing);
+                Warn($"all {slotsMax} connections are in use");
+                await changed.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+            else
+            {
+                // A connection also looks idle while its request is in the thread pool's queue, which is long under overload.
+                long start = time.GetTimestamp();
+                for (int hop = 0; hop < RequestHops; hop++)
+                {
+                    await Task.Yield();
+                }
+
+                _drainedAt = start;
+            }
+
             if (closing.IsCancellationRequested)
             {
                 return false;
@@ -119,6 +140,7 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
     private static partial void LogRefusal(ILogger logger, string reason);
 
     // Takes a slot, evicting an idle connection if needed. If none is available, returns the task to await and a timeout.
+    // The timeout is zero if an eviction only waits for the thread pool's queue to drain.
     private (Task Freed, TimeSpan Wait)? Acquire(Slot slot)
     {
         Slot? evicted = null;
@@ -132,6 +154,11 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
                 {
                     _slotFreed = new(TaskCreationOptions.RunContinuationsAsynchronously);
                     return (_slotFreed.Task, wait);
+                }
+
+                if ((_idleMin - time.GetElapsedTime(evicted!.ActiveAt, _drainedAt)).TotalMilliseconds >= 1)
+                {
+                    return (Task.CompletedTask, TimeSpan.Zero);
                 }
             }
 
