@@ -12,9 +12,18 @@ internal static class HeapHeadroom
     /// <summary>Returns a description if less than the reserve is free even after a full collection.</summary>
     public static string? FindShortage()
     {
-        long limit = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+        // The limit applies to committed memory, which includes fragmentation and free regions. Both figures are as of the last
+        // collection, so the present size of the objects is checked, too.
+        GCMemoryInfo last = GC.GetGCMemoryInfo();
+        long limit = last.TotalAvailableMemoryBytes;
         long usable = limit - Math.Min(ReserveBytesMax, limit / 8);
-        return GC.GetTotalMemory(forceFullCollection: false) > usable && GC.GetTotalMemory(forceFullCollection: true) > usable
+        if (Math.Max(last.TotalCommittedBytes, GC.GetTotalMemory(forceFullCollection: false) + last.FragmentedBytes) <= usable)
+        {
+            return null;
+        }
+
+        GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+        return GC.GetGCMemoryInfo().TotalCommittedBytes > usable
             ? FormattableString.Invariant($"it does not fit beside the present state into the heap limit of {limit >> 20} MiB")
             : null;
     }

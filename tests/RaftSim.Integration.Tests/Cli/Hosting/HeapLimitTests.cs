@@ -17,14 +17,22 @@ public sealed class HeapLimitTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
+    // The second threshold is the default of .NET, with which these values fragment the large object heap.
     [Theory]
-    [ClassData(typeof(Engines))]
-    public async Task A_restore_that_does_not_fit_fails_and_the_server_runs_on(string engine)
+    [InlineData(Engines.Builtin, 4_000_000)]
+    [InlineData(Engines.Builtin, 85_000)]
+    [InlineData(Engines.DotNext, 4_000_000)]
+    public async Task A_restore_that_does_not_fit_fails_and_the_server_runs_on(string engine, int largeObjectBytes)
     {
         int[] ports = ChildServer.FreePorts(2);
         string address = $"127.0.0.1:{ports[0]}";
+        Dictionary<string, string> runtime = new()
+        {
+            ["DOTNET_GCHeapHardLimit"] = $"{HeapBytes:x}",
+            ["DOTNET_GCLOHThreshold"] = $"{largeObjectBytes:x}",
+        };
         await using ChildServer server = ChildServer.Start(
-            "raftsim.dll", _folder.Path, new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = $"{HeapBytes:x}" },
+            "raftsim.dll", _folder.Path, runtime,
             [
                 "server", "--name", "s1", "--engine", engine, "--data-dir", "s1", "--http", address,
                 "--rpc", $"127.0.0.1:{ports[1]}", "--request-timeout", "10m",
