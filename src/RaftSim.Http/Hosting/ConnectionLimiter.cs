@@ -19,7 +19,7 @@ namespace RaftSim.Http;
 /// <param name="time">The clock for idle times.</param>
 internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, ILogger logger, TimeProvider time) : IStartupFilter
 {
-    // The work items through which a received request passes before it reaches the middleware.
+    // An estimate of the work items through which a received request passes before it reaches the middleware.
     private const int RequestHops = 4;
 
     private static readonly TimeSpan _warnInterval = TimeSpan.FromMinutes(1);
@@ -42,7 +42,7 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
     private int _querying;
     private long? _warnedAt;
 
-    // Every request that had arrived by this time has reached the middleware.
+    // When the last wait for the thread pool's queue began. Only idle time before it counts for an eviction.
     private long _drainedAt;
 
     /// <summary>
