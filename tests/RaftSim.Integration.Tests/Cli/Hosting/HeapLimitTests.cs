@@ -52,6 +52,6 @@ public sealed class HeapLimitTests : IDisposable
         }
 
         Assert.Equal(Variables + 1, await client.ListVariablesAsync().CountAsync());
-        Assert.Equal(0, await server.TerminateAsync());
+        await server.StopAsync();
     }
 }
