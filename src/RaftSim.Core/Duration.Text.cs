@@ -8,6 +8,7 @@ namespace RaftSim;
 // ParseDuration).
 public readonly partial record struct Duration
 {
+    private const string HexDigits = "0123456789abcdef";
     private const ulong MagnitudeMax = 1UL << 63;
     private const ulong NanosPerMicrosecond = 1_000;
     private const ulong NanosPerMillisecond = 1_000_000;
@@ -258,7 +259,8 @@ public readonly partial record struct Duration
         {
             if (value is < 0x20 or >= 0x80)
             {
-                quoted.Append(CultureInfo.InvariantCulture, $"\\x{value:x2}");
+                // Interpolation would box every byte until the JIT has optimized it.
+                quoted.Append("\\x").Append(HexDigits[value >> 4]).Append(HexDigits[value & 0xF]);
                 continue;
             }
 
