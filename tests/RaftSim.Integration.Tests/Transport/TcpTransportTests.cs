@@ -318,7 +318,7 @@ public sealed class TcpTransportTests
     {
         const string Tasks = "/proc/self/task";
         string mark = $"raft:{transport.BoundEndPoint.Port} ";
-        return Directory.Exists(Tasks)
+        return OperatingSystem.IsLinux()
             ? Directory.GetDirectories(Tasks).Count(task => NameOf(task).StartsWith(mark, StringComparison.Ordinal))
             : null;
     }

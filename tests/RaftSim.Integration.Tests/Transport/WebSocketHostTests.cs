@@ -27,7 +27,11 @@ public sealed class WebSocketHostTests : IAsyncLifetime, IDisposable
     private readonly int[] _ports = ChildServer.FreePorts(3);
     private readonly List<WebApplication> _apps = [];
     private readonly ListeningLogger _log = new();
-    private readonly TestAuthority _authority = new();
+
+    // Created on first use, so that the tests without TLS also run under Wine.
+    private TestAuthority? _authority;
+
+    private TestAuthority Authority => _authority ??= new();
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -37,33 +41,19 @@ public sealed class WebSocketHostTests : IAsyncLifetime, IDisposable
         await app.DisposeAsync();
     }));
 
-    public void Dispose() => _authority.Dispose();
+    public void Dispose() => _authority?.Dispose();
 
-    // The shutdown timeout is infinite, so a web server that waited for the peers' connections would hang.
     [Theory]
-    [InlineData(Engines.Builtin, false)]
-    [InlineData(Engines.DotNext, false)]
-    [InlineData(Engines.Builtin, true)]
-    [InlineData(Engines.DotNext, true)]
-    public async Task A_stopping_leader_hands_over_and_its_web_server_ends(string engine, bool usesCertificates)
-    {
-        for (int server = 0; server < 3; server++)
-        {
-            await StartAsync(server, usesCertificates ? WithCertificate(_authority) : WithSecret, usesCertificates, engine);
-        }
+    [InlineData(Engines.Builtin)]
+    [InlineData(Engines.DotNext)]
+    public Task A_stopping_leader_hands_over_and_its_web_server_ends(string engine) =>
+        StopLeaderAsync(WithSecret, isHttps: false, engine);
 
-        await Quick.AddAsync(ServerOf(_apps[0]), 1);
-        using PeriodicTimer poll = new(Quick.StateInterval);
-        WebApplication? leader = await Quick.RetryAsync(
-            async () => await poll.WaitForNextTickAsync()
-                ? _apps.Find(static app => ServerOf(app).Status is { Role: RaftRole.Leader, Configuration.VoterCount: 3 })
-                : null,
-            static found => found is null);
-        await leader!.StopAsync().WaitAsync(Quick.SafetyNet);
-
-        Assert.NotEqual(RaftRole.Leader, ServerOf(leader).Status.Role);
-        await Quick.AddAsync(ServerOf(_apps.First(app => app != leader)), 1);
-    }
+    [Theory]
+    [InlineData(Engines.Builtin)]
+    [InlineData(Engines.DotNext)]
+    public Task With_HTTPS_a_stopping_leader_hands_over_and_its_web_server_ends(string engine) =>
+        StopLeaderAsync(WithCertificate(Authority), isHttps: true, engine);
 
     [Theory]
     [InlineData(null, null)]
@@ -96,17 +86,17 @@ public sealed class WebSocketHostTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task A_client_certificate_from_another_authority_is_refused()
+    public async Task With_HTTPS_a_client_certificate_from_another_authority_is_refused()
     {
         using TestAuthority other = new("other authority");
-        await StartAsync(0, WithCertificate(_authority), isHttps: true);
+        await StartAsync(0, WithCertificate(Authority), isHttps: true);
         await StartAsync(1, WithCertificate(other), isHttps: true);
 
         await _log.LineWithAsync("its certificate is not signed by a CA in CertificateAuthority");
     }
 
     [Fact]
-    public async Task The_secret_is_not_sent_to_a_web_server_that_is_not_trusted()
+    public async Task With_HTTPS_the_secret_is_not_sent_to_a_web_server_that_is_not_trusted()
     {
         await StartAsync(0, WithSecret, isHttps: true);
         await StartAsync(1, WithSecret, isHttps: true);
@@ -147,8 +137,29 @@ public sealed class WebSocketHostTests : IAsyncLifetime, IDisposable
     private Action<RaftWebSocketOptions> WithCertificate(TestAuthority issuer) => options =>
     {
         options.ClientCertificate = TestAuthority.Load(issuer.Issue());
-        options.CertificateAuthority = X509CertificateLoader.LoadCertificateFromFile(_authority.CaFile);
+        options.CertificateAuthority = X509CertificateLoader.LoadCertificateFromFile(Authority.CaFile);
     };
+
+    // The shutdown timeout is infinite, so a web server that waited for the peers' connections would hang.
+    private async Task StopLeaderAsync(Action<RaftWebSocketOptions> configure, bool isHttps, string engine)
+    {
+        for (int server = 0; server < 3; server++)
+        {
+            await StartAsync(server, configure, isHttps, engine);
+        }
+
+        await Quick.AddAsync(ServerOf(_apps[0]), 1);
+        using PeriodicTimer poll = new(Quick.StateInterval);
+        WebApplication? leader = await Quick.RetryAsync(
+            async () => await poll.WaitForNextTickAsync()
+                ? _apps.Find(static app => ServerOf(app).Status is { Role: RaftRole.Leader, Configuration.VoterCount: 3 })
+                : null,
+            static found => found is null);
+        await leader!.StopAsync().WaitAsync(Quick.SafetyNet);
+
+        Assert.NotEqual(RaftRole.Leader, ServerOf(leader).Status.Role);
+        await Quick.AddAsync(ServerOf(_apps.First(app => app != leader)), 1);
+    }
 
     private async Task<HttpStatusCode> StatusOfAsync(string? header, string? value)
     {
@@ -166,7 +177,7 @@ public sealed class WebSocketHostTests : IAsyncLifetime, IDisposable
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, _ports[server], listen =>
             _ = !isHttps ? listen : listen.UseHttps(new HttpsConnectionAdapterOptions
             {
-                ServerCertificate = TestAuthority.Load(_authority.Issue()),
+                ServerCertificate = TestAuthority.Load(Authority.Issue()),
                 ClientCertificateMode = ClientCertificateMode.AllowCertificate,
                 ClientCertificateValidation = static (_, _, _) => true,
             })));
