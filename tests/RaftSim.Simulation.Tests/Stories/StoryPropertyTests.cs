@@ -139,7 +139,7 @@ public sealed class StoryPropertyTests
 
     // 0 for a server that was removed, 1 for one without a vote, and 2 for a voter.
     private static Dictionary<string, int> Standings(StoryReader story) => story.LastOf(
-        $"^(?:Autopilot removes |(?=.* (?:is|are) (?:removed|down, and no longer .*)$)){Names}",
+        $"^(?:Autopilot removes |(?=.* (?:is|are) (?:removed|down, and no longer .*)$))(?:[Tt]he old identity of )?{Names}",
         $"^(?:Autopilot demotes |(?=.* (?:is|are) (?:demoted|admitted without a vote)$)){Names}",
         $"^(?:Autopilot promotes |(?=.* (?:is|are) (?:promoted|admitted)$)){Names}");
 
