@@ -14,6 +14,7 @@ public sealed class ReportTextTests
     [InlineData("{who} pauses for 2s", "s1,s2", "s1 and s2 pause for 2s.")]
     [InlineData("{who} does not answer", "s1,s2", "s1 and s2 do not answer.")]
     [InlineData("autopilot removes {who}", "s1,s2", "Autopilot removes s1 and s2.")]
+    [InlineData("the identity of {who} is removed", "a,b", "The identity of a is removed. The identity of b is removed.")]
     [InlineData("network heals", "", "Network heals.")]
     public void A_verb_agrees_with_the_number_of_servers(string form, string names, string sentence) =>
         Assert.Equal(sentence, ReportText.Sentence(form, names.Split(',', StringSplitOptions.RemoveEmptyEntries)));

@@ -18,11 +18,11 @@ internal static class ReportText
         : $"{string.Join(", ", names.Take(names.Count - 1))} and {names[^1]}";
 
     /// <summary>
-    /// Expands a template to a sentence with a full stop. A template that contains "it" or "its" is repeated for each server.
+    /// Expands a template to a sentence with a full stop. A template with "it", "its" or "identity" is repeated for each server.
     /// </summary>
     public static string Sentence(string template, IReadOnlyList<string> names) =>
         names.Count > 1 && template.Contains(Who, StringComparison.Ordinal)
-            && template.Split(' ').Any(static word => word is "it" or "its")
+            && template.Split(' ').Any(static word => word is "it" or "its" or "identity")
             ? string.Join(' ', names.Select(name => Sentence(template, [name])))
             : Clause(char.ToUpperInvariant(template[0]) + template[1..], names) + ".";
 
