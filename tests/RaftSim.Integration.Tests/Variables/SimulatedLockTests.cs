@@ -67,7 +67,8 @@ public sealed class SimulatedLockTests : IDisposable
         (string text, _) = await InProcess.EndAsync(1, _folder.Path, null, ["simulate", .. world, "--shrink", "left"]);
         string file = Path.Combine("left", "seed-7.scenario");
         Assert.Contains($" simulate {string.Join(' ', world)}\n", text, StringComparison.Ordinal);
-        Assert.Contains($" simulate --scenario {file} --variables\n", text, StringComparison.Ordinal);
+        string quoted = OperatingSystem.IsWindows() ? $"\"{file}\"" : file;
+        Assert.Contains($" simulate --scenario {quoted} --variables\n", text, StringComparison.Ordinal);
 
         await InProcess.EndAsync(1, _folder.Path, null, "simulate", "--scenario", file, "--variables", "--trace", "again");
         string trace = await File.ReadAllTextAsync(Path.Combine(_folder.Path, "again"));
