@@ -123,7 +123,7 @@ internal sealed class ScheduleRun
         && await ResponseOfAsync(responded => History.Read(server, responded), ResponseTimeoutMilliseconds) is RecordsReply;
 
     /// <summary>Returns the leader's autopilot state; <see langword="null"/> if no leader responds.</summary>
-    public async Task<AutopilotState?> GetHealthAsync() => Cluster.Leader is int leader && !_pausedUntil.ContainsKey(leader)
+    public async Task<AutopilotState?> GetHealthAsync() => Cluster.Leader is int leader && !IsPaused(leader)
         ? (await RequestAsync(leader, new GetAutopilotHealthRequest()) as AutopilotHealthReply)?.State
         : null;
 
@@ -154,6 +154,8 @@ internal sealed class ScheduleRun
     public Task PauseAsync(int server, int milliseconds) =>
         Cluster.IsRunning(server)
             && _pausedUntil.TryAdd(server, _now + milliseconds) ? Cluster.PauseAsync(server) : Task.CompletedTask;
+
+    public bool IsPaused(int server) => _pausedUntil.ContainsKey(server);
 
     public void ResumeAll() => ResumeWhere(static _ => true);
 

@@ -28,6 +28,12 @@ public sealed class MembershipScheduleTests
         from interruption in Enum.GetValues<Interruption>()
         select _setup.ToTest().RunAsync(new(servers, seed: 1, [MembershipSteps.Change(change, 1, 0, interruption)])));
 
+    [Theory]
+    [InlineData(MembershipChange.Leave, 1)]
+    [InlineData(MembershipChange.Remove, 0)]
+    public Task A_removal_through_a_paused_server_completes(MembershipChange change, int paused) => _setup.ToTest().RunAsync(
+        new(2, seed: 1, [FaultStep.Pause(paused, 300), MembershipSteps.Change(change, 1, 0, Interruption.None)]));
+
     // With this planted bug, a non-voter applies entries that the next leader lacks.
     [Fact]
     [Extended]

@@ -71,15 +71,19 @@ internal static class MembershipSteps
     private static async Task ChangeAsync(
         StepContext context, MembershipChange change, int server, int variant, Interruption interruption)
     {
-        TaskCompletionSource<int> changing = Watch(context, interruption);
-        Task<ServerReply?>? removal = change switch
+        (int receiver, ServerRequest? request) = change switch
         {
-            MembershipChange.Leave => context.SendAsync(server, new LeaveRequest()),
-            MembershipChange.Remove => context.SendAsync(
+            MembershipChange.Leave => (server, new LeaveRequest()),
+            MembershipChange.Remove => (
                 context.Run.Resolve(server + 1 + variant),
-                    new RemoveServerRequest(null, context.Cluster.AddressOf(server).Value)),
-            _ => null,
+                new RemoveServerRequest(null, context.Cluster.AddressOf(server).Value)),
+            _ => (server, (ServerRequest?)null),
         };
+
+        // Only a tick ends a pause, and this step awaits the response without ticks.
+        await context.Run.WaitUntilAsync(() => request is null || !context.Run.IsPaused(receiver), int.MaxValue);
+        TaskCompletionSource<int> changing = Watch(context, interruption);
+        Task<ServerReply?>? removal = request is null ? null : context.SendAsync(receiver, request);
         await (change switch
         {
             MembershipChange.Join => context.Run.JoinAsync(),
