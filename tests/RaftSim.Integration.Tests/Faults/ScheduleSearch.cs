@@ -4,16 +4,18 @@ using RaftSim.Testing;
 
 namespace RaftSim.Integration.Tests.Faults;
 
-/// <summary>Runs generated schedules, from a fixed seed.</summary>
+/// <summary>Runs generated schedules, from fixed seeds.</summary>
 internal static class ScheduleSearch
 {
-    /// <summary>Checks a property on some schedules, with one at a time on each core.</summary>
-    public static Task CheckAsync(this Property property, int count) => Hosting.Quick.OnThreadAsync(() =>
-    {
-        property.Check(Config.QuickThrowOnFailure.WithMaxTest(count).WithReplay(1, 7).WithQuietOnSuccess(true)
-            .WithParallelRunConfig(new ParallelRunConfig(Environment.ProcessorCount)));
-        return true;
-    });
+    private const int Runners = 3;
+
+    /// <summary>
+    /// Checks a property on some schedules, which it divides among sequential runners with different seeds. FsCheck's parallel
+    /// runner starts all cases of an asynchronous property at once, and spins on a core while it waits for them.
+    /// </summary>
+    public static Task CheckAsync(this Property property, int count) => Task.WhenAll(Enumerable.Range(0, count)
+        .CountBy(static schedule => schedule % Runners)
+        .Select(share => RunAsync(property, count: share.Value, seed: (ulong)share.Key + 1)));
 
     /// <summary>
     /// Requires that a schedule finds a planted bug, without shrinking it. The search needs a race, which a slow machine wins
@@ -33,4 +35,10 @@ internal static class ScheduleSearch
 
         Assert.Fail($"{SchedulesMax} schedules without {setup.Disabled} found nothing");
     }
+
+    private static Task<bool> RunAsync(Property property, int count, ulong seed) => Hosting.Quick.OnThreadAsync(() =>
+    {
+        property.Check(Config.QuickThrowOnFailure.WithMaxTest(count).WithReplay(seed, 7).WithQuietOnSuccess(true));
+        return true;
+    });
 }
