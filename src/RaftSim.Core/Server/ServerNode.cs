@@ -101,12 +101,12 @@ public sealed class ServerNode
         _shutdown = new Shutdown(_self, _events, clients, leave);
         _log = new DurableLog(_self, _events, _shutdown, ids, disk);
         _reports = new StatusReports(_self, _members, _outbox, _log, new LocalChecksums(_self, _events, apply));
-        Compatibility compatibility = new(_self, _members, clients);
 
         InDoubtWrites inDoubt = new(_self, clients.Pending);
         _applier = new Applier(_self, _events, clients, inDoubt, apply);
         _snapshots = new Snapshots(_self, _events, ids, _outbox, clients, _shutdown, _log, _applier, _applier.Gate, disk);
 
+        Compatibility compatibility = new(_self, _members, clients, _applier.State);
         _discovery = new Discovery(_self, _events, ids, _members, _outbox, _log, leave, compatibility);
         _gate = new MessageGate(_self, _events, _members, _outbox, _discovery.Misrouted, _discovery.Duplicates);
         _leadership = new Leadership(

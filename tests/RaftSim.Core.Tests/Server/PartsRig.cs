@@ -34,8 +34,8 @@ internal sealed class PartsRig : ITransport, IServerEvents, IDisk, IApplyStage
         GracefulLeave departure = new(Self, events);
         ClientRequests callers = new(events, outbox, departure);
         DurableLog log = new(Self, events, new Shutdown(Self, events, callers, departure), identities, this);
-        Compatibility compatibility = new(Self, members, callers);
         _applier = new Applier(Self, events, callers, new InDoubtWrites(Self, callers.Pending), this);
+        Compatibility compatibility = new(Self, members, callers, _applier.State);
         Discovery = new Discovery(Self, events, identities, members, outbox, log, departure, compatibility);
         StatusReports reports = new(Self, members, outbox, log, new LocalChecksums(Self, events, this));
         Leadership = new Leadership(

@@ -6,8 +6,12 @@ namespace RaftSim.Server;
 /// Checks that servers are compatible. A server halts at a command that it does not support, so commands of later versions are
 /// proposed only if every server in the cluster supports them.
 /// </summary>
-internal sealed class Compatibility(ThisServer self, MemberDirectory members, ClientRequests clients)
+internal sealed class Compatibility(ThisServer self, MemberDirectory members, ClientRequests clients, ClusterState state)
 {
+    // Records are written or restored only once all servers support them. A server that is older and has joined since lacks the
+    // cluster's tokens, or has halted already.
+    private int UsedLevel => state.Records.Index > LogIndex.Zero ? ClusterCommand.Level : 0;
+
     /// <summary>
     /// Returns why this server and another one can never be in the same cluster; null if they can. Both servers come to the
     /// same result.
@@ -34,8 +38,9 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
     }
 
     /// <summary>
-    /// Refuses a request if a server runs an older version, and leaves it waiting while a server's version is unknown. Returns
-    /// false if neither is the case.
+    /// Refuses a request if a server runs an older version, and leaves the first use of a level waiting while a server's version
+    /// is unknown. Returns false if neither is the case. Later uses must not wait: a leader that has restarted never learns the
+    /// version of a failed server.
     /// </summary>
     public bool IsWaitingForVersions(PendingRequest pending)
     {
@@ -47,12 +52,13 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
                 continue;
             }
 
-            if (members.Find(server)?.Announcement is not { } announcement)
+            Announcement? announcement = members.Find(server)?.Announcement;
+            if (announcement is null && pending.Request.Level > UsedLevel)
             {
                 pending.BlockedReason =
                     $"the version of {members.DisplayName(server.Id)} is not known: start it or remove it first";
             }
-            else if (announcement.CommandLevel < pending.Request.Level)
+            else if (announcement?.CommandLevel < pending.Request.Level)
             {
                 clients.Complete(pending, TooOld(server.Id, announcement, pending.Request));
                 return true;

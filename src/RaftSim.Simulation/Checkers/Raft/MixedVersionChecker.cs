@@ -14,6 +14,7 @@ internal sealed class MixedVersionChecker(SimWorld world, int level) : IChecker
     // The entries that need the upgraded state machine.
     private readonly List<LogPosition> _versioned = [];
     private bool _hasClock;
+    private bool _hasRecords;
 
     /// <inheritdoc/>
     public string Name => "old-releases";
@@ -64,7 +65,7 @@ internal sealed class MixedVersionChecker(SimWorld world, int level) : IChecker
     }
 
     // Returns the feature level that a command requires. Once the cluster clock has started, it keeps running whichever
-    // servers join.
+    // servers join. Once records exist, they are written even while the version of a server that joined later is unknown.
     private int RequiredLevel(in LogEntry entry)
     {
         ClusterCommand command = WireCodec.DecodeCommand(entry.Payload);
@@ -76,13 +77,14 @@ internal sealed class MixedVersionChecker(SimWorld world, int level) : IChecker
 
         bool startsClock = !_hasClock && command.Clock > Duration.Zero;
         _hasClock |= startsClock;
+        bool startsRecords = !_hasRecords && command is RestoreCommand { Step.Verb: RestoreVerb.Begin } or WriteRecordsCommand;
+        _hasRecords |= startsRecords;
         return command switch
         {
             _ when startsClock => OldRelease.NewestLevel,
             RestoreCommand { Step.Bytes: > Limits.RestoreBytesMax } => OldRelease.NewestLevel,
             SessionCommand { Use: { Verb: SessionVerb.Propose, EvictsGaps: false } } => 2,
-            RestoreCommand { Step.Verb: RestoreVerb.Begin } or WriteRecordsCommand => 1,
-            _ => 0,
+            _ => startsRecords ? 1 : 0,
         };
     }
 

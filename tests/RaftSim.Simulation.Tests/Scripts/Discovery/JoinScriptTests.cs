@@ -130,7 +130,7 @@ public sealed class JoinScriptTests : FormedClusterTests
         AwaitAdmission(Leader, Cluster.Interval * 2);
     }
 
-    // A member that has failed keeps no server out. Commands that it may not know wait for it in any case.
+    // A member that has failed keeps no server out. The first command that it may not know waits for it in any case.
     [Theory]
     [Seeds]
     public void A_server_asks_a_leader_that_does_not_know_the_release_of_a_member(ulong seed)
