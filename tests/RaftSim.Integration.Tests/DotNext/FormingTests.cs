@@ -66,12 +66,12 @@ public sealed class FormingTests
         await Quick.HealthAsync(cluster, first, state => state is { Healthy: true, Voters.Count: 2 });
 
         // The next entries are the configuration with the third server, and the members.
-        GatedLog log = logs.First();
+        (GatedLog log, Term term) = (logs.First(), first.Status.Term);
         (long members, Func<long?> majority) = (log.LastEntryIndex + 2, log.Majority);
         log.Majority = () =>
         {
             long? stored = majority();
-            if (!secondHasHeard && stored >= members)
+            if (!secondHasHeard && stored >= members && log.ElectedTerm == (long)term.Value)
             {
                 network[0, 1].Block();
             }
@@ -80,8 +80,16 @@ public sealed class FormingTests
         };
         await cluster.AddServerAsync().WaitAsync(Quick.SafetyNet);
         await Quick.UntilAsync(cluster, async () =>
-            await first.RequestAsync(new GetRaftConfigurationRequest(Stale: true)) is RaftConfigurationReply reply
-            && reply.Servers.Count(static one => one.Suffrage == Suffrage.Voter) == 3 ? reply : null);
+        {
+            // After an election, the members may have a later index, and the next leader may need the blocked link.
+            if (first.Status is var status && (status.Role, status.Term) != (RaftRole.Leader, term))
+            {
+                network.Heal();
+            }
+
+            return await first.RequestAsync(new GetRaftConfigurationRequest(Stale: true)) is RaftConfigurationReply reply
+                && reply.Servers.Count(static one => one.Suffrage == Suffrage.Voter) == 3 ? reply : null;
+        });
 
         network.Isolate(0);
         await first.KillAsync().WaitAsync(Quick.SafetyNet);
