@@ -49,12 +49,13 @@ internal sealed class ScheduleRun
     }
 
     /// <summary>
-    /// The servers that must be members after healing. A joining server needs an initial server for its join request.
+    /// The servers that must be members after healing. A joining server needs an initial server for its join request, and a
+    /// pruned server can return only through a member that it knows.
     /// </summary>
     public IEnumerable<int> ExpectedMembers =>
         Enumerable.Range(0, Cluster.Setup.Schedule.Servers).All(_mayHaveLeft.Contains)
             ? []
-            : Enumerable.Range(0, Cluster.Count).Except(_mayHaveLeft);
+            : Enumerable.Range(0, Cluster.Count).Except(_mayHaveLeft).Where(KnowsMember);
 
     /// <summary>Starts the servers, and waits until they have formed a cluster.</summary>
     public async Task StartAsync()
@@ -217,6 +218,11 @@ internal sealed class ScheduleRun
             await CrashAsync(server);
         }
     }
+
+    // A server's peer list has the initial servers and all earlier ones. It knows later ones only from its configuration.
+    private bool KnowsMember(int server) => Members.Any(member =>
+        member <= server || member < Cluster.Setup.Schedule.Servers
+        || Cluster.StateOf(server).Configuration.Contains(Cluster.StateOf(member).Id));
 
     private async Task<ServerReply?> ResponseOfAsync(Action<Action<ServerReply>> send, int milliseconds)
     {
