@@ -17,6 +17,7 @@ internal sealed class TcpIncomingConnection
     private readonly TcpFrameReader _reader;
     private readonly TcpReadProgress _progress;
     private readonly WireDecoder _decoder = new();
+    private bool _hasDelivered;
     private bool _hasLoggedUnknown;
     private int _isRejected;
     private volatile bool _isStream;
@@ -266,6 +267,12 @@ internal sealed class TcpIncomingConnection
             _memory.IsEstablished = true;
             if (_decoder.TryDecode(body, out Envelope envelope, out string error))
             {
+                if (!_hasDelivered)
+                {
+                    _hasDelivered = true;
+                    _owner.EndBackoff(envelope.FromAddress);
+                }
+
                 _owner.Receive(envelope);
             }
             else if (!_hasLoggedUnknown)

@@ -71,6 +71,9 @@ internal sealed class TcpPeer
         DropStaleConnections();
     }
 
+    /// <summary>Ends the backoff of every lane.</summary>
+    public void EndBackoff() => Array.ForEach(_lanes, static lane => lane.EndBackoff());
+
     /// <summary>Whether nothing has been sent for a while.</summary>
     public bool IsIdle(TimeSpan timeout) => Array.TrueForAll(_lanes, lane => lane.IsIdle(timeout));
 

@@ -109,6 +109,15 @@ internal sealed partial class TcpPeerLane
         return true;
     }
 
+    /// <summary>Lets the next message connect at once. If that fails, the backoff continues to grow.</summary>
+    public void EndBackoff()
+    {
+        lock (_gate)
+        {
+            _backoff = TimeSpan.Zero;
+        }
+    }
+
     /// <summary>Whether nothing has been sent for a while.</summary>
     public bool IsIdle(TimeSpan timeout)
     {

@@ -167,6 +167,18 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
         _closing.Dispose();
     }
 
+    /// <summary>
+    /// Lets the next message to a server connect at once, because that server has just connected to this one. After a restart,
+    /// it would otherwise lose the replies to its first requests, which are sent only once.
+    /// </summary>
+    internal void EndBackoff(ServerAddress address)
+    {
+        if (!address.IsNone && _peers.TryGetValue(address, out TcpPeer? peer))
+        {
+            peer.EndBackoff();
+        }
+    }
+
     /// <summary>Returns the number of queued messages for each connection that was ever made or tried.</summary>
     internal IEnumerable<(ServerAddress Peer, Lane Lane, int Messages)> QueueDepths() =>
         _peers.Values.SelectMany(peer => peer.QueueDepths());

@@ -131,6 +131,24 @@ public sealed class TcpTransportTests
         Assert.NotEqual(1UL, ((StatsRequest)heard.Message.Body!).Round);
     }
 
+    [Fact]
+    public async Task A_server_that_has_returned_gets_its_reply_despite_the_backoff()
+    {
+        TimeSpan backoff = TimeSpan.FromHours(1);
+        await using TcpHarness world = new(TcpHarness.Quick with { BackoffMin = backoff, BackoffMax = backoff });
+        (TransportEndpoint leader, TransportEndpoint follower) = (await world.StartAsync(), await world.StartAsync());
+        ServerMessage message = ServerMessage.Of(new StatsRequest(1));
+        await TransportHarness.CloseAsync(follower);
+        Assert.True(await world.RunUntilAsync(() => !leader.Send(follower, Lane.Bulk, message), static () => { }));
+
+        await world.OpenAsync(follower);
+        Assert.True(follower.Send(leader, Lane.Control, message));
+        Assert.True(await world.RunUntilAsync(() => leader.Count == 1));
+
+        Assert.True(leader.Send(follower, Lane.Bulk, message));
+        Assert.True(await world.RunUntilAsync(() => follower.Count == 1));
+    }
+
     [Theory]
     [InlineData("HTTP/1.1 400 Bad Request\r\n\r\n", "the program at that address is not a RaftSim server")]
     [InlineData("RaftSim 2 refused\n", "it uses transport version 2, but this server uses 1")]
