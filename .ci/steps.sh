@@ -11,7 +11,7 @@ exec < /dev/null
 work=$(mktemp -d)
 trap 'kill $(jobs -p) $(cat "$work"/*.pid 2> /dev/null) 2> /dev/null; wait; rm -rf "$work"' EXIT
 : > "$work/steps"
-passed=0 failed=0
+: > "$work/counts"
 
 # step NAME COMMAND...: runs a command, and notes its time and its exit code. A command that hangs is ended after $step_limit.
 step() {
@@ -32,36 +32,45 @@ beside() {
   flock "$work/steps" cat "$work/$1.log"
 }
 
-# run_tests NAME OPTION...: the README's test command, on the output of the lint build. Counts the tests.
+# run_tests NAME SOLUTION_OR_PROJECT OPTION...: the README's test command, on the output of the lint build. Counts the tests.
 run_tests() {
-  local name=$1 passing failing skipped projects expected
-  shift
+  local name=$1 target=$2 passing failing skipped projects expected=1
+  shift 2
   mkfifo "$work/$name.pipe"
   tee "$work/$name.results" < "$work/$name.pipe" &
-  step "$name" env Lint=true dotnet test RaftSim.sln "$@" > "$work/$name.pipe" 2>&1
-  wait
+  local tee=$!
+  step "$name" env Lint=true dotnet test "$target" --logger trx --results-directory "$work/trx/$name" "$@" \
+    > "$work/$name.pipe" 2>&1
+  wait "$tee"
   read -r passing failing skipped projects < <(awk '
     match($0, /^(Passed|Failed|Skipped)! +- Failed: +[0-9]+, Passed: +[0-9]+, Skipped: +[0-9]+/) {
       line = substr($0, RSTART, RLENGTH); gsub(/[^0-9]+/, " ", line); split(line, n, " ")
       f += n[1]; p += n[2]; s += n[3]; k++ }
     END { print p + 0, f + 0, s + 0, k + 0 }' "$work/$name.results")
-  passed=$((passed + passing)) failed=$((failed + failing))
+  echo "$passing $failing" >> "$work/counts"
   [ "$failing" -eq 0 ] || touch "$work/$name.counted"
-  expected=$(ls -d tests/*.Tests | wc -l)
+  [ "$target" != RaftSim.sln ] || expected=$(ls -d tests/*.Tests | wc -l)
   # A test host that died prints no summary, and a skipped test never runs: neither may look green.
   [ "$projects" -eq "$expected" ] || echo "1 0 $name: $projects of $expected projects reported" >> "$work/steps"
   [ "$skipped" -eq 0 ] || echo "1 0 $name: $skipped were skipped" >> "$work/steps"
 }
 
-# run_both_tiers OPTION...: runs the quick tier, and then the extended one.
-run_both_tiers() {
-  run_tests quick-tests "$@"
-  run_tests extended-tests --no-build --filter Tier=Extended "$@"
+# Prints the 20 test classes whose tests took longest in sum.
+print_slowest_classes() {
+  [ -d "$work/trx" ] || return 0
+  echo "== slowest test classes"
+  cat "$work"/trx/*/*.trx | sed -nE 's/.*<UnitTestResult .* testName="([^"(]*)\.[^."(]*["(].* duration="([0-9:.]+)".*/\1 \2/p' \
+    | awk '{ split($2, time, ":"); sum[$1] += time[1] * 3600 + time[2] * 60 + time[3] }
+           END { for (class in sum) print int(sum[class]), class }' \
+    | sort -rn | awk 'NR <= 20 { printf "%3d:%02d  %s\n", $1 / 60, $1 % 60, $2 }'
 }
 
-# Prints the time of each step, then what failed, then the counts, and exits. A step that failed counts as one failed test.
+# Prints the slowest classes, the time of each step, what failed, and the counts, and exits. A step that failed counts as one
+# failed test.
 finish() {
-  local code seconds name
+  local code seconds name passed failed
+  read -r passed failed < <(awk '{ p += $1; f += $2 } END { print p + 0, f + 0 }' "$work/counts")
+  print_slowest_classes
   echo "== summary"
   while read -r code seconds name; do
     printf '%3d:%02d  %s\n' $((seconds / 60)) $((seconds % 60)) "$name"

@@ -5,7 +5,7 @@ namespace RaftSim.TestUtilities;
 
 /// <summary>
 /// Puts a test or a class into the extended tier, which <c>dotnet test</c> runs only with a filter, such as
-/// <c>--filter Tier=Extended</c>.
+/// <c>--filter Tier=Extended</c>. In the integration tests, that tier is the default.
 /// </summary>
 [AttributeUsage(AttributeTargets.Class | AttributeTargets.Method)]
 [TraitDiscoverer("RaftSim.TestUtilities." + nameof(ExtendedDiscoverer), "RaftSim.TestUtilities")]

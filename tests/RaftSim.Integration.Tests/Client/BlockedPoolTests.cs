@@ -5,7 +5,7 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Client;
 
 /// <summary>Tests synchronous calls on the thread pool, in a process of their own: the test host has a fixed minimum.</summary>
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Bursty)]
 public sealed class BlockedPoolTests
 {
     /// <summary>The argument that makes this assembly run <see cref="BlockAsync"/>.</summary>

@@ -14,8 +14,7 @@ namespace RaftSim.Integration.Tests.Client;
 /// Tests the client with three real processes: of each engine, or of the real Nomad if <c>tests/compat/Nomad/run</c> has
 /// started them.
 /// </summary>
-[Extended]
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Bursty)]
 public sealed class LiveClientTests : IDisposable
 {
     // HTTP_ADDRESS=RAFT_ADDRESS=PROCESS_ID for each server.

@@ -8,7 +8,7 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Client;
 
 /// <summary>Checks the safety argument of <see cref="LockClaim"/> against a model of Nomad, in virtual time.</summary>
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Bursty)]
 public sealed class LockSafetyTests
 {
     private const int Clients = 5;

@@ -11,6 +11,7 @@ using RaftSim.Variables;
 namespace RaftSim.Integration.Tests.Documents;
 
 /// <summary>Sends the examples of openapi.json to a cluster with access control.</summary>
+[Vetted]
 public sealed class EndpointExampleTests
 {
     // These create what the other examples read.

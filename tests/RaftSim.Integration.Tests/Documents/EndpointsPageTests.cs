@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 namespace RaftSim.Integration.Tests.Documents;
 
 /// <summary>Generates docs/ENDPOINTS.md from openapi.json. RAFTSIM_UPDATE_GOLDEN=1 rewrites the page.</summary>
+[Deterministic]
 public sealed class EndpointsPageTests
 {
     private const string Introduction = """

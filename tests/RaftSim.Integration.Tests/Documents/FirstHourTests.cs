@@ -7,8 +7,7 @@ using RaftSim.Runtime;
 namespace RaftSim.Integration.Tests.Documents;
 
 /// <summary>Does what the page for .NET developers says, with its program, its settings and its commands.</summary>
-[Extended]
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Bursty)]
 public sealed partial class FirstHourTests : IAsyncLifetime, IAsyncDisposable
 {
     private const string Page = "docs/LIBRARY.md";

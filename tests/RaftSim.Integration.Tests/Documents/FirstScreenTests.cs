@@ -9,8 +9,7 @@ namespace RaftSim.Integration.Tests.Documents;
 /// Does what the README's first screen says, with the program that is built already, on free ports and with short simulations.
 /// tests/e2e/FirstScreen/run also builds and installs it.
 /// </summary>
-[Extended]
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Bursty)]
 public sealed partial class FirstScreenTests : IDisposable
 {
     private const string Run = "dotnet run --project src/RaftSim.Cli -- ";

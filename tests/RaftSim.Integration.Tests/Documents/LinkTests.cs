@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 namespace RaftSim.Integration.Tests.Documents;
 
 /// <summary>Tests the links between the documents.</summary>
+[Deterministic]
 public sealed partial class LinkTests
 {
     private static readonly IReadOnlyList<string> _files = Golden.Find(".", "*");

@@ -6,8 +6,7 @@ using RaftSim.Simulation;
 namespace RaftSim.Integration.Tests.Documents;
 
 /// <summary>Runs the lock service of the manual under all faults, with callers, renewals, readers and a leader's job.</summary>
-[Extended]
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class LockServiceTests
 {
     private const string Page = "docs/LIBRARY.md";

@@ -8,7 +8,7 @@ namespace RaftSim.Integration.Tests.Documents;
 /// Compares all sample output in the documents with what the program prints. RAFTSIM_UPDATE_GOLDEN=1 rewrites the lines that
 /// differ. docs/HACKING.md has the notation.
 /// </summary>
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Bursty)]
 public sealed partial class SampleOutputTests(ITestOutputHelper log)
 {
     // The languages of what a user writes. Every other block is output.
@@ -33,7 +33,6 @@ public sealed partial class SampleOutputTests(ITestOutputHelper log)
     public void Output_without_a_source_is_found(string page) => Assert.False(IsInputOrSample(PageBlock.Of("", page)[0]));
 
     [Fact]
-    [Extended]
     public async Task Commands_print_their_samples()
     {
         foreach ((PageBlock block, string command, string shown) in Samples(cluster: null))

@@ -11,6 +11,7 @@ using RaftSim.Server;
 namespace RaftSim.Integration.Tests.Documents;
 
 /// <summary>Generates docs/SETTINGS.md from <see cref="KnownSettings"/>. RAFTSIM_UPDATE_GOLDEN=1 rewrites the page.</summary>
+[Deterministic]
 public sealed class SettingsPageTests
 {
     private const string Api = nameof(OperatorApiOptions) + ".";

@@ -1,7 +1,7 @@
 namespace RaftSim.Integration.Tests.Documents;
 
 /// <summary>Tests the C# code in the documents.</summary>
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class SnippetTests
 {
     /// <summary>Every page that has C# code.</summary>

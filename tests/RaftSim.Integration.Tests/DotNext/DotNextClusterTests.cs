@@ -17,7 +17,6 @@ public sealed class DotNextClusterTests : IDisposable
     // leader, and when the one that has them returns nothing is lost.
     [Theory]
     [ClassData(typeof(Engines))]
-    [Extended]
     public async Task An_emptied_server_does_not_vote_as_its_old_self(string engine)
     {
         await using LocalCluster cluster = await Quick.StartAsync(
@@ -131,7 +130,6 @@ public sealed class DotNextClusterTests : IDisposable
 
     // What snapshots include is dropped from the log, so that the folder does not grow for ever.
     [Fact]
-    [Extended]
     public async Task The_log_stays_bounded()
     {
         const int Writes = 400;

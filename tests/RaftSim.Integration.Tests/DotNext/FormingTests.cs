@@ -48,7 +48,6 @@ public sealed class FormingTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    [Extended]
     public async Task A_cluster_that_has_grown_to_three_voters_survives_its_first_server(bool secondHasHeard)
     {
         NumberedNetwork network = new();

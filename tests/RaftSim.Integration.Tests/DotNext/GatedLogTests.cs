@@ -26,6 +26,7 @@ public sealed class GatedLogTests : IDisposable
     [Theory]
     [InlineData(nameof(LogGuards.None), 3)]
     [InlineData(nameof(LogGuards.Duplicates), 1)]
+    [Vetted]
     public async Task A_late_duplicate_of_a_message_undoes_nothing(string disabled, long end)
     {
         await using GatedLog log = Open(disabled);
@@ -38,6 +39,7 @@ public sealed class GatedLogTests : IDisposable
     [Theory]
     [InlineData(nameof(LogGuards.None), 3)]
     [InlineData(nameof(LogGuards.Durability), 0)]
+    [Vetted]
     public async Task An_acknowledged_entry_is_on_disk(string disabled, long durable)
     {
         await using GatedLog log = Open(disabled);
@@ -50,6 +52,7 @@ public sealed class GatedLogTests : IDisposable
     [Theory]
     [InlineData(nameof(LogGuards.None), 0)]
     [InlineData(nameof(LogGuards.Majority), 3)]
+    [Vetted]
     public async Task An_entry_that_a_majority_lacks_is_not_committed(string disabled, long committed)
     {
         await using GatedLog log = Open(disabled);
@@ -64,7 +67,6 @@ public sealed class GatedLogTests : IDisposable
     [Theory]
     [InlineData(nameof(LogGuards.None), 20)]
     [InlineData(nameof(LogGuards.Gap), 200_000)]
-    [Extended]
     public async Task A_snapshot_does_not_disturb_a_flush_in_progress(string disabled, int rounds)
     {
         CommittedEntries? entries = null;

@@ -5,6 +5,7 @@ using RaftSim.Wire;
 namespace RaftSim.Integration.Tests.DotNext;
 
 /// <summary>Tests the names of DotNext's members in stored configurations.</summary>
+[Deterministic]
 public sealed class NamedConfigurationTests
 {
     // What release 0.2.0 stores after a configuration of servers that were added at a:1 and b:1, and have moved.

@@ -17,7 +17,6 @@ public sealed class SlowNetworkTests
 
     // TCP and the transport's greeting take two round trips before the engine's own greeting.
     [Fact]
-    [Extended]
     public async Task Leaders_are_elected_at_a_round_trip_time_of_300_ms()
     {
         foreach (FaultyLink link in Enumerable.Range(0, 9).Select(link => _network[link / 3, link % 3]))
@@ -44,7 +43,6 @@ public sealed class SlowNetworkTests
     [InlineData(6, Limits.CommandBytesMax, false)]
     [InlineData(6, Limits.CommandBytesMax, true)]
     [InlineData(60, 100_000, false)]
-    [Extended]
     public async Task A_follower_catches_up_over_8_Mbit_per_second(int entries, int bytes, bool isReplica)
     {
         await using LocalCluster cluster = await StartAsync(options =>

@@ -33,7 +33,6 @@ public sealed class UnevenLogTests
 
     [Theory]
     [ClassData(typeof(Engines))]
-    [Extended]
     public async Task A_majority_serves_if_the_longer_log_is_the_older_one(string engine)
     {
         using TemporaryFolder folder = new();

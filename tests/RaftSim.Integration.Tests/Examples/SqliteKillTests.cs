@@ -10,8 +10,7 @@ using RaftSim.Server;
 namespace RaftSim.Integration.Tests.Examples;
 
 /// <summary>Tests the SQLite example in real processes that are killed.</summary>
-[Extended]
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Bursty)]
 public sealed class SqliteKillTests : IAsyncLifetime, IDisposable
 {
     private const int Servers = 3;

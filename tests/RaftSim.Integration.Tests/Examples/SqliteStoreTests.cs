@@ -9,8 +9,7 @@ using RaftSim.Simulation;
 namespace RaftSim.Integration.Tests.Examples;
 
 /// <summary>Tests the store of the SQLite example on its own and in the simulator.</summary>
-[Extended]
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class SqliteStoreTests
 {
     private static readonly Workload _puts = Workload.Of(

@@ -9,7 +9,7 @@ using RaftSim.Testing;
 namespace RaftSim.Integration.Tests.Faults;
 
 /// <summary>States the core guarantees as properties, each on the simulator and on real nodes of both engines.</summary>
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Bursty)]
 public sealed class GuaranteeScheduleTests
 {
     private const string Simulator = "simulator";
@@ -82,6 +82,7 @@ public sealed class GuaranteeScheduleTests
 
     [Theory]
     [MemberData(nameof(Targets))]
+    [Vetted]
     public Task All_servers_converge_on_one_configuration(string target) => new FaultTest
     {
         Target = TargetOf(target),
@@ -102,6 +103,7 @@ public sealed class GuaranteeScheduleTests
 
     // s2 is pruned before it learns of s3, which is the only member in the end. So s2 cannot return.
     [Fact]
+    [Vetted]
     public Task A_pruned_server_that_knows_no_member_is_not_awaited() => new FaultTest
     {
         AfterHealing = static cluster => Assert.Equal([3], cluster.Leader!.Voters),

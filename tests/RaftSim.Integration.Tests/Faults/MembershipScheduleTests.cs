@@ -8,7 +8,7 @@ namespace RaftSim.Integration.Tests.Faults;
 /// Tests DotNext nodes under schedules that change the membership. No acknowledged write may be lost, reads must be linearizable,
 /// no term may have two leaders, and the configuration must converge on DotNext's members.
 /// </summary>
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Bursty)]
 public sealed class MembershipScheduleTests
 {
     private static readonly DotNextSetup _setup = new() { ChangesMembership = true };
@@ -19,10 +19,9 @@ public sealed class MembershipScheduleTests
 
     [Theory]
     [InlineData(MembershipChange.Join)]
-    [InlineData(MembershipChange.Leave)]
+    [LongData(MembershipChange.Leave)]
     [InlineData(MembershipChange.Remove)]
-    [InlineData(MembershipChange.Demote)]
-    [Extended]
+    [LongData(MembershipChange.Demote)]
     public Task A_change_survives_every_interruption(MembershipChange change) => Task.WhenAll(
         from servers in (int[])[2, 4]
         from interruption in Enum.GetValues<Interruption>()
@@ -36,7 +35,6 @@ public sealed class MembershipScheduleTests
 
     // With this planted bug, a non-voter applies entries that the next leader lacks.
     [Fact]
-    [Extended]
     public Task Schedules_find_a_leader_that_sends_uncommitted_entries_to_a_non_voter()
     {
         FaultStep[] start =

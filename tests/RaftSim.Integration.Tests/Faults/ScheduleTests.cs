@@ -6,7 +6,7 @@ using RaftSim.Testing;
 namespace RaftSim.Integration.Tests.Faults;
 
 /// <summary>Tests DotNext nodes under fault schedules, with the steps that aim at its log.</summary>
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Bursty)]
 public sealed class ScheduleTests
 {
     [Fact]
@@ -21,9 +21,8 @@ public sealed class ScheduleTests
 
     [Theory]
     [InlineData(nameof(LogGuards.Durability))]
-    [InlineData(nameof(LogGuards.Majority))]
-    [InlineData(nameof(LogGuards.Duplicates))]
-    [Extended]
+    [LongData(nameof(LogGuards.Majority))]
+    [LongData(nameof(LogGuards.Duplicates))]
     public Task Without_a_guard_schedules_lose_a_write(string disabled)
     {
         LogGuards guard = Enum.Parse<LogGuards>(disabled);

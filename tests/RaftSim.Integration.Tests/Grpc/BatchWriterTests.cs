@@ -3,7 +3,7 @@ using RaftSim.Grpc;
 
 namespace RaftSim.Integration.Tests.Grpc;
 
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Exclusive)]
 public sealed class BatchWriterTests
 {
     [Fact]

@@ -101,7 +101,6 @@ public sealed class CallLimitTests : IDisposable
     }
 
     [Fact]
-    [Extended]
     public async Task Memory_is_returned()
     {
         await using GrpcPort port = await GrpcPort.StartAsync(_echo);

@@ -9,7 +9,8 @@ namespace RaftSim.Integration.Tests.Http;
 /// Gives damaged archives to the code that restores and inspects them. Each layer is damaged inside intact outer ones, because
 /// their checksums would stop nearly everything.
 /// </summary>
-[Collection(Exclusive.Name)]
+[Deterministic]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class ArchiveFuzzTests
 {
     private const int BlockBytes = 512;

@@ -8,7 +8,8 @@ using RaftSim.Http.Bodies;
 namespace RaftSim.Integration.Tests.Http;
 
 /// <summary>Gives damaged input to the readers of Go's formats.</summary>
-[Collection(Exclusive.Name)]
+[Deterministic]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class GoFuzzTests
 {
     private static readonly string[] _bodies =

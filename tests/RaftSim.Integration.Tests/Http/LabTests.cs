@@ -13,6 +13,7 @@ public sealed class LabTests
     private const string Secret = "2b778dd9-f5f1-6f29-b4b4-9a5fa948757a";
 
     [Fact]
+    [Vetted]
     public async Task Every_action_is_carried_out()
     {
         await using LocalCluster cluster = await Quick.StartAsync();
@@ -40,7 +41,8 @@ public sealed class LabTests
         }
 
         await Quick.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 3 });
-        Assert.Equal(200, (await ActAsync(api, "lead", other.Name)).Status);
+        Reply transferred = await ActAsync(api, "lead", other.Name);
+        Assert.True(transferred.Status == 200, transferred.Text);
         Assert.Same(other, cluster.Leader);
         Assert.Contains("\"Name\":\"s4\"", (await ActAsync(api, "add", null)).Text, StringComparison.Ordinal);
     }

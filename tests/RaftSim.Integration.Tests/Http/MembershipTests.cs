@@ -4,6 +4,7 @@ using RaftSim.Server;
 namespace RaftSim.Integration.Tests.Http;
 
 /// <summary>Tests how servers are forced to leave through the API.</summary>
+[Vetted]
 public sealed class MembershipTests
 {
     // A server can also be given up by its name when autopilot has removed it already. A member goes before a former one

@@ -33,6 +33,7 @@ public sealed class OpenApiTests
     }
 
     [Fact]
+    [Vetted]
     public async Task The_document_has_every_route_and_method()
     {
         await using WebApplication app = OperatorWebHost.Create(new FakeOperator(), "127.0.0.1:0");
@@ -56,7 +57,6 @@ public sealed class OpenApiTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    [Extended]
     public async Task Every_reply_of_a_cluster_is_as_described(bool hasZones)
     {
         await using LocalCluster cluster = await Quick.StartAsync(3, null, new LoopbackHub(), _ => new VariableStore(), options =>

@@ -20,8 +20,7 @@ namespace RaftSim.Integration.Tests.Http;
 /// Sends damaged requests to every route of a real server. Its network is in memory, so no address in a request is dialed or
 /// resolved. The memory of the whole process is counted, so no other test may run meanwhile.
 /// </summary>
-[Extended]
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Exclusive)]
 public sealed class RouteFuzzTests
 {
     private const string Secret = "2b778dd9-f5f1-6f29-b4b4-9a5fa948757a";

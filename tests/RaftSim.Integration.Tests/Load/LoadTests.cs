@@ -13,8 +13,7 @@ namespace RaftSim.Integration.Tests.Load;
 /// <summary>
 /// Tests three servers in a separate process under more load than they accept. It prints what the callers got.
 /// </summary>
-[Extended]
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Exclusive)]
 public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsyncDisposable
 {
     private const long MemoryMax = 512 << 20;

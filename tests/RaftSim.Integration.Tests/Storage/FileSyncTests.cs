@@ -3,6 +3,7 @@ using RaftSim.Runtime;
 namespace RaftSim.Integration.Tests.Storage;
 
 /// <summary>Tests the reactions to the system's results for syncs and locks, which the tests provide.</summary>
+[Deterministic]
 public sealed class FileSyncTests
 {
     // These codes are the same on all Unix systems.

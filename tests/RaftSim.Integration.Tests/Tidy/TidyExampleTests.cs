@@ -11,6 +11,7 @@ using RaftSim.Variables;
 namespace RaftSim.Integration.Tests.Tidy;
 
 /// <summary>Tests that the variables need nothing but what the manual offers to every program.</summary>
+[Deterministic]
 public sealed class TidyExampleTests
 {
     private static readonly Assembly[] _libraries =

@@ -4,6 +4,7 @@ using RaftSim.Runtime;
 namespace RaftSim.Integration.Tests.Tidy;
 
 /// <summary>Tests the declarations of Runtime and Http. The rules are in SignatureRules.</summary>
+[Deterministic]
 public sealed class TidySignatureTests
 {
     // Public classes cannot be inherited from. The tests of Core prove that this rule can fail.

@@ -4,6 +4,7 @@ using System.Reflection;
 namespace RaftSim.Integration.Tests.Tidy;
 
 /// <summary>Tests that completion offers exactly the types that the section "Types" of LIBRARY.md lists.</summary>
+[Deterministic]
 public sealed class TidySurfaceTests
 {
     // The plumbing that earlier releases made public. It cannot become internal, and no type may join it.

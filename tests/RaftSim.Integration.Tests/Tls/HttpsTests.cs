@@ -62,6 +62,7 @@ public sealed class HttpsTests : IDisposable
     }
 
     [Fact]
+    [Vetted]
     public async Task Clients_may_need_a_certificate()
     {
         TlsOptions options = _authority.Issue();

@@ -7,8 +7,7 @@ using static RaftSim.Integration.Tests.Cli.ProcessCluster;
 namespace RaftSim.Integration.Tests.Tls;
 
 /// <summary>Tests how a running cluster of processes gets TLS between its servers, one server at a time.</summary>
-[Extended]
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Bursty)]
 public sealed class SwitchOverTests
 {
     // Each server is restarted twice, first with certificates in the upgrade mode and then without that mode. At every

@@ -9,6 +9,7 @@ using RaftSim.Runtime;
 namespace RaftSim.Integration.Tests.Tls;
 
 /// <summary>Tests the commands that make certificates, and the warning about servers without them.</summary>
+[Deterministic]
 public sealed class TlsCommandTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

@@ -5,6 +5,7 @@ using RaftSim.Runtime;
 namespace RaftSim.Integration.Tests.Tls;
 
 /// <summary>Tests which files are accepted as certificates and keys, and what is reported about the others.</summary>
+[Deterministic]
 public sealed class TlsFileTests : IDisposable
 {
     private const string WayOut = "must not be encrypted; openssl pkey -in FILE -out NEWFILE writes it without a password";

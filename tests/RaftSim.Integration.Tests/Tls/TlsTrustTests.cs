@@ -100,6 +100,7 @@ public sealed class TlsTrustTests : IDisposable
     }
 
     [Fact]
+    [Vetted]
     public async Task A_client_of_another_authority_with_the_same_name_is_refused()
     {
         using TestAuthority namesake = new("middle", _root);

@@ -7,6 +7,7 @@ using RaftSim.Runtime;
 namespace RaftSim.Integration.Tests.Transport;
 
 /// <summary>Tests reading frames from a stream that the network can split anywhere, and the memory that they use.</summary>
+[Deterministic]
 public sealed class TcpFrameReaderTests
 {
     [Property(Replay = "1,7")]

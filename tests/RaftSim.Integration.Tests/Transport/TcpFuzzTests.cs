@@ -6,7 +6,7 @@ using RaftSim.Runtime;
 namespace RaftSim.Integration.Tests.Transport;
 
 /// <summary>Gives damaged bytes to the code that reads a connection between servers.</summary>
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class TcpFuzzTests
 {
     [Fact]

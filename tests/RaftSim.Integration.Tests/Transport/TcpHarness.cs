@@ -48,6 +48,7 @@ internal sealed class TcpHarness(TcpTransportOptions? options = null, ILogger? l
     }
 }
 
+[Vetted]
 public sealed class TcpConformanceTests : StreamTransportConformance
 {
     protected override ITransport Open(ServerAddress address, Action<Envelope> received) =>

@@ -3,6 +3,7 @@ using RaftSim.Testing;
 
 namespace RaftSim.Integration.Tests.Transport;
 
+[Vetted]
 public sealed class WebSocketConformanceTests : StreamTransportConformance
 {
     protected override ITransport Open(ServerAddress address, Action<Envelope> received) =>

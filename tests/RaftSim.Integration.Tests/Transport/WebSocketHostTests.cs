@@ -46,6 +46,7 @@ public sealed class WebSocketHostTests : IAsyncLifetime, IDisposable
     [Theory]
     [InlineData(Engines.Builtin)]
     [InlineData(Engines.DotNext)]
+    [Vetted]
     public Task A_stopping_leader_hands_over_and_its_web_server_ends(string engine) =>
         StopLeaderAsync(WithSecret, isHttps: false, engine);
 

@@ -10,7 +10,8 @@ using RaftSim.Variables;
 namespace RaftSim.Integration.Tests.Variables;
 
 /// <summary>Tests variables in the simulator, and the checker of their locks.</summary>
-[Collection(Exclusive.Name)]
+[Deterministic]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class SimulatedLockTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

@@ -23,7 +23,6 @@ public sealed class TrueAnswerTests
     [InlineData(Engines.Builtin, false)]
     [InlineData(Engines.DotNext, true)]
     [InlineData(Engines.DotNext, false)]
-    [Extended]
     public async Task A_wait_fails_without_a_leader(string engine, bool isLeader)
     {
         await using LocalCluster cluster = await Quick.StartAsync(

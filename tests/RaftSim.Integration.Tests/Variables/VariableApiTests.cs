@@ -16,6 +16,7 @@ public sealed class VariableApiTests
     [Theory]
     [InlineData(Engines.Builtin)]
     [InlineData(Engines.DotNext)]
+    [Vetted]
     public async Task Variables_work_through_followers_and_outlive_the_leader(string engine)
     {
         await using LocalCluster cluster = await Quick.StartAsync(stateMachine: _ => new VariableStore(), engine: engine);

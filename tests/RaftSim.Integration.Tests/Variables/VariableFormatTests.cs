@@ -7,7 +7,8 @@ using RaftSim.Variables;
 namespace RaftSim.Integration.Tests.Variables;
 
 /// <summary>The bytes of commands and snapshots, which later releases must go on reading.</summary>
-[Collection(Exclusive.Name)]
+[Deterministic]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class VariableFormatTests
 {
     private const string Terms = """{"Id":"x","Ttl":{"Nanos":10000000000},"Delay":{"Nanos":1}}""";

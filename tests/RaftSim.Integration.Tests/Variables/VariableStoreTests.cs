@@ -6,6 +6,7 @@ using RaftSim.Variables;
 namespace RaftSim.Integration.Tests.Variables;
 
 /// <summary>The state machine of variables, without a server.</summary>
+[Deterministic]
 public sealed class VariableStoreTests
 {
     private static readonly RaftSerializer Json = VariableJson.Serializer;

@@ -24,18 +24,20 @@ public sealed class LeadershipTests
         Assert.Equal(1, world.Result.Elections);
     }
 
-    [Fact]
+    [Theory]
+    [InlineData(200)]
+    [LongData(500)]
     [Extended]
-    public void Five_hundred_servers_form_a_cluster_and_elect_another_leader()
+    public void Hundreds_of_servers_form_a_cluster_and_elect_another_leader(int servers)
     {
-        SimWorld world = new(seed: 1, servers: 500);
+        SimWorld world = new(seed: 1, servers);
         int first = world.AwaitLeader();
-        world.Commit(499, "through the last");
+        world.Commit(servers - 1, "through the last");
         world.Crash(first);
         int second = world.AwaitLeaderOtherThan(first);
         world.Commit(second, "after the crash");
 
-        Assert.Equal(500, world.Status(second).Configuration.VoterCount);
+        Assert.Equal(servers, world.Status(second).Configuration.VoterCount);
         Assert.Equal(2, world.Result.Elections);
     }
 

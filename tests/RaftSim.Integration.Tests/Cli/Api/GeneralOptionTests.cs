@@ -135,7 +135,6 @@ public sealed class GeneralOptionTests : IAsyncLifetime, IDisposable
     [InlineData("", false)]
     [InlineData("-force-color", true)]
     [InlineData("-force-color -no-color", false)]
-    [Extended]
     public async Task What_if_hides_secrets_and_can_keep_its_colours(string options, bool hasColours)
     {
         await using LocalCluster cluster = await Quick.StartAsync();

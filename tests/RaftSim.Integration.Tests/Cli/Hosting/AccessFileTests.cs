@@ -4,6 +4,7 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests the file of tokens and policies that <c>--acl-file</c> names.</summary>
+[Deterministic]
 public sealed class AccessFileTests : IDisposable
 {
     private const string Good = """
@@ -22,6 +23,7 @@ public sealed class AccessFileTests : IDisposable
     [Theory]
     [InlineData("utf-8")]
     [InlineData("utf-16")]
+    [Extended]
     public async Task The_tokens_of_a_file_are_accepted(string encoding)
     {
         await File.WriteAllTextAsync(Path.Combine(_folder.Path, "acl.json"), Good, Encoding.GetEncoding(encoding));

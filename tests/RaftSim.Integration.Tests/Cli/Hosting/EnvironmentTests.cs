@@ -6,8 +6,7 @@ using RaftSim.Integration.Tests.Http;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests the effects of a command's environment: variables that .NET itself reads.</summary>
-[Extended]
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Bursty)]
 public sealed class EnvironmentTests : IDisposable
 {
     private static readonly string[] Server =

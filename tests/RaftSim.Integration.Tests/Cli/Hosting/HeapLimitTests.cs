@@ -4,8 +4,7 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests a server whose heap has no room for a second copy of its state. Source: hashicorp/consul#5356.</summary>
-[Extended]
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class HeapLimitTests : IDisposable
 {
     // A value takes two bytes for each character, so these fill more than half of the heap.
@@ -19,7 +18,7 @@ public sealed class HeapLimitTests : IDisposable
 
     // The second threshold is the default of .NET, with which these values fragment the large object heap.
     [Theory]
-    [InlineData(Engines.Builtin, 4_000_000)]
+    [LongData(Engines.Builtin, 4_000_000)]
     [InlineData(Engines.Builtin, 85_000)]
     [InlineData(Engines.DotNext, 4_000_000)]
     public async Task A_restore_that_does_not_fit_fails_and_the_server_runs_on(string engine, int largeObjectBytes)

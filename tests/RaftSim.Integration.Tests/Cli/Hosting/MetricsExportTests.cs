@@ -7,7 +7,7 @@ namespace RaftSim.Integration.Tests.Cli;
 /// Tests the export of metrics to an OpenTelemetry collector. An export covers all servers of this process, so no other test may
 /// run any meanwhile.
 /// </summary>
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Exclusive)]
 public sealed class MetricsExportTests : IDisposable
 {
     private const string Endpoint = "OTEL_EXPORTER_OTLP_ENDPOINT";

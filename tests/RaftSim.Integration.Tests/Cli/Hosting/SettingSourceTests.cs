@@ -6,6 +6,7 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests that every setting, from every source, takes effect or is named in a message.</summary>
+[Deterministic]
 public sealed class SettingSourceTests : IDisposable
 {
     // The strongest first.
@@ -100,6 +101,7 @@ public sealed class SettingSourceTests : IDisposable
     [InlineData("RaftSim__DataDir=d", "", "RaftSim__DataDir \"d\" is ignored: --ephemeral keeps everything in memory")]
     [InlineData(
         "RAFTSIM_ACL=false", "--acl-file=acl.json", "RAFTSIM_ACL \"false\" is ignored: --acl-file enables access control")]
+    [Extended]
     public async Task A_server_warns_of_a_setting_without_effect(string variable, string option, string warning)
     {
         _environment[variable.Split('=')[0]] = variable.Split('=')[1];
@@ -111,6 +113,7 @@ public sealed class SettingSourceTests : IDisposable
     }
 
     [Fact]
+    [Extended]
     public async Task A_server_warns_of_an_autopilot_setting_that_differs_from_the_stored_one()
     {
         await using (InProcess first = Start("--data-dir=s1 --min-quorum=1"))
@@ -126,6 +129,7 @@ public sealed class SettingSourceTests : IDisposable
     }
 
     [Fact]
+    [Extended]
     public async Task A_threshold_below_the_heartbeat_interval_is_reported_when_the_API_sets_it()
     {
         await using InProcess server = Start("--ephemeral --heartbeat-interval=150ms");
@@ -142,6 +146,7 @@ public sealed class SettingSourceTests : IDisposable
     }
 
     [Fact]
+    [Extended]
     public async Task Zones_that_leave_fewer_voters_than_MinQuorum_are_explained()
     {
         await using InProcess cluster = InProcess.Start(

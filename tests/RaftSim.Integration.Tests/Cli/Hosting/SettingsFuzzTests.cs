@@ -15,7 +15,8 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>
 /// Gives damaged settings to the code that reads and checks them. No server is started with them, so no address is used.
 /// </summary>
-[Collection(Exclusive.Name)]
+[Deterministic]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class SettingsFuzzTests : IDisposable
 {
     private const string AppSettings = """

@@ -11,6 +11,7 @@ using RaftSim.Runtime;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests the settings of the library as options, environment variables and keys of a file.</summary>
+[Deterministic]
 public sealed class SettingsTests : IDisposable
 {
     // These settings have special options, with other names or combined from several.

@@ -3,7 +3,7 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests that the tests' own child processes start from a known state, and leave nothing behind.</summary>
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Bursty)]
 public sealed class ChildServerTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

@@ -4,6 +4,7 @@ using RaftSim.Cli;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests how the two meanings of SIGHUP are distinguished.</summary>
+[Deterministic]
 public sealed class HangUpDetectorTests
 {
     // The signal means a hang-up only if the terminal is lost at about the same time, before or after.

@@ -6,8 +6,7 @@ using RaftSim.Runtime;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests both meanings of SIGHUP: an operator wants files read again, or the terminal has hung up.</summary>
-[Extended]
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Bursty)]
 public sealed partial class HangUpTests : IDisposable
 {
     private const string Server = "server --name s1 --ephemeral --http 127.0.0.1:0 --rpc 127.0.0.1:0";

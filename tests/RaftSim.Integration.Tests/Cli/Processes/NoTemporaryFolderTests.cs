@@ -5,8 +5,7 @@ using RaftSim.Integration.Tests.Http;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests processes that cannot create a file in the system's folder for temporary files.</summary>
-[Extended]
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Bursty)]
 public sealed class NoTemporaryFolderTests : IDisposable
 {
     private static readonly string _variable = OperatingSystem.IsWindows() ? "TMP" : "TMPDIR";

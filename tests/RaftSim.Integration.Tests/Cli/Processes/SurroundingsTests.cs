@@ -6,7 +6,7 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests the program with outputs that fail, with stray signals, and without a current folder.</summary>
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Bursty)]
 public sealed class SurroundingsTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -61,7 +61,6 @@ public sealed class SurroundingsTests : IDisposable
     }
 
     [FactOn(Systems.Unix)]
-    [Extended]
     public async Task A_server_survives_stray_signals()
     {
         await using ChildServer server = WithoutFolder("server --name s1 --ephemeral --http 127.0.0.1:0 --rpc 127.0.0.1:0");

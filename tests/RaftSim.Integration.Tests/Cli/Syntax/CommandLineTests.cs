@@ -5,6 +5,7 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests the reaction to invalid arguments: one clear line that names the value and the rule, and exit code 1.</summary>
+[Deterministic]
 public sealed class CommandLineTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -190,6 +191,7 @@ public sealed class CommandLineTests : IDisposable
     }
 
     [Fact]
+    [Extended]
     public async Task An_HTTP_port_in_use_is_reported_in_one_line()
     {
         using TcpListener other = new(IPAddress.Loopback, 0);
@@ -204,6 +206,7 @@ public sealed class CommandLineTests : IDisposable
 
     // The same holds for the Raft port.
     [Fact]
+    [Extended]
     public async Task A_Raft_port_in_use_is_reported_in_one_line()
     {
         using TcpListener other = new(IPAddress.Loopback, 0);
@@ -216,6 +219,7 @@ public sealed class CommandLineTests : IDisposable
     }
 
     [Fact]
+    [Extended]
     public async Task A_data_folder_that_is_a_file_is_reported_in_one_line()
     {
         string file = Path.Combine(_folder.Path, "file");

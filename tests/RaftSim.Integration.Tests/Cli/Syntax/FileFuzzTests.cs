@@ -12,8 +12,8 @@ using RaftSim.Simulation.Campaigns;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Gives damaged files to the commands of the simulator and of autopilot.</summary>
-[Extended]
-[Collection(Exclusive.Name)]
+[Deterministic]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class FileFuzzTests
 {
     // Each word of a scenario is compared with all keywords, and each suggestion with all choices.

@@ -3,6 +3,7 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests the answers to command lines with a typing error.</summary>
+[Deterministic]
 public sealed class MistakeTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

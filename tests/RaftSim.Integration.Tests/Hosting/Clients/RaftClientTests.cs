@@ -14,6 +14,7 @@ public sealed class RaftClientTests
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Vetted]
     public async Task A_program_applies_commands_and_asks_queries(string engine)
     {
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
@@ -41,6 +42,7 @@ public sealed class RaftClientTests
     }
 
     [Fact]
+    [Vetted]
     public async Task The_client_works_over_gRPC()
     {
         await using ServerHost host = Quick.Alone(new SumMachine());

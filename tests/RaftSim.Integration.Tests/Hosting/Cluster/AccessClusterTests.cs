@@ -11,6 +11,7 @@ public sealed class AccessClusterTests
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Vetted]
     public async Task Tokens_are_valid_on_every_server(string engine)
     {
         await using LocalCluster cluster = await Quick.StartAsync(engine: engine);

@@ -33,6 +33,7 @@ public sealed class AutopilotPolicyTests
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Vetted]
     public async Task A_read_replica_catches_up_by_snapshot_and_never_votes(string engine)
     {
         await using LocalCluster cluster = await StartAsync(engine, 1, static options =>
@@ -79,6 +80,7 @@ public sealed class AutopilotPolicyTests
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Vetted]
     public async Task Servers_of_a_newer_version_take_over_all_votes(string engine)
     {
         await using LocalCluster cluster = await StartAsync(engine, 3, static options =>
@@ -100,6 +102,7 @@ public sealed class AutopilotPolicyTests
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Vetted]
     public async Task Dead_servers_are_pruned_down_to_MinQuorum(string engine)
     {
         await using LocalCluster cluster = await StartAsync(engine, 5, static options =>

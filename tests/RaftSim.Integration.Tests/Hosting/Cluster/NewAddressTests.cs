@@ -38,7 +38,6 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
 
     [Theory]
     [ClassData(typeof(Engines))]
-    [Extended]
     public async Task A_cluster_that_has_moved_can_replace_a_server_and_move_again(string engine)
     {
         _engine = engine;
@@ -70,7 +69,6 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
 
     [Theory]
     [ClassData(typeof(Engines))]
-    [Extended]
     public async Task A_cluster_continues_when_its_servers_have_swapped_addresses(string engine)
     {
         _engine = engine;
@@ -98,7 +96,6 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
 
     [Theory]
     [ClassData(typeof(Engines))]
-    [Extended]
     public async Task A_server_that_returns_at_an_unlisted_address_votes_again(string engine)
     {
         _engine = engine;

@@ -9,7 +9,6 @@ public sealed class SecondClusterTests
 {
     [Theory]
     [ClassData(typeof(Engines))]
-    [Extended]
     public async Task A_founder_that_listens_first_joins_its_cluster_again(string engine)
     {
         await using HandMadeServers servers = new(engine);
@@ -21,7 +20,6 @@ public sealed class SecondClusterTests
 
     [Theory]
     [ClassData(typeof(Engines))]
-    [Extended]
     public async Task A_second_cluster_is_reported_and_gives_out_no_token(string engine)
     {
         await using HandMadeServers servers = new(engine);

@@ -5,8 +5,7 @@ using RaftSim.Server;
 namespace RaftSim.Integration.Tests.Hosting;
 
 /// <summary>Tests health under writes. DotNext's slow responses count as ill health, so the class is exclusive.</summary>
-[Extended]
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Exclusive)]
 public sealed class SteadyWritesTests
 {
     // While callers write all the time, a healthy cluster stays so for as long as it keeps its leader.

@@ -15,6 +15,7 @@ public sealed class AddRaftServerTests
 {
     [Theory]
     [ClassData(typeof(Engines))]
+    [Vetted]
     public async Task An_ASP_NET_program_hosts_a_server_beside_its_own_endpoints(string engine)
     {
         WebApplicationBuilder builder = WebApplication.CreateBuilder();

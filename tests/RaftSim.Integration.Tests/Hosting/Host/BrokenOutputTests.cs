@@ -16,7 +16,6 @@ public sealed class BrokenOutputTests : ILoggerProvider, ILogger
     [InlineData(Engines.Builtin, false)]
     [InlineData(Engines.DotNext, true)]
     [InlineData(Engines.DotNext, false)]
-    [Extended]
     public async Task A_cluster_outlives_its_output(string engine, bool hangs)
     {
         _hangs = hangs;

@@ -10,6 +10,7 @@ using RaftSim.Server;
 namespace RaftSim.Integration.Tests.Hosting;
 
 /// <summary>Tests reading a server's options from appsettings.json and all other configuration sources of .NET.</summary>
+[Deterministic]
 public sealed class ConfigurationTests
 {
     private const string DurationRule = ": must be a duration such as 200ms, 10s or 1m30s";
@@ -200,6 +201,7 @@ public sealed class ConfigurationTests
     [Theory]
     [InlineData("")]
     [InlineData(null)]
+    [Extended]
     public async Task A_server_without_a_name_reports_that(string? name)
     {
         await using ServerHost host = new(new RaftServerOptions { Name = name! });

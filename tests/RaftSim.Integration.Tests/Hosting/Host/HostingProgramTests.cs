@@ -3,8 +3,7 @@ using RaftSim.Integration.Tests.Cli;
 namespace RaftSim.Integration.Tests.Hosting;
 
 /// <summary>Tests how the process of a program with its own server ends.</summary>
-[Extended]
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Bursty)]
 public sealed class HostingProgramTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

@@ -6,6 +6,7 @@ using RaftSim.Server;
 namespace RaftSim.Integration.Tests.Hosting;
 
 /// <summary>Tests whole clusters in one process.</summary>
+[Vetted]
 public sealed class LocalClusterTests
 {
     [Theory]

@@ -8,8 +8,7 @@ using RaftSim.Server;
 namespace RaftSim.Integration.Tests.Hosting;
 
 /// <summary>Tests backups of many parts, and what is checked before a restore begins, with real servers.</summary>
-[Extended]
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Exclusive)]
 public sealed class LargeRestoreTests
 {
     private static readonly byte[] _state = [.. BlobMachine.Noise(6_000_000), .. new byte[3_000_000]];

@@ -64,6 +64,7 @@ public sealed class RestoreTests
     [Theory]
     [InlineData(Engines.Builtin, Engines.DotNext)]
     [InlineData(Engines.DotNext, Engines.Builtin)]
+    [Vetted]
     public async Task An_archive_restores_a_fresh_cluster(string from, string to)
     {
         byte[] archive;

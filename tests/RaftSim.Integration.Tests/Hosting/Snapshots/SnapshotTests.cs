@@ -12,6 +12,7 @@ public sealed class SnapshotTests
     // the others. The whole cluster can restart from its stored data (dissertation §5.1 to §5.3).
     [Theory]
     [ClassData(typeof(Engines))]
+    [Vetted]
     public async Task A_server_that_was_away_fetches_a_snapshot_and_starts_from_it_again(string engine)
     {
         using TemporaryFolder folder = new();

@@ -31,6 +31,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Vetted]
     public async Task A_restart_applies_only_what_follows(string engine)
     {
         LocalServer server = await StartAsync(engine);
@@ -204,6 +205,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Vetted]
     public async Task A_state_that_does_not_fit_the_log_is_refused(string engine)
     {
         LocalServer server = await StartAsync(engine);
@@ -312,6 +314,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
     // The tools read a folder whose state is on disk, and a recovery finds the members that only the stub still has.
     [Theory]
     [ClassData(typeof(Engines))]
+    [Vetted]
     public async Task The_survivor_of_two_is_recovered(string engine)
     {
         LocalServer survivor = await StartAsync(engine, servers: 2);

@@ -11,7 +11,6 @@ public sealed class FollowerAccessTests
     // A policy of 960 KB is stored, a larger one is refused in one line, and the servers go on, whichever is asked.
     [Theory]
     [ClassData(typeof(Engines))]
-    [Extended]
     public async Task A_large_policy_is_stored_or_refused(string engine)
     {
         await using LocalCluster cluster = await StartAsync(engine);

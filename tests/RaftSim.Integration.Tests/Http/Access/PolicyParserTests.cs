@@ -8,7 +8,8 @@ using RaftSim.Server;
 namespace RaftSim.Integration.Tests.Http.Access;
 
 /// <summary>Tests how policies and the bodies of requests for tokens and policies are read.</summary>
-[Collection(Exclusive.Name)]
+[Deterministic]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class PolicyParserTests
 {
     // What Nomad 1.11.3 answered to each policy, in which ¶ is a line break: 400, or the rights of a token that has it.

@@ -4,6 +4,7 @@ using RaftSim.Http.Ui;
 namespace RaftSim.Integration.Tests.Http.Ui;
 
 /// <summary>What a server remembers for its page.</summary>
+[Deterministic]
 public sealed class ClusterHistoryTests
 {
     private const long Hour = ClusterHistory.RetentionMs;

@@ -3,6 +3,7 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests the input of <c>raftsim autopilot evaluate</c>, and its behaviour in a pipe.</summary>
+[Deterministic]
 public sealed class EvaluateCommandTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

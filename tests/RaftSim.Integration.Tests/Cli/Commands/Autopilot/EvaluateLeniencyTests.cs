@@ -6,7 +6,8 @@ namespace RaftSim.Integration.Tests.Cli;
 /// Tests that <c>raftsim autopilot evaluate</c> accepts the same input as the original programs, including variants of
 /// Go's JSON.
 /// </summary>
-[Collection(Exclusive.Name)]
+[Deterministic]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class EvaluateLeniencyTests
 {
     // A list that is missing or null is empty, as in Go.

@@ -6,6 +6,7 @@ namespace RaftSim.Integration.Tests.Cli;
 /// Tests the table <c>policy</c>, which takes the state that a cluster reports and returns the decisions of the whole
 /// policy.
 /// </summary>
+[Deterministic]
 public sealed class EvaluatePolicyTests
 {
     [Fact]

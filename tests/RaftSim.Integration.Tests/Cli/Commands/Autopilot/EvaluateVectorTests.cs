@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Runs every published case for the engine through the command line and its JSON output.</summary>
+[Deterministic]
 public sealed class EvaluateVectorTests
 {
     // The answer contains exactly what the table expects. Pruning follows v0.1.6, and reconcile follows v0.3.0,

@@ -27,6 +27,7 @@ public sealed partial class ClusterCommandTests : IDisposable
 
     [Theory]
     [ClassData(typeof(Engines))]
+    [Vetted]
     public async Task A_cluster_serves_the_API_stops_on_demand_and_continues(string engine)
     {
         string[] command = ["cluster", "--engine", engine, .. Timings];

@@ -4,6 +4,7 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests the suggestions of shells when a user presses Tab.</summary>
+[Deterministic]
 public sealed class CompletionTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

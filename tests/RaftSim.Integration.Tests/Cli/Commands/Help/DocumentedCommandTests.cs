@@ -8,6 +8,7 @@ using RaftSim.Integration.Tests.Documents;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests the commands in the help texts, the README and the other pages, which users copy.</summary>
+[Deterministic]
 public sealed partial class DocumentedCommandTests
 {
     private static readonly RootCommand _root =

@@ -4,6 +4,7 @@ using RaftSim.Simulation;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>The lists of <c>raftsim help</c> agree with the code.</summary>
+[Deterministic]
 public sealed class HelpListTests
 {
     [Theory]

@@ -8,6 +8,7 @@ using RaftSim.Cli.Syntax;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests <c>raftsim help</c>, <c>raftsim version</c> and the order of options in help texts.</summary>
+[Deterministic]
 public sealed class HelpTests
 {
     private static readonly RootCommand _root =

@@ -6,8 +6,7 @@ using RaftSim.Runtime;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests how the program names itself, and where it starts.</summary>
-[Extended]
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Bursty)]
 public sealed class ReleaseTests : IDisposable
 {
     private static readonly string _version = typeof(CommandLine).Assembly.GetName().Version!.ToString(3);

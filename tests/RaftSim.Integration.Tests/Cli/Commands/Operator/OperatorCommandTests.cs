@@ -130,6 +130,7 @@ public sealed class OperatorCommandTests : IDisposable
     }
 
     [Fact]
+    [Vetted]
     public async Task A_follower_of_a_real_cluster_reports_why_a_dead_server_stays()
     {
         await using LocalCluster cluster = await Quick.StartAsync(

@@ -114,7 +114,6 @@ public sealed class ServerNameTests : IAsyncLifetime
     [InlineData("s2.global")]
     [InlineData(Second)]
     [InlineData("127.0.0.1:4657")]
-    [Extended]
     public async Task What_if_finds_a_server_of_a_running_cluster(string server)
     {
         (string text, _) = await InProcess.EndAsync(

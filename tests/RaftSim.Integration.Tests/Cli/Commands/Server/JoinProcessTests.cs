@@ -3,8 +3,7 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests servers in separate processes that join a running cluster and leave it.</summary>
-[Extended]
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Bursty)]
 public sealed class JoinProcessTests : IAsyncLifetime, IAsyncDisposable
 {
     private readonly TemporaryFolder _folder = new();

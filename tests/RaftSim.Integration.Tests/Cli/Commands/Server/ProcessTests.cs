@@ -6,8 +6,7 @@ using static RaftSim.Integration.Tests.Cli.ProcessCluster;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests servers in separate processes, including <c>kill -9</c>.</summary>
-[Extended]
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Bursty)]
 public sealed class ProcessTests
 {
     // After a server is killed, the health status is 429. Then the server is removed, and the cluster is healthy without

@@ -6,7 +6,8 @@ using RaftSim.Simulation.Timing;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests the exit code of a range of seeds in which no promise was broken.</summary>
-[Collection(Exclusive.Name)]
+[Deterministic]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class CampaignChecksTests
 {
     private static readonly SimulationRequest _usual =

@@ -3,7 +3,7 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests a campaign in a process of its own.</summary>
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class CampaignSignalTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -11,7 +11,6 @@ public sealed class CampaignSignalTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [FactOn(Systems.Unix)]
-    [Extended]
     public async Task An_interrupted_campaign_reports_and_writes_its_files()
     {
         await using ChildServer run = ChildServer.Start(

@@ -8,7 +8,8 @@ namespace RaftSim.Integration.Tests.Cli;
 /// Tests <c>raftsim simulate</c>: the seed and the verdict come first, the hash of the run comes last, and a second run
 /// prints the same.
 /// </summary>
-[Collection(Exclusive.Name)]
+[Deterministic]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class SimulateCommandTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

@@ -4,7 +4,8 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests <c>raftsim simulate --html</c>, which writes the page of a run to a file and does not change the run.</summary>
-[Collection(Exclusive.Name)]
+[Deterministic]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class SimulateHtmlTests : IDisposable
 {
     private const string DataBegins = "<script id=\"run\" type=\"application/json\">";

@@ -4,7 +4,8 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests <c>raftsim simulate --shard … --results …</c> and <c>raftsim simulate merge</c>.</summary>
-[Collection(Exclusive.Name)]
+[Deterministic]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class SimulateMergeTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

@@ -9,7 +9,7 @@ using RaftSim.Simulation;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests <c>raftsim simulate</c> during a run: its progress, and the detection of worlds that hang.</summary>
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class SimulateProgressTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

@@ -8,7 +8,8 @@ using RaftSim.Client;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests what <c>raftsim status</c> makes of answers like Nomad's.</summary>
-[Collection(Exclusive.Name)]
+[Deterministic]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class StatusScreenTests
 {
     [Fact]

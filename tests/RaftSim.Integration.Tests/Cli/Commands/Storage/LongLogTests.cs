@@ -7,6 +7,7 @@ using static RaftSim.Integration.Tests.Cli.StoredFolder;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests the tools for a data folder on a log that they do not keep in memory.</summary>
+[Deterministic]
 public sealed class LongLogTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

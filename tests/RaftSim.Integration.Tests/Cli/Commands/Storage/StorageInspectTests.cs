@@ -7,6 +7,7 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>
 /// Tests <c>raftsim storage inspect</c>, which shows the content of a stopped server's folder and writes nothing.
 /// </summary>
+[Deterministic]
 public sealed class StorageInspectTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

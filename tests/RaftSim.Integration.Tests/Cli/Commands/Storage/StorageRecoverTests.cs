@@ -8,6 +8,7 @@ namespace RaftSim.Integration.Tests.Cli;
 /// Tests the output, the question and the result of <c>raftsim storage recover</c>. StorageRecoverClusterTests tests
 /// the effect on the cluster.
 /// </summary>
+[Deterministic]
 public sealed class StorageRecoverTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

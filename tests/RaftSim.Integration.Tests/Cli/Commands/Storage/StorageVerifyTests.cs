@@ -5,6 +5,7 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>
 /// Tests <c>raftsim storage verify</c>, which checks whether a server would start from a folder and repairs nothing.
 /// </summary>
+[Deterministic]
 public sealed class StorageVerifyTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

@@ -19,6 +19,7 @@ public sealed class VarCommandTests : IDisposable
     }
 
     [Fact]
+    [Vetted]
     public async Task Variables_are_written_read_listed_and_purged()
     {
         await using InProcess cluster = await StartAsync("builtin");

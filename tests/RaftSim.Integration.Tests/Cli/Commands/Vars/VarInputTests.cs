@@ -7,7 +7,7 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests what the <c>var</c> commands make of arguments, files and the standard input.</summary>
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class VarInputTests : IDisposable
 {
     private const string Hcl = "path = \"a\"\nmodify_index = 7\nitems {\n  k = \"é\"\n  t = <<-E\n   x\n  E\n}\n";

@@ -3,8 +3,7 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests that a command behaves under <c>var lock</c> as it does alone.</summary>
-[Extended]
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Bursty)]
 public sealed class VarLockSignalTests : IAsyncLifetime, IDisposable
 {
     // Reports each signal. It has a worker, which must get none.

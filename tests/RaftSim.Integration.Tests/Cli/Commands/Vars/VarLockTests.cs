@@ -4,7 +4,7 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests that <c>var lock</c> runs its command only while it holds the lock.</summary>
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.Bursty)]
 public sealed class VarLockTests : IDisposable
 {
     // Prints the ids of a shell that ignores SIGTERM, and of a process whose parent has ended and which left the session.
@@ -50,7 +50,6 @@ public sealed class VarLockTests : IDisposable
     }
 
     [FactOn(Systems.Linux)]
-    [Extended]
     public async Task A_lost_lock_ends_all_processes_of_the_command()
     {
         TaskCompletionSource lost = new();
@@ -67,7 +66,6 @@ public sealed class VarLockTests : IDisposable
     }
 
     [FactOn(Systems.Linux)]
-    [Extended]
     public async Task A_signal_goes_to_the_command()
     {
         string done = Path.Combine(_folder.Path, "done");

@@ -5,7 +5,6 @@ using RaftSim.Client;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Replays what a real Nomad responded to <c>what-if --from</c>.</summary>
-[Collection(Exclusive.Name)]
 public sealed class RecordedResponseTests : IDisposable
 {
     private readonly WhatIfShell _shell = new();
@@ -15,10 +14,9 @@ public sealed class RecordedResponseTests : IDisposable
     // Shortly after the election, the health report is still empty. The real cluster was lost each time.
     [Theory]
     [InlineData("asked-after-election", 0, "lost")]
-    [InlineData("asked-after-election", 1, "lost")]
-    [InlineData("asked-after-election", 2, "lost")]
+    [LongData("asked-after-election", 1, "lost")]
+    [LongData("asked-after-election", 2, "lost")]
     [InlineData("asked-at-rest", 0, "weakened")]
-    [Extended]
     public async Task The_verdict_is_that_of_the_real_cluster(string name, int run, string grade)
     {
         JsonNode recording = JsonNode.Parse(Golden.Read($"tests/data/WhatIf/responses/{name}.json"))![run]!;

@@ -3,8 +3,7 @@ using System.Text.Json.Nodes;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary><c>raftsim what-if</c> tries remedies when the cluster is lost or an expectation fails.</summary>
-[Extended]
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class WhatIfAdviceTests : IDisposable
 {
     private readonly WhatIfShell _shell = new();

@@ -7,8 +7,7 @@ using RaftSim.Runtime;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>The check-up of <c>raftsim what-if</c>: the usual questions, in one table.</summary>
-[Extended]
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class WhatIfCheckUpTests : IDisposable
 {
     private readonly WhatIfShell _shell = new();

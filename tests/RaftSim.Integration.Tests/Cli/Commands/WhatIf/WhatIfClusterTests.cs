@@ -8,8 +8,7 @@ using RaftSim.Runtime;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary><c>raftsim what-if --from</c>: the question is about a running cluster, which is only read.</summary>
-[Extended]
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class WhatIfClusterTests : IDisposable
 {
     // As the original program answers: votes in Raft's order, everything else in the tags of the members.

@@ -6,7 +6,8 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary><c>raftsim what-if</c>: a question is asked of the simulator, and its answer is a story.</summary>
-[Collection(Exclusive.Name)]
+[Deterministic]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class WhatIfCommandTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();

@@ -6,7 +6,7 @@ using RaftSim.Client;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary><c>what-if --from</c> about a cluster whose outage has just begun.</summary>
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class WhatIfDoubtTests : IDisposable
 {
     private readonly WhatIfShell _shell = new();
@@ -42,7 +42,6 @@ public sealed class WhatIfDoubtTests : IDisposable
     [InlineData("n2", "alive", "n1 does not respond")]
     [InlineData("n2", "leaving", "n1 is leaving")]
     [InlineData("n1", "leaving", "n1 is leaving")]
-    [Extended]
     public async Task A_server_in_doubt_is_down(string leader, string status, string reason)
     {
         FakeNomad nomad = new(new("n1") { Status = status, IsFrozen = true }, new("n2"), new("n3")) { Leader = leader };

@@ -5,8 +5,7 @@ using System.Text.RegularExpressions;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>After Ctrl+C, <c>raftsim what-if</c> prints what it knows so far, marks it as partial, and ends with 1.</summary>
-[Extended]
-[Collection(Exclusive.Name)]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class WhatIfInterruptionTests
 {
     [Fact]

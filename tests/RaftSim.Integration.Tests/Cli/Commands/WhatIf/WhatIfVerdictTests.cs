@@ -3,7 +3,8 @@ using System.Text.Json.Nodes;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests that a verdict gives its reason and its low point, and that the joining of Nomad decides it.</summary>
-[Collection(Exclusive.Name)]
+[Deterministic]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class WhatIfVerdictTests : IDisposable
 {
     private const string Nomad = "what-if --product nomad --no-advice ";
