@@ -11,9 +11,6 @@ namespace RaftSim.Runtime;
 /// </summary>
 public sealed class ClientSession : IAsyncDisposable
 {
-    // Timeouts beyond the range of a timer are treated as infinite.
-    private static readonly TimeSpan _timerMax = TimeSpan.FromDays(24);
-
     private readonly IReadOnlyList<IOperator> _servers;
     private readonly TimeProvider _time;
     private readonly MonotonicClock _clock;
@@ -21,6 +18,7 @@ public sealed class ClientSession : IAsyncDisposable
     private readonly SessionCalls _calls;
     private readonly Dictionary<SessionCall, TaskCompletionSource> _slotWaiters = [];
     private readonly CancellationTokenSource _closing = new();
+    private readonly Lazy<Task> _disposal;
     private SessionProvider? _provider;
     private Task _keepAlive = Task.CompletedTask;
 
@@ -30,6 +28,7 @@ public sealed class ClientSession : IAsyncDisposable
         _time = options.Time;
         _clock = new MonotonicClock(_time);
         _calls = new SessionCalls(() => servers.Count, options.Lifetime, options.RepeatFor);
+        _disposal = new(CloseAsync);
     }
 
     /// <summary>The session ID: the index of the entry that opened it.</summary>
@@ -189,10 +188,13 @@ public sealed class ClientSession : IAsyncDisposable
 
     /// <summary>
     /// Closes the session. Tries each server once until one succeeds, which can take as long as a server waits for a leader. If
-    /// all fail, the session expires at the end of its lifetime.
+    /// all fail, the session expires at the end of its lifetime. A second call only waits.
     /// </summary>
-    public async ValueTask DisposeAsync()
+    public ValueTask DisposeAsync() => new(_disposal.Value);
+
+    private async Task CloseAsync()
     {
+        // An abandoned session has expired.
         if (_closing.IsCancellationRequested)
         {
             return;
@@ -204,7 +206,7 @@ public sealed class ClientSession : IAsyncDisposable
         {
             await SendWithRetriesAsync(_calls.Close(_clock.Now), null, CancellationToken.None).ConfigureAwait(false);
         }
-        else if (_provider.Current is { } current)
+        else if (await _provider.LastOpenedAsync().ConfigureAwait(false) is { } current)
         {
             await current.DisposeAsync().ConfigureAwait(false);
         }
@@ -243,7 +245,7 @@ public sealed class ClientSession : IAsyncDisposable
 
     private async Task<bool> WaitForSlotAsync(Task slot, CancellationToken cancellationToken)
     {
-        TimeSpan timeout = _calls.QueueTimeout?.ToTimeSpan() is { } limit && limit < _timerMax ? limit : Timeout.InfiniteTimeSpan;
+        TimeSpan timeout = _calls.QueueTimeout?.ToTimerDelay() ?? Timeout.InfiniteTimeSpan;
         try
         {
             await slot.WaitAsync(timeout, _time, cancellationToken).ConfigureAwait(false);

@@ -13,6 +13,13 @@ internal sealed class SessionProvider(IOperator server, ClientSessionOptions opt
     /// <summary>The latest session, if one was opened.</summary>
     public ClientSession? Current => _opening is { IsCompletedSuccessfully: true } opened ? opened.Result.Session : null;
 
+    /// <summary>Waits for an attempt to open a session that is in progress, and then returns <see cref="Current"/>.</summary>
+    public async Task<ClientSession?> LastOpenedAsync()
+    {
+        await (_opening ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return Current;
+    }
+
     /// <summary>
     /// Applies a command exactly once. If its session expires, the command is not retried, because it may have been applied.
     /// </summary>

@@ -19,6 +19,9 @@ internal sealed class RaftServerService(
     ServerHost server, IOptions<HostOptions> host, IOptions<RaftServerOptions> options, IHostApplicationLifetime lifetime)
     : BackgroundService, IHostedLifecycleService
 {
+    // A failed start throws to the application, which decides on the exit code.
+    private bool _hasStarted;
+
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public override async Task StartAsync(CancellationToken cancellationToken)
@@ -32,6 +35,7 @@ internal sealed class RaftServerService(
             throw UnhandledFailureHandler.MarkAsShutdown(e);
         }
 
+        _hasStarted = true;
         await base.StartAsync(cancellationToken).ConfigureAwait(false);
     }
 
@@ -43,7 +47,7 @@ internal sealed class RaftServerService(
         if (server.Status is { Role: RaftRole.Leader, Configuration.VoterCount: > 1 })
         {
             Task transfer = server.RequestAsync(new TransferLeadershipRequest(null, null), cancellationToken);
-            await transfer.WaitAsync(options.Value.ElectionTimeout.ToTimeSpan(), options.Value.SystemTime, cancellationToken)
+            await transfer.WaitAsync(options.Value.ElectionTimeout.ToTimerDelay(), options.Value.SystemTime, cancellationToken)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
@@ -58,6 +62,9 @@ internal sealed class RaftServerService(
     public override async Task StopAsync(CancellationToken cancellationToken)
     {
         await server.StopAsync(CancellationToken.None).ConfigureAwait(false);
+
+        // ExecuteAsync may be cancelled before it has seen a failure.
+        SetExitCodeIfFailed();
         await base.StopAsync(cancellationToken).ConfigureAwait(false);
     }
 
@@ -69,12 +76,19 @@ internal sealed class RaftServerService(
         {
             await server.Completion.WaitAsync(stoppingToken).ConfigureAwait(false);
         }
-        catch (ServerFailedException)
-            when (host.Value.BackgroundServiceExceptionBehavior == BackgroundServiceExceptionBehavior.StopHost)
+        finally
         {
-            // The .NET 10 host would exit with code 0, and a supervisor would not restart the process.
-            Environment.ExitCode = Environment.ExitCode == 0 ? 1 : Environment.ExitCode;
-            throw;
+            SetExitCodeIfFailed();
+        }
+    }
+
+    // The .NET 10 host would exit with code 0, and a supervisor would not restart the process.
+    private void SetExitCodeIfFailed()
+    {
+        if (_hasStarted && server.Completion.IsFaulted && Environment.ExitCode == 0
+            && host.Value.BackgroundServiceExceptionBehavior == BackgroundServiceExceptionBehavior.StopHost)
+        {
+            Environment.ExitCode = 1;
         }
     }
 }

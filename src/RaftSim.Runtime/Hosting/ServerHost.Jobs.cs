@@ -12,12 +12,7 @@ public sealed partial class ServerHost
     public async Task RunLeaderJobAsync(Func<Tenure, CancellationToken, Task> job, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(job);
-        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        Task runs = new LeaderJobRunner(this, _inbox, _clock, _time, _logger).RunAsync(job, stopping.Token);
-
-        // A server that could not start has no loop.
-        await Task.WhenAny(runs, _loopEnded.Task, Completion).ConfigureAwait(false);
-        await stopping.CancelAsync().ConfigureAwait(false);
-        await runs.ConfigureAwait(false);
+        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _closing.Token);
+        await new LeaderJobRunner(this, _inbox, _clock, _time, _logger).RunAsync(job, stopping.Token).ConfigureAwait(false);
     }
 }

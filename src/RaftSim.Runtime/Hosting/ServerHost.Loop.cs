@@ -137,6 +137,11 @@ public sealed partial class ServerHost
         }
 
         DeliverEvents();
+        if (_node.IsStarted)
+        {
+            _started.TrySetResult();
+        }
+
         DeliverReplies();
         _metrics.EndRound(startedAt);
         if (_node.IsReadyToStop)
@@ -176,7 +181,7 @@ public sealed partial class ServerHost
             || last.ConfigurationIndex != now.ConfigurationIndex || last.IsStarted != _node.IsStarted
             || last.HasApplyBacklog != raft.HasApplyBacklog)
         {
-            Volatile.Write(ref _status, new ServerStatus
+            Publish(new ServerStatus
             {
                 IsStarted = _node.IsStarted,
                 Id = _node.Id,
@@ -196,15 +201,27 @@ public sealed partial class ServerHost
                 ConfigurationIndex = now.ConfigurationIndex,
                 Configuration = now.Configuration,
             });
-            if (_statusObservers.All is { Count: > 0 } observers)
-            {
-                observers.ToList().ForEach(observer => observer());
-            }
         }
+    }
 
-        if (_node.IsStarted)
+    // Called before a message is sent. Its receiver may complete a client's transfer before this round has ended, and the client
+    // may then read this server's status.
+    private void PublishLeadership()
+    {
+        ServerStatus last = _status;
+        if (last.IsStarted && _node!.Consensus is { } raft
+            && (last.Role != raft.Role || last.Term != raft.Term || last.Leader != raft.Leader))
         {
-            _started.TrySetResult();
+            Publish(last with { Role = raft.Role, Term = raft.Term, Leader = raft.Leader });
+        }
+    }
+
+    private void Publish(ServerStatus status)
+    {
+        Volatile.Write(ref _status, status);
+        if (_statusObservers.All is { Count: > 0 } observers)
+        {
+            observers.ToList().ForEach(observer => observer());
         }
     }
 

@@ -41,7 +41,39 @@ public sealed partial class ServerHost
 
         call.RegisterCancellation(cancellationToken);
         Task<ServerReply> replyTask = _metrics.MeasuresRequests ? MeasureAsync(call, startedAt) : call.Task;
-        return request is GetAgentRequest ? AddSetupAsync(replyTask) : replyTask;
+        return request switch
+        {
+            GetAgentRequest => AddSetupAsync(replyTask),
+            TransferLeadershipRequest or RestoreSnapshotRequest { Step.Verb: RestoreVerb.Commit } =>
+                AwaitLocalOutcomeAsync(replyTask, cancellationToken),
+            _ => replyTask,
+        };
+    }
+
+    // The leader's reply to a forwarded request can arrive before this server has heard from the new leader, or has applied the
+    // restore. The request has succeeded either way, so the end of the wait is no error.
+    private async Task<ServerReply> AwaitLocalOutcomeAsync(Task<ServerReply> replyTask, CancellationToken cancellationToken)
+    {
+        ServerReply reply = await replyTask.ConfigureAwait(false);
+        if (reply is TransferLeadershipReply transfer && transfer.From != transfer.To)
+        {
+            await WaitAsync(status => !status.Leader.IsNone && status.Leader != transfer.From, _options.ElectionTimeout)
+                .ConfigureAwait(false);
+        }
+        else if (reply is CommandReply restored)
+        {
+            await WaitAsync(status => status.Applied >= restored.Index, _options.RequestTimeout).ConfigureAwait(false);
+        }
+
+        return reply;
+
+        async Task WaitAsync(Func<ServerStatus, bool> condition, Duration limit)
+        {
+            using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            Task timeout = Task.Delay(limit.ToTimerDelay(), _options.SystemTime, waiting.Token);
+            await Task.WhenAny(WhenStatusAsync(condition, waiting.Token), timeout, _loopEnded.Task).ConfigureAwait(false);
+            await waiting.CancelAsync().ConfigureAwait(false);
+        }
     }
 
     private async Task<ServerReply> AddSetupAsync(Task<ServerReply> replyTask)

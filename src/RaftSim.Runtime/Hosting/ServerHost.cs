@@ -40,6 +40,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _loopEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly CancellationTokenSource _closing = new();
     private readonly Lock _lifecycle = new();
     private readonly PauseGate _pause = new();
 
@@ -327,6 +328,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     // reopened from then on.
     private async Task CloseAsync()
     {
+        await _closing.CancelAsync().ConfigureAwait(false);
         FailPendingCalls();
         _resources.Link?.Close();
         await DisposeAsync(_transport, "the transport").ConfigureAwait(false);
@@ -344,16 +346,17 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         {
             ServerLog.Stopped(_logger, Name);
             await FlushOutputAsync().ConfigureAwait(false);
-            _started.TrySetException(new ServerFailedException($"{Name} was stopped before it had started"));
             _completion.TrySetResult();
         }
         else
         {
             ServerLog.Failed(_eventLogger, Name, _failure.Message, _failure.InnerException);
             await FlushOutputAsync().ConfigureAwait(false);
-            _started.TrySetException(_failure);
             _completion.TrySetException(_failure);
         }
+
+        // After the completion, so that a caller whose start has failed finds the server stopped.
+        _started.TrySetException(_failure ?? new ServerFailedException($"{Name} was stopped before it had started"));
 
         // Reading the exceptions marks them as observed. Otherwise one that nobody awaits would raise UnobservedTaskException.
         _ = _started.Task.Exception;
@@ -365,7 +368,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     {
         try
         {
-            await apply.Ended.WaitAsync(_options.RequestTimeout.ToTimeSpan(), _options.SystemTime).ConfigureAwait(false);
+            await apply.Ended.WaitAsync(_options.RequestTimeout.ToTimerDelay(), _options.SystemTime).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
@@ -404,6 +407,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     {
         public bool TrySend(in Envelope envelope)
         {
+            host.PublishLeadership();
             if (envelope.Message.Kind == ServerMessageKind.ForwardReply && ServerTraces.IsEnabled)
             {
                 host._traces.RecordReply((ForwardedReply)envelope.Message.Body!);

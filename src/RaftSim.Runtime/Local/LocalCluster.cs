@@ -19,6 +19,7 @@ public sealed partial class LocalCluster : IAsyncDisposable
     private bool _hasStarted;
     private volatile bool _isDisposed;
     private readonly Observers<Action<LocalServer, ServerEvent>> _observers = new();
+    private readonly Observers<Action> _stateObservers = new();
     private readonly Lock _completionLock = new();
     private volatile TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -53,7 +54,15 @@ public sealed partial class LocalCluster : IAsyncDisposable
     /// Completes when the cluster is disposed. Faults with <see cref="ServerFailedException"/> as soon as one of its servers
     /// fails. Once all failed servers have been restarted, this is a new task.
     /// </summary>
-    public Task Completion => _completion.Task;
+    public Task Completion
+    {
+        get
+        {
+            // A server's failure is visible on that server before its continuation has reported it here.
+            UpdateCompletion();
+            return _completion.Task;
+        }
+    }
 
     /// <summary>
     /// Starts all servers. Throws <see cref="ServerFailedException"/> with a one-line message if one cannot start, after stopping
@@ -102,15 +111,20 @@ public sealed partial class LocalCluster : IAsyncDisposable
     /// </summary>
     public IDisposable Subscribe(Action<LocalServer, ServerEvent> observer) => _observers.Add(observer);
 
-    /// <summary>Waits until a server leads. Throws <see cref="ServerFailedException"/> when a server fails meanwhile.</summary>
+    /// <summary>
+    /// Waits until a server leads. Throws <see cref="ServerFailedException"/> when a server fails meanwhile, and
+    /// <see cref="ObjectDisposedException"/> when the cluster is disposed.
+    /// </summary>
     public async Task<LocalServer> WaitForLeaderAsync(CancellationToken cancellationToken = default)
     {
         TaskCompletionSource<LocalServer> found = new(TaskCreationOptions.RunContinuationsAsynchronously);
         using IDisposable subscription = Subscribe((_, _) => Check());
+        using IDisposable stateSubscription = _stateObservers.Add(Check);
         Check();
         Task first = await Task.WhenAny(found.Task, Completion).WaitAsync(cancellationToken).ConfigureAwait(false);
         await first.ConfigureAwait(false);
-        return await found.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
+        ObjectDisposedException.ThrowIf(!found.Task.IsCompleted, this);
+        return await found.Task.ConfigureAwait(false);
 
         void Check()
         {
@@ -131,6 +145,7 @@ public sealed partial class LocalCluster : IAsyncDisposable
             await server.CloseListenerAsync().ConfigureAwait(false);
         }
 
+        UpdateCompletion();
         _completion.TrySetResult();
     }
 
@@ -147,7 +162,7 @@ public sealed partial class LocalCluster : IAsyncDisposable
 
         // A local cluster is for tests and demonstrations.
         server.Ephemeral = server.DataFolder is null;
-        return new LocalServer(_options, server, OnEvent, UpdateCompletion);
+        return new LocalServer(_options, server, OnEvent, OnStateChanged);
     }
 
     private void OnEvent(LocalServer server, ServerEvent serverEvent)
@@ -155,6 +170,16 @@ public sealed partial class LocalCluster : IAsyncDisposable
         foreach (Action<LocalServer, ServerEvent> observer in _observers.All)
         {
             observer(server, serverEvent);
+        }
+    }
+
+    // A server has started, failed, resumed or reconnected. A leader that resumes or reconnects raises no event.
+    private void OnStateChanged()
+    {
+        UpdateCompletion();
+        foreach (Action observer in _stateObservers.All)
+        {
+            observer();
         }
     }
 

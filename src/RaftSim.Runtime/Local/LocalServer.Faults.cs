@@ -47,6 +47,8 @@ public sealed partial class LocalServer
             Require(LocalServerState.Paused);
             EndPause();
         }
+
+        _onStateChanged();
     }
 
     /// <summary>
@@ -70,6 +72,8 @@ public sealed partial class LocalServer
             Require(LocalServerState.CutOff);
             _link!.Restore();
         }
+
+        _onStateChanged();
     }
 
     private void EndPause()

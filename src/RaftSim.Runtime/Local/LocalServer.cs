@@ -11,7 +11,7 @@ public sealed partial class LocalServer : IOperator
 {
     private readonly LocalClusterOptions _cluster;
     private readonly Action<LocalServer, ServerEvent> _onEvent;
-    private readonly Action _onFailureChanged;
+    private readonly Action _onStateChanged;
     private volatile ServerHost? _lastStartedHost;
     private readonly MemoryDisk _memoryDisk = new();
     private readonly ScratchDirectory _scratch = new();
@@ -23,12 +23,12 @@ public sealed partial class LocalServer : IOperator
         LocalClusterOptions cluster,
         RaftServerOptions options,
         Action<LocalServer, ServerEvent> onEvent,
-        Action onFailureChanged)
+        Action onStateChanged)
     {
         _cluster = cluster;
         Options = options;
         _onEvent = onEvent;
-        _onFailureChanged = onFailureChanged;
+        _onStateChanged = onStateChanged;
     }
 
     /// <inheritdoc/>
@@ -104,7 +104,7 @@ public sealed partial class LocalServer : IOperator
 
         await host.StartAsync(cancellationToken).ConfigureAwait(false);
         _lastStartedHost = host;
-        _onFailureChanged();
+        _onStateChanged();
         _ = WatchAsync(host);
         _job = _cluster.LeaderJob is { } job ? RunAfterAsync(_job, host, job) : _job;
     }
@@ -175,7 +175,7 @@ public sealed partial class LocalServer : IOperator
         }
         catch (ServerFailedException)
         {
-            _onFailureChanged();
+            _onStateChanged();
         }
     }
 }

@@ -24,6 +24,7 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
     private readonly CancellationTokenSource _closing = new();
     private readonly Lock _gate = new();
     private readonly Prng _prng;
+    private readonly Lazy<Task> _disposal;
     private Socket? _listener;
     private IPEndPoint? _bound;
     private TcpTransportSender? _urgentSender;
@@ -66,6 +67,7 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
         Rejections = new(Logger, Time);
         _received = received;
         _unreachable = unreachable;
+        _disposal = new(CloseAsync);
         _prng = new(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
     }
 
@@ -134,17 +136,14 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
 
     /// <summary>
     /// Shuts the transport down. When this completes, all threads and connections have ended, and no more messages are
-    /// delivered. Messages that were not sent are lost. A second call does nothing. Must not be called from a callback.
+    /// delivered. Messages that were not sent are lost. A second call only waits. Must not be called from a callback.
     /// </summary>
-    public async ValueTask DisposeAsync()
+    public ValueTask DisposeAsync() => new(_disposal.Value);
+
+    private async Task CloseAsync()
     {
         lock (_gate)
         {
-            if (_isClosed)
-            {
-                return;
-            }
-
             _isClosed = true;
         }
 
