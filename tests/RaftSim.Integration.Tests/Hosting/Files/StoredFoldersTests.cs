@@ -113,6 +113,9 @@ public sealed class StoredFoldersTests : IAsyncLifetime, IDisposable
     [InlineData("0.2.0", Engines.DotNext)]
     [InlineData("0.3.0", Engines.Builtin)]
     [InlineData("0.3.0", Engines.DotNext)]
+    [InlineData("0.4.0", Engines.Builtin)]
+    [InlineData("0.4.0", Engines.DotNext)]
+    [Vetted]
     public async Task Everything_that_a_release_stored_is_read_back(string release, string engine)
     {
         string name = $"release-{release}-{engine}";
@@ -159,10 +162,12 @@ public sealed class StoredFoldersTests : IAsyncLifetime, IDisposable
     [Theory]
     [InlineData("release-0.1.0", Engines.Builtin)]
     [InlineData("release-0.3.0-builtin", Engines.Builtin)]
+    [InlineData("release-0.4.0-builtin", Engines.Builtin)]
     [InlineData("access-dotnext", Engines.DotNext)]
     [InlineData("variables-dotnext", Engines.DotNext)]
     [InlineData("release-0.2.0-dotnext", Engines.DotNext)]
     [InlineData("release-0.3.0-dotnext", Engines.DotNext)]
+    [InlineData("release-0.4.0-dotnext", Engines.DotNext)]
     public async Task One_server_of_an_earlier_release_is_inspected_and_recovered(string name, string engine)
     {
         await Archives.ExtractStoredAsync(name + ".tar.gz", _folder.Path);
