@@ -10,7 +10,7 @@ namespace RaftSim.DotNext;
 /// DotNext runs on its own threads. Its results become visible only at the next <see cref="Tick"/> or
 /// <see cref="TryTakeReady"/>, so that no state changes in the middle of a step.
 /// </summary>
-internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
+internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDisposable
 {
     // The payload of the no-op entry, which shows that a leader has committed an entry in its term.
     private static readonly byte[] _noop = [0];
@@ -295,6 +295,9 @@ internal sealed class DotNextConsensus : IConsensus, IAsyncDisposable
             Node!.Entries.SnapshotInstalled(snapshot.Last);
         }
     }
+
+    /// <inheritdoc/>
+    public RaftSample? Sample(LogIndex from) => Node is { IsStarted: true } node ? LogSampler.Sample(node, from) : null;
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => Node?.DisposeAsync() ?? ValueTask.CompletedTask;

@@ -59,4 +59,7 @@ public sealed record EngineServices
 
     /// <summary>Creates loggers.</summary>
     public required ILoggerFactory Loggers { get; init; }
+
+    /// <inheritdoc cref="RaftServerOptions.BeforeSync"/>
+    internal Action? BeforeSync { get; init; }
 }

@@ -57,6 +57,9 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     /// <summary>Called before a term from another server is stored.</summary>
     public Action<long> UpdatingTerm { get; init; } = static _ => { };
 
+    /// <inheritdoc cref="Runtime.RaftServerOptions.BeforeSync"/>
+    public Action? BeforeSync { get; init; }
+
     /// <summary>The size limits of a message to a follower.</summary>
     public AppendLimits Limits { get; init; } = AppendLimits.None;
 
@@ -263,6 +266,11 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
                 await FlushLockedAsync(token).ConfigureAwait(false);
             }
 
+            if (endIndex > DurableIndex)
+            {
+                BeforeSync?.Invoke();
+            }
+
             long count = await CommitAsync(endIndex, token).ConfigureAwait(false);
             MarkDurable(endIndex, _overwrites);
             return count;
@@ -364,6 +372,11 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     {
         int overwrites = Volatile.Read(ref _overwrites);
         long end = LastEntryIndex;
+        if (end > DurableIndex)
+        {
+            BeforeSync?.Invoke();
+        }
+
         await FlushAsync(token).ConfigureAwait(false);
 
         // A heartbeat has written nothing.

@@ -65,6 +65,7 @@ internal sealed class DotNextNode : IAsyncDisposable
         {
             OnLeaderContact = () => Volatile.Write(ref _leaderContactAt, services.Clock().Nanos),
             UpdatingTerm = term => MemberAdvertisement.PrepareForTerm(this, term),
+            BeforeSync = services.BeforeSync,
             Majority = MajorityIndex,
             Limits = new(options.AppendEntriesMax, options.AppendBytesMax),
             MemberLagging = () => FireAndForget(Volatile.Read(ref _cluster)?.ForceReplicationAsync(_stopping.Token).AsTask()),

@@ -81,6 +81,9 @@ public sealed class FileDisk : IDisk, IDisposable
         _lock.Dispose();
     }
 
+    /// <inheritdoc cref="RaftServerOptions.BeforeSync"/>
+    internal Action? BeforeSync { get; set; }
+
     /// <summary>Sets the metrics that record sync latency. Must be called before the first operation.</summary>
     internal void SetMetrics(ServerMetrics metrics) => _metrics = metrics;
 
@@ -248,6 +251,7 @@ public sealed class FileDisk : IDisk, IDisposable
     private void Sync(in DiskOp op)
     {
         long? startedAt = _metrics?.BeginSync();
+        BeforeSync?.Invoke();
         if (op.Kind == DiskOpKind.Sync)
         {
             FileSync.Sync(Open(op.File), PathOf(op.File));

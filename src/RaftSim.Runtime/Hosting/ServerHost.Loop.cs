@@ -130,6 +130,7 @@ public sealed partial class ServerHost
         _node!.Handle(inputs, now);
         (_transport as TcpTransport)?.Flush();
         PublishStatus();
+        _options.RoundObserver?.Invoke(_node);
         _metrics.RecordRound(_node, now);
         if (tracedAt != default && _node.Consensus is { } raft)
         {

@@ -249,6 +249,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             _inbox.TryPost(ServerInput.DiskCompleted(completion), wakes: !(_allowsInline && _disk is FileDisk)));
         _engine = _options.Engine?.Open(ServicesFor(_options.Engine));
         (_disk as FileDisk)?.SetMetrics(_metrics);
+        (_disk as FileDisk)?.BeforeSync = _options.BeforeSync;
         _apply = new ApplyStage(Name, _stateMachine, _inbox, Fail)
         {
             Metrics = _metrics,
@@ -299,6 +300,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         Wake = () => _inbox.TryPost(default),
         Fail = Fail,
         Loggers = _loggers,
+        BeforeSync = _options.BeforeSync,
     };
 
     private IStreamTransport? StreamsOf(ITransport? transport) =>

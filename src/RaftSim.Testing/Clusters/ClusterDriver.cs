@@ -76,7 +76,16 @@ internal abstract class ClusterDriver(ClusterSetup setup) : IAsyncDisposable
 
     public abstract void SetLoss(int percent);
 
-    /// <summary>Heals all network faults.</summary>
+    public abstract void CutStream(int from, int to, int bytes);
+
+    public abstract void RefuseConnections(int from, int to);
+
+    /// <summary>Resets the connections between two servers.</summary>
+    public abstract void ResetConnections(int one, int other);
+
+    public abstract void SetSyncLatency(int server, int milliseconds);
+
+    /// <summary>Heals all faults of the network and the disks.</summary>
     public abstract void Heal();
 
     /// <summary>Records that the removal of a server was acknowledged.</summary>

@@ -18,6 +18,8 @@ internal class RealCluster : ClusterDriver
     private readonly ConcurrentDictionary<string, IStateMachine> _machines = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<Term, ServerAddress> _leaders = new();
     private readonly ResultComparison _results = new();
+    private readonly RaftInvariants _invariants = new();
+    private readonly ConcurrentDictionary<int, TimeSpan> _syncLatencies = new();
     private LocalCluster? _cluster;
     private int _created;
     private bool _hasCore;
@@ -57,7 +59,7 @@ internal class RealCluster : ClusterDriver
     {
         await Task.Delay(TimeSpan.FromMilliseconds(TickMilliseconds), TimeProvider.System);
         await (Nodes.Completion.IsFaulted ? Nodes.Completion : Task.CompletedTask);
-        CheckFailedException.ThrowIf(_electionViolation ?? _results.Violation);
+        CheckFailedException.ThrowIf(_electionViolation ?? _invariants.Violation ?? _results.Violation);
     }
 
     public override void After(int milliseconds, Action action) =>
@@ -132,11 +134,33 @@ internal class RealCluster : ClusterDriver
         }
     }
 
-    public override void Heal() => Network.Heal();
+    public override void CutStream(int from, int to, int bytes) => Link(from, to).CutAfter(bytes);
+
+    public override void RefuseConnections(int from, int to) => Link(from, to).RefuseConnections();
+
+    public override void ResetConnections(int one, int other)
+    {
+        Link(one, other).Reset();
+        Link(other, one).Reset();
+    }
+
+    public override void SetSyncLatency(int server, int milliseconds) =>
+        _syncLatencies[server] = TimeSpan.FromMilliseconds(milliseconds);
+
+    public override void Heal()
+    {
+        Network.Heal();
+        _syncLatencies.Clear();
+    }
+
+    public override Task CheckConvergedAsync(ScheduleRun run) => run.RequireAsync(
+        "the servers did not agree on the voters",
+        () => Task.FromResult(run.Members.Select(server => _invariants.VotersOf(Nodes.Servers[server].Name))
+            .Distinct(StringComparer.Ordinal).ToArray() is [{ Length: > 0 }]));
 
     public override async ValueTask DisposeAsync()
     {
-        Network.Heal();
+        Heal();
         await (_cluster?.DisposeAsync() ?? ValueTask.CompletedTask);
         _directory.Delete();
         _ = _hasCore ? _cores.Release() : 0;
@@ -150,6 +174,8 @@ internal class RealCluster : ClusterDriver
         options.Engine = _engine;
         options.DataFolder = Path.Combine(_directory.Path, options.Name);
         options.ApplyObserver = _results.ObserverOf(options.Name);
+        options.RoundObserver = node => _invariants.Observe(options.Name, node);
+        options.BeforeSync = () => Task.Delay(_syncLatencies.GetValueOrDefault(server), TimeProvider.System).Wait();
     }
 
     private static async Task ThenAsync(Task first, Action action)

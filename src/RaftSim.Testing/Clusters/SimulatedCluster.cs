@@ -7,6 +7,10 @@ namespace RaftSim.Testing;
 /// <summary>Runs a schedule in a <see cref="SimWorld"/>. Every method completes synchronously.</summary>
 internal class SimulatedCluster(ClusterSetup setup) : ClusterDriver(setup)
 {
+    // A sync of the simulator's disk takes about half a millisecond.
+    private const int SyncsPerMillisecond = 2;
+
+    private readonly SortedSet<int> _slowDisks = [];
     private SimWorld? _world;
     private int _added;
 
@@ -79,8 +83,28 @@ internal class SimulatedCluster(ClusterSetup setup) : ClusterDriver(setup)
     public override void SetLoss(int percent) =>
         World.Network.Options = World.Network.Options with { DropPerMille = percent * 10 };
 
+    // The simulator delivers whole messages or none.
+    public override void CutStream(int from, int to, int bytes) => ResetConnections(from, to);
+
+    // Each server sends only on connections that it has opened.
+    public override void RefuseConnections(int from, int to) => World.Block(from, to);
+
+    public override void ResetConnections(int one, int other) => World.ResetLink(one, other);
+
+    public override void SetSyncLatency(int server, int milliseconds)
+    {
+        _slowDisks.Add(server);
+        World.SlowDisk(server, Math.Max(1, milliseconds * SyncsPerMillisecond));
+    }
+
     public override void Heal()
     {
+        foreach (int server in _slowDisks)
+        {
+            World.SlowDisk(server, 1);
+        }
+
+        _slowDisks.Clear();
         World.Network.Options = LinkOptions.Calm;
         World.Heal();
     }

@@ -9,6 +9,9 @@ public sealed class FaultScheduleGenerator
     // Shorter than an election timeout, longer than one, and long enough for autopilot to prune a server.
     private static readonly Gen<int> _milliseconds = Gen.Elements(50, 100, 200, 200, 700, 1_500);
 
+    // From inside the header of one message to after several messages.
+    private static readonly Gen<int> _cutBytes = Gen.OneOf(Gen.Choose(0, 500), Gen.Choose(0, 5_000));
+
     /// <summary>The number of servers at the start. Default: 3, and sometimes 5.</summary>
     public Gen<int> Servers { get; set; } = Gen.Elements(3, 3, 5);
 
@@ -62,9 +65,25 @@ public sealed class FaultScheduleGenerator
             from seed in Gen.Choose(1, 999_999)
             from count in Gen.Choose((StepsMax + 1) / 2, StepsMax)
             from steps in Gen.Frequency(WeightedSteps(servers)).ArrayOf(count)
-            select new FaultSchedule(servers, (ulong)seed, steps);
+            from start in Gen.Frequency((3, Gen.Constant<FaultStep[]>([])), (1, MissedChanges(servers)))
+            let fits = start.Length <= count && Array.TrueForAll(start, step => IsAllowed(step.Kind))
+            select new FaultSchedule(servers, (ulong)seed, fits ? [.. start, .. steps[start.Length..]] : steps);
         return Arb.From(schedules, Shrink);
     }
+
+    // A server misses two membership changes. Its first messages afterwards are cut off, and then it can reach only one other
+    // server. Independent steps almost never come in this order.
+    private static Gen<FaultStep[]> MissedChanges(int servers) =>
+        from lagging in Gen.Choose(0, servers - 1)
+        from other in Gen.Choose(0, servers - 1)
+        from second in Gen.Elements(FaultStep.Join(), FaultStep.Leave(other))
+        from bytes in _cutBytes
+        select new[]
+        {
+            FaultStep.Partition(lagging), FaultStep.Join(), FaultStep.Wait(700), second, FaultStep.Wait(700),
+            FaultStep.CutStream(FaultStep.Leader, lagging, bytes), FaultStep.Heal(), FaultStep.Partition(lagging, other),
+            FaultStep.RefuseConnections(other, lagging), FaultStep.Wait(1_500),
+        };
 
     // Removes half of the steps, then quarters, and so on. After that, it simplifies what remains.
     private static IEnumerable<FaultSchedule> Shrink(FaultSchedule schedule)
@@ -88,6 +107,8 @@ public sealed class FaultScheduleGenerator
             yield return new(schedule.Servers, schedule.Seed, [.. steps[..at], routed.ViaLeader!, .. steps[(at + 1)..]]);
         }
     }
+
+    private bool IsAllowed(FaultStepKind kind) => Weights.TryGetValue(kind, out int weight) && weight > 0;
 
     private string? Validate()
     {
@@ -134,6 +155,14 @@ public sealed class FaultScheduleGenerator
                 from milliseconds in Gen.Elements(10, 50, 130)
                 select FaultStep.Latency(one, other, milliseconds),
             FaultStepKind.Loss => Gen.Elements(5, 20).Select(FaultStep.Loss),
+            FaultStepKind.CutStream =>
+                from sender in any
+                from receiver in numbered
+                from bytes in _cutBytes
+                select FaultStep.CutStream(sender, receiver, bytes),
+            FaultStepKind.RefuseConnections => any.Zip(numbered, FaultStep.RefuseConnections),
+            FaultStepKind.ResetConnections => Gen.Constant(FaultStep.ResetConnections()),
+            FaultStepKind.SlowSync => any.Zip(Gen.Elements(20, 100, 500), FaultStep.SlowSync),
             FaultStepKind.Heal => Gen.Constant(FaultStep.Heal()),
             FaultStepKind.Join => Gen.Constant(FaultStep.Join()),
             FaultStepKind.Leave => any.Select(FaultStep.Leave),

@@ -84,7 +84,33 @@ public sealed class FaultStep
         return new(FaultStepKind.Loss, Do(run => run.Cluster.SetLoss(percent)), Print(percent));
     }
 
-    /// <summary>Ends all partitions, latency and loss.</summary>
+    /// <summary>
+    /// Closes a connection once, when one server has sent another this many more bytes, so usually inside a message.
+    /// <see cref="Heal"/> keeps that pending.
+    /// </summary>
+    public static FaultStep CutStream(int from, int to, int bytes) => new(
+        FaultStepKind.CutStream, OnLink(from, to, (cluster, sender, receiver) => cluster.CutStream(sender, receiver, bytes)),
+        PrintServer(from), PrintServer(to), Print(bytes));
+
+    /// <summary>Keeps one server from connecting to another, and breaks its connections. Those of the other one work.</summary>
+    public static FaultStep RefuseConnections(int from, int to) => new(
+        FaultStepKind.RefuseConnections,
+        OnLink(from, to, static (cluster, client, server) => cluster.RefuseConnections(client, server)),
+        PrintServer(from), PrintServer(to));
+
+    /// <summary>Resets all connections at once, as a proxy does when it reloads. New ones are accepted immediately.</summary>
+    public static FaultStep ResetConnections() => new(FaultStepKind.ResetConnections, Do(static run => run.ResetConnections()));
+
+    /// <summary>Adds latency to each sync of a server's log, up to 60,000 ms.</summary>
+    public static FaultStep SlowSync(int server, int milliseconds)
+    {
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(milliseconds, 60_000);
+        return new(
+            FaultStepKind.SlowSync, Do(run => run.Cluster.SetSyncLatency(run.Resolve(server), milliseconds)),
+            PrintServer(server), Print(milliseconds));
+    }
+
+    /// <summary>Ends all partitions, refusals, latency, loss and slow syncs.</summary>
     public static FaultStep Heal() => new(FaultStepKind.Heal, Do(static run => run.Cluster.Heal()));
 
     /// <summary>Restarts a server that has left, or else starts a new joining server, up to nine in all.</summary>
@@ -125,6 +151,16 @@ public sealed class FaultStep
 
     private static FaultStep ForRequest(FaultStepKind kind, ServerRequest request, byte[] payload) =>
         new(kind, run => run.SendAsync(run.Resolve(Leader), request), PrintPayload(payload)) { Request = request };
+
+    // A server has no link to itself.
+    private static Func<ScheduleRun, Task> OnLink(int from, int to, Action<ClusterDriver, int, int> action) => Do(run =>
+    {
+        (int sender, int receiver) = (run.Resolve(from), run.Resolve(to));
+        if (sender != receiver)
+        {
+            action(run.Cluster, sender, receiver);
+        }
+    });
 
     private static Func<ScheduleRun, Task> Do(Action<ScheduleRun> action) => run =>
     {

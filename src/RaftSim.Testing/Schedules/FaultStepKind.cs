@@ -47,4 +47,16 @@ public enum FaultStepKind
 
     /// <inheritdoc cref="FaultStep.Autopilot"/>
     Autopilot,
+
+    /// <inheritdoc cref="FaultStep.CutStream"/>
+    CutStream,
+
+    /// <inheritdoc cref="FaultStep.RefuseConnections"/>
+    RefuseConnections,
+
+    /// <inheritdoc cref="FaultStep.ResetConnections"/>
+    ResetConnections,
+
+    /// <inheritdoc cref="FaultStep.SlowSync"/>
+    SlowSync,
 }

@@ -181,6 +181,17 @@ internal sealed class ScheduleRun
         }
     }
 
+    public void ResetConnections()
+    {
+        for (int one = 0; one < Cluster.Count; one++)
+        {
+            for (int other = 0; other < one; other++)
+            {
+                Cluster.ResetConnections(one, other);
+            }
+        }
+    }
+
     public void SetLatency(int one, int other, int milliseconds)
     {
         if (one != other)

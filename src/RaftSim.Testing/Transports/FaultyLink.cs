@@ -17,6 +17,11 @@ public sealed class FaultyLink
     private volatile TaskCompletionSource? _unblocked;
     private Task _delivering = Task.CompletedTask;
     private int _delayedMessages;
+    private bool _refusesMessages;
+
+    // Counts the resets, so that a delayed message can tell that its connection is gone.
+    private int _resets;
+    private int? _bytesUntilCut;
 
     internal FaultyLink(Prng random) => _random = random;
 
@@ -70,13 +75,12 @@ public sealed class FaultyLink
     /// <summary>Breaks the streams that were opened in this direction, and refuses new ones. Messages still arrive.</summary>
     public void RefuseStreams()
     {
-        Stream[] open;
         lock (_gate)
         {
-            (IsRefusing, open) = (true, [.. _streams]);
+            IsRefusing = true;
         }
 
-        Array.ForEach(open, static stream => stream.Dispose());
+        BreakStreams();
     }
 
     /// <summary>Ends all faults of this link.</summary>
@@ -85,10 +89,55 @@ public sealed class FaultyLink
         lock (_gate)
         {
             (IsRefusing, Latency, LossPercent) = (false, TimeSpan.Zero, 0);
+            _refusesMessages = false;
             _unblocked?.SetResult();
             _unblocked = null;
             Interceptor?.Release();
             Interceptor = null;
+        }
+    }
+
+    /// <summary>
+    /// Breaks and refuses all connections in this direction, also those for messages. Unlike <see cref="Block"/>, it lets the
+    /// responses pass on streams that were opened in the other direction.
+    /// </summary>
+    internal void RefuseConnections()
+    {
+        lock (_gate)
+        {
+            (IsRefusing, _refusesMessages) = (true, true);
+        }
+
+        Reset();
+    }
+
+    /// <summary>Breaks the streams that were opened in this direction, and loses the messages in transit.</summary>
+    internal void Reset()
+    {
+        Interlocked.Increment(ref _resets);
+        BreakStreams();
+    }
+
+    /// <summary>
+    /// Closes one stream in an orderly way, when this many more bytes have passed in this direction. <see cref="Heal"/> keeps
+    /// that pending. A link that has never had a stream loses its next message instead, since a part of one is never delivered.
+    /// </summary>
+    internal void CutAfter(int bytes)
+    {
+        lock (_gate)
+        {
+            _bytesUntilCut = bytes;
+        }
+    }
+
+    /// <summary>Returns how many bytes of a stream's data arrive. If that is not all, the stream ends after them.</summary>
+    internal int Pass(int bytes)
+    {
+        lock (_gate)
+        {
+            int passing = Math.Min(bytes, _bytesUntilCut ?? bytes);
+            _bytesUntilCut = passing < bytes ? null : _bytesUntilCut - bytes;
+            return passing;
         }
     }
 
@@ -102,7 +151,13 @@ public sealed class FaultyLink
                 return true;
             }
 
-            if (_delayedMessages == DelayedMessagesMax)
+            if (StreamCount == 0 && _bytesUntilCut is not null)
+            {
+                _bytesUntilCut = null;
+                return true;
+            }
+
+            if (_refusesMessages || _delayedMessages == DelayedMessagesMax)
             {
                 return false;
             }
@@ -158,10 +213,22 @@ public sealed class FaultyLink
 
     private bool IsLost() => LossPercent > 0 && _random.Chance((ulong)LossPercent, 100);
 
+    private void BreakStreams()
+    {
+        Stream[] open;
+        lock (_gate)
+        {
+            open = [.. _streams];
+        }
+
+        Array.ForEach(open, static stream => stream.Dispose());
+    }
+
     private async Task DeliverAsync(Task due, Func<bool> deliver)
     {
+        int resets = Volatile.Read(ref _resets);
         await due.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.SuppressThrowing);
-        _ = _unblocked is null && deliver();
+        _ = _unblocked is null && resets == Volatile.Read(ref _resets) && deliver();
         lock (_gate)
         {
             _delayedMessages--;

@@ -36,11 +36,11 @@ internal sealed class FaultyStreamTransport : FaultyTransport, IStreamTransport
         async Task RelayBothWaysAsync()
         {
             await Task.WhenAll(
-                RelayAsync(
-                    relay, remote, (bytes, isPipelined) => outbound.Interceptor is { } interceptor && interceptor.Holds(number)
-                    ? interceptor.Released
-                    : outbound.TransmitAsync(bytes, isPipelined)),
-                RelayAsync(remote, relay, (bytes, isPipelined) =>
+                RelayAsync(relay, remote, outbound, (bytes, isPipelined) =>
+                    outbound.Interceptor is { } interceptor && interceptor.Holds(number)
+                        ? interceptor.Released
+                        : outbound.TransmitAsync(bytes, isPipelined)),
+                RelayAsync(remote, relay, inbound, (bytes, isPipelined) =>
                 {
                     outbound.Interceptor?.Responded(number);
                     return inbound.TransmitAsync(bytes, isPipelined);
@@ -49,7 +49,7 @@ internal sealed class FaultyStreamTransport : FaultyTransport, IStreamTransport
         }
     }
 
-    private static async Task RelayAsync(Stream source, Stream sink, Func<int, bool, Task> transmit)
+    private static async Task RelayAsync(Stream source, Stream sink, FaultyLink link, Func<int, bool, Task> transmit)
     {
         byte[] buffer = new byte[SegmentBytes];
         try
@@ -65,8 +65,13 @@ internal sealed class FaultyStreamTransport : FaultyTransport, IStreamTransport
                 }
 
                 await transmit(count, isPipelined);
-                await sink.WriteAsync(buffer.AsMemory(0, count));
+                int passing = link.Pass(count);
+                await sink.WriteAsync(buffer.AsMemory(0, passing));
                 await sink.FlushAsync();
+                if (passing < count)
+                {
+                    return;
+                }
             }
         }
         catch (Exception e) when (e is IOException or InvalidOperationException or OperationCanceledException)

@@ -18,6 +18,7 @@ public sealed class GuaranteeScheduleTests
     [
         FaultStepKind.Wait, FaultStepKind.Crash, FaultStepKind.Restart, FaultStepKind.Pause, FaultStepKind.Partition,
         FaultStepKind.Block, FaultStepKind.Latency, FaultStepKind.Loss, FaultStepKind.Heal, FaultStepKind.TransferLeadership,
+        FaultStepKind.CutStream, FaultStepKind.RefuseConnections, FaultStepKind.ResetConnections, FaultStepKind.SlowSync,
     ];
 
     public static TheoryData<string> Targets => [Simulator, Engines.Builtin, Engines.DotNext];

@@ -64,6 +64,7 @@ internal sealed class InstrumentedCluster(ClusterSetup setup, DotNextSetup nodes
 
     public override async Task CheckConvergedAsync(ScheduleRun run)
     {
+        await base.CheckConvergedAsync(run);
         await run.RequireAsync("DotNext's members did not become the voters", () => Task.FromResult(run.Members.All(HasVoters)));
 
         // A follower only forwards, so each earlier leader also has to serve as the leader.
