@@ -455,8 +455,7 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
         node.Connections.Routes = _committed.RoutesTo(node.MemberNames, _start.AddressOf, _services.Address);
 
         // A server that is catching up may find its address in an old member list, where it named a different server.
-        bool mayCampaign = !IsDisplaced && _committed.LocalName is { } name && node.Members.List.Contains(name)
-            && (node.Members.Version > MemberFile.Provisional || node.Members.List.IsOnly(name));
+        bool mayCampaign = !IsDisplaced && _committed.LocalName is { } name && node.MayCampaignAs(name);
         _bootstrap.StartIfReady(node, Commit, mayCampaign);
         if (node.IsStarted)
         {

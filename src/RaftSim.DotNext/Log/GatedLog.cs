@@ -9,7 +9,7 @@ namespace RaftSim.DotNext;
 /// <summary>
 /// DotNext's write-ahead log with safety guards. It acknowledges only durable entries, and commits only entries that a majority
 /// really has. It never truncates the log for a delayed duplicate message, and accepts no entries from a leader that has since
-/// been deposed.
+/// been deposed. It lets no server lead that was elected with an outdated member list.
 /// </summary>
 /// <remarks>
 /// DotNext calls its log through the interfaces that this class re-implements. The base class members are the unguarded log.
@@ -29,6 +29,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     private readonly CommittedEntries _entries;
     private readonly LogDirectory _directory;
     private long _electedTerm;
+    private long _refusedTerm = -1;
     private long _lastTerm;
     private long _durableIndex;
     private int _overwrites;
@@ -56,6 +57,15 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
 
     /// <summary>Called before a term from another server is stored.</summary>
     public Action<long> UpdatingTerm { get; init; } = static _ => { };
+
+    /// <summary>Called when a member has responded with a higher term than that of this server.</summary>
+    public Action<long> HigherTermSeen { get; init; } = static _ => { };
+
+    /// <summary>Returns whether the running node uses the stored member list, and may campaign with it.</summary>
+    public Func<bool> MayCampaign { get; set; } = static () => true;
+
+    /// <summary>Called when this server may not lead although it was elected. DotNext then remains a candidate forever.</summary>
+    public Action ElectionRefused { get; init; } = static () => { };
 
     /// <inheritdoc cref="Runtime.RaftServerOptions.BeforeSync"/>
     public Action? BeforeSync { get; init; }
@@ -127,8 +137,11 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     /// <summary>
     /// Waits until the committed entries have been applied. <see cref="LogDirectory"/> has already validated them.
     /// </summary>
-    public override Task InitializeAsync(CancellationToken token = default) =>
-        WaitForApplyAsync(LastCommittedEntryIndex, token).AsTask();
+    public override async Task InitializeAsync(CancellationToken token = default)
+    {
+        await CommitProvenListsAsync(token).ConfigureAwait(false);
+        await WaitForApplyAsync(LastCommittedEntryIndex, token).ConfigureAwait(false);
+    }
 
     /// <summary>Releases the resources of the log.</summary>
     protected override async ValueTask DisposeAsyncCore()
@@ -141,7 +154,10 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     // A term and a vote must be durable before another server learns of them.
     async ValueTask<long> IPersistentState.IncrementTermAsync(ClusterMemberId member, CancellationToken token)
     {
+        // A campaign begins. DotNext applies a committed member list, and then uses it, on other threads.
+        bool usesCommittedMembers = LastAppliedIndex >= LastCommittedEntryIndex && MayCampaign();
         long term = await PrivateLogMethods.IncrementTerm(this, member, token).ConfigureAwait(false);
+        Volatile.Write(ref _refusedTerm, usesCommittedMembers ? -1 : term);
         _directory.FlushDriveCache();
         return term;
     }
@@ -164,10 +180,10 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
         ILogEntryProducer<TEntry> entries, long startIndex, bool skipCommitted, CancellationToken token)
     {
         OnLeaderContact();
+        NewEntries<TEntry> incoming = new(entries, startIndex, _directory);
         await _appendLock.WaitAsync(token).ConfigureAwait(false);
         try
         {
-            NewEntries<TEntry> incoming = new(entries, startIndex, _directory);
             if (DisabledGuards.HasFlag(LogGuards.Duplicates)
                 || await incoming.SkipDuplicatesAsync(this, token).ConfigureAwait(false))
             {
@@ -177,6 +193,12 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
         finally
         {
             _appendLock.Release();
+
+            // Not cancellable, because the entries of a message that was cut off stay in the log.
+            if (incoming.HasMemberList)
+            {
+                await CommitProvenListsAsync(CancellationToken.None).ConfigureAwait(false);
+            }
         }
 
         if (!DisabledGuards.HasFlag(LogGuards.Durability))
@@ -197,7 +219,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
                 long term = ((IPersistentState)this).Term;
                 if (typeof(TEntry) == typeof(EmptyLogEntry) && entry.Term == term)
                 {
-                    Volatile.Write(ref _electedTerm, term);
+                    RecordElection(term);
                 }
 
                 if (entry.Term != term || term != _electedTerm)
@@ -299,12 +321,40 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
         async ValueTask<TResult> SendToMemberAsync()
         {
             Result<ReplicationStatus> response = await SendAsync(rpc, startIndex, endIndex, token).ConfigureAwait(false);
-            if (rpc is { IsPartial: true, AckedIndex: > 0 })
+
+            // DotNext ignores every response that arrives after those of a majority.
+            if (response.Term > ((IPersistentState)this).Term)
+            {
+                HigherTermSeen(response.Term);
+            }
+            else if (rpc is { IsPartial: true, AckedIndex: > 0 })
             {
                 MemberLagging();
             }
 
             return (TResult)(object)response;
+        }
+    }
+
+    private void RecordElection(long term)
+    {
+        if (term == Volatile.Read(ref _refusedTerm))
+        {
+            ElectionRefused();
+        }
+        else
+        {
+            Volatile.Write(ref _electedTerm, term);
+        }
+    }
+
+    private async ValueTask CommitProvenListsAsync(CancellationToken token)
+    {
+        long proven = await ReadAsync(LoggedMemberLists.Reader, LastCommittedEntryIndex + 1, LastEntryIndex, token)
+            .ConfigureAwait(false);
+        if (proven > 0)
+        {
+            await ((IAuditTrail)this).CommitAsync(proven, token).ConfigureAwait(false);
         }
     }
 

@@ -66,7 +66,9 @@ internal sealed record MemberAdvertisement(ReadOnlyMemory<byte> List, long Versi
         }
     }
 
-    // A recovery skips more terms than elections ever use. Half of that gap is slack for elections that the recovered server
-    // missed.
-    private static bool SpansRecovery(long earlier, long later) => later - earlier >= (long)MembershipRecovery.TermGap / 2;
+    /// <summary>
+    /// Whether an offline recovery lies between two terms. It skips more terms than elections ever use. Half of that gap is slack
+    /// for elections that the recovered server missed.
+    /// </summary>
+    public static bool SpansRecovery(long earlier, long later) => later - earlier >= (long)MembershipRecovery.TermGap / 2;
 }

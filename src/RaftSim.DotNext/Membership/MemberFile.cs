@@ -89,7 +89,7 @@ internal sealed class MemberFile : IClusterConfigurationStorage<EndPoint>
             _override = null;
 
             // The handler only enqueues the list, and fails only if the node is stopping.
-            _ = ConfigurationChanged?.Invoke(List, CancellationToken.None).AsTask().Exception;
+            _ = ConfigurationChanged?.Invoke(new LatestMemberList(this), CancellationToken.None).AsTask().Exception;
         }
     }
 

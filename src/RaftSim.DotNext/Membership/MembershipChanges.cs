@@ -7,11 +7,18 @@ namespace RaftSim.DotNext;
 // changes in DotNext's member list first, and the configuration follows.
 //
 // Safety argument (each hazard, and what prevents it):
-// 1. Disjoint majorities (dissertation §4.1). A member list differs from the previous one by one server. It is appended only
-//    after an entry of this term is committed, and while the node uses the latest list. It is never rolled back.
+// 1. Disjoint majorities (dissertation §4.1). DotNext uses a member list when it is applied, not when it is appended, so this
+//    takes three rules. MembershipModel in the tests checks them.
+//    a. A list differs from the previous one by one server. It is appended only after an entry of this term is committed, and
+//       while the node uses the latest list, which is therefore committed.
+//    b. A server that stores a list commits the previous one, whether or not the commit index has reached it, and again at
+//       startup (LoggedMemberLists).
+//    c. A candidate leads only if it used every committed list when its campaign began (GatedLog).
+//    So a candidate whose last list is n counts votes by list n or n - 1. If list n + 1 is committed, a majority of list n has
+//    it, which overlaps both majorities, and refuses the shorter log. Otherwise no server uses a list beyond n.
 // 2. A server stops while it is needed for a majority. Its removal is acknowledged when the configuration is committed. That
-//    entry is appended only after the node uses the new member list. So a majority of the new members has stored it, and has
-//    thereby learned of the membership change.
+//    entry is appended only after the node uses the new member list. So a majority of the new members has acknowledged a
+//    complete message with the commit index of that list.
 // 3. The server confuses a change with another entry. It immediately gets the configuration's reserved index: the one after the
 //    member list. Nothing else is appended in between.
 // 4. A leader fails between the two entries. The next leader detects the mismatch, and accepts no other change until it is

@@ -65,7 +65,12 @@ internal sealed class DotNextNode : IAsyncDisposable
         {
             OnLeaderContact = () => Volatile.Write(ref _leaderContactAt, services.Clock().Nanos),
             UpdatingTerm = term => MemberAdvertisement.PrepareForTerm(this, term),
+            HigherTermSeen = term => _ = ObserveTermAsync(term),
+            MayCampaign = () => MayCampaignAs(Name!) && Members.List.HasExactly(MemberNames),
             BeforeSync = services.BeforeSync,
+
+            // The StandbyController then makes it a follower again.
+            ElectionRefused = () => _ = SetStandByAsync(true),
             Majority = MajorityIndex,
             Limits = new(options.AppendEntriesMax, options.AppendBytesMax),
             MemberLagging = () => FireAndForget(Volatile.Read(ref _cluster)?.ForceReplicationAsync(_stopping.Token).AsTask()),
@@ -131,6 +136,10 @@ internal sealed class DotNextNode : IAsyncDisposable
 
         // The first leader starts alone, and must append nothing until it has loaded the other members.
         && (Log.LastEntryIndex > 0 || cluster.Members.Count == Members.List.Members.Count);
+
+    /// <summary>Whether the stored members let a server campaign under a name. A provisional list only lets it vote.</summary>
+    public bool MayCampaignAs(string name) =>
+        Members.Current is var (list, version) && list.Contains(name) && (version > MemberFile.Provisional || list.IsOnly(name));
 
     /// <summary>
     /// Returns the failure that prevents the log from being written or applied; <see langword="null"/> if there is none.
@@ -273,6 +282,9 @@ internal sealed class DotNextNode : IAsyncDisposable
     private async Task StartAsync(string name, StartRole role, CancellationToken token)
     {
         await StopAsync().ConfigureAwait(false);
+
+        // A server that is restarted under another name may not have applied the latest committed member list yet.
+        await Log.InitializeAsync(token).ConfigureAwait(false);
         EndPoint self = MemberList.EndPointOf(name);
         if (role == StartRole.FirstLeader || (role == StartRole.Member && Members.List.IsOnly(name)))
         {

@@ -1,8 +1,11 @@
+using Microsoft.AspNetCore.Connections;
+
 namespace RaftSim.DotNext;
 
 /// <summary>
 /// Enforces request timeouts on a connection. Requests and responses alternate, and responses are small. So the client's
-/// timeout scales with the request size, and the server applies an idle timeout between reads until it responds.
+/// timeout scales with the request size, and the server applies an idle timeout between reads until it responds. The end of
+/// the connection is always an error.
 /// </summary>
 /// <param name="inner">The connection.</param>
 /// <param name="timeouts">The timeouts.</param>
@@ -46,6 +49,12 @@ internal sealed class DeadlineStream(Stream inner, RpcTimeouts timeouts, bool is
         catch (OperationCanceledException e)
         {
             throw Translate(e, cancellationToken);
+        }
+
+        // DotNext would take the end of the stream for the end of an entry and store that part, or skip an entry forever.
+        if (count == 0 && !buffer.IsEmpty)
+        {
+            throw new ConnectionResetException("the connection was closed");
         }
 
         _requestBytes = 0;

@@ -166,7 +166,7 @@ public sealed class GatedLogTests : IDisposable
             await AppendAsync(log, 1, 2, 3, 4);
             BinaryLogEntry[] newer =
                 [.. Enumerable.Range(12, 3).Select(number => new BinaryLogEntry { Term = 2, Content = new[] { (byte)number } })];
-            await Assert.ThrowsAsync<IOException>(() => SendAsync(log, 2, new BrokenOff(newer[..1])));
+            await Assert.ThrowsAsync<IOException>(() => SendAsync(log, 2, new CutOffMessage<BinaryLogEntry>(newer[..1])));
             await using LogEntryProducer<BinaryLogEntry> whole = new(newer);
             await SendAsync(log, 2, whole);
             Assert.Equal(4, log.DurableIndex);
@@ -228,21 +228,6 @@ public sealed class GatedLogTests : IDisposable
         public int Received { get; private set; }
 
         public bool IsDown { get; set; }
-    }
-
-    // A message that ends with an error, as when a connection breaks.
-    private sealed class BrokenOff(BinaryLogEntry[] entries) : ILogEntryProducer<BinaryLogEntry>
-    {
-        private int _next;
-
-        public long RemainingCount => entries.Length + 1 - _next;
-
-        public BinaryLogEntry Current => entries[_next - 1];
-
-        public ValueTask<bool> MoveNextAsync() => _next++ < entries.Length
-            ? ValueTask.FromResult(true) : ValueTask.FromException<bool>(new IOException("the connection broke"));
-
-        public ValueTask DisposeAsync() => ValueTask.CompletedTask;
     }
 
     private sealed class Snapshot(long term) : IRaftLogEntry

@@ -1,0 +1,57 @@
+namespace RaftSim.Simulation.Tests.Models;
+
+/// <summary>The result of a breadth-first search through all states of a <see cref="MembershipModel"/>.</summary>
+/// <param name="States">The number of states that were reached, apart from those that only rename servers.</param>
+/// <param name="Trace">A shortest trace that ends with a violation; empty if there is none.</param>
+internal sealed record ModelSearch(int States, IReadOnlyList<ModelStep> Trace)
+{
+    public ModelViolation Violation => Trace is [.., var last] ? last.Violation : default;
+
+    public static ModelSearch Run(MembershipModel model)
+    {
+        Assert.InRange(model.Terms + model.Changes + model.Commands, 1, ModelState.EntriesMax);
+
+        // For each state in the order of the search: the state before it, and which of that one's steps leads to it.
+        List<(int Previous, int Step)> origins = [(0, 0)];
+        HashSet<(UInt128, long)> seen = [ModelState.Initial().ToKey()];
+        Queue<ModelState> frontier = new([ModelState.Initial()]);
+        List<ModelStep> steps = [];
+        for (int current = 0; frontier.TryDequeue(out ModelState state); current++)
+        {
+            steps.Clear();
+            model.AddSteps(state, steps);
+            for (int i = 0; i < steps.Count; i++)
+            {
+                if (steps[i].Violation != default)
+                {
+                    return new(seen.Count, [.. TraceTo(current, origins, model), steps[i]]);
+                }
+
+                if (seen.Add(steps[i].Next.ToKey()))
+                {
+                    origins.Add((current, i));
+                    frontier.Enqueue(steps[i].Next);
+                }
+            }
+        }
+
+        return new(seen.Count, []);
+    }
+
+    public override string ToString() =>
+        $"{States} states, violation: {Violation}\n" + string.Concat(Trace.Select(static (step, i) => $"{i + 1}. {step}\n"));
+
+    private static List<ModelStep> TraceTo(int state, List<(int Previous, int Step)> origins, MembershipModel model)
+    {
+        if (state == 0)
+        {
+            return [];
+        }
+
+        List<ModelStep> trace = TraceTo(origins[state].Previous, origins, model);
+        List<ModelStep> steps = [];
+        model.AddSteps(trace is [.., var last] ? last.Next : ModelState.Initial(), steps);
+        trace.Add(steps[origins[state].Step]);
+        return trace;
+    }
+}
