@@ -18,8 +18,8 @@ internal sealed class NodeBootstrap
     /// <summary>Bootstrap state, stored as the term of the server's local hard state: DotNext's files exist.</summary>
     public const ulong StateHasFiles = 2;
 
-    // The preceding bootstrap state: the server belongs to a cluster.
-    private const ulong StateJoined = 1;
+    /// <summary>The preceding bootstrap state: the server belongs to a cluster.</summary>
+    public const ulong StateJoined = 1;
 
     private readonly Queue<LogBatch> _toWrite = new();
     private readonly ConsensusStart _start;
@@ -49,6 +49,7 @@ internal sealed class NodeBootstrap
             AdoptInitial(initial);
         }
 
+        CheckFiles();
         if (_durableState >= StateHasFiles)
         {
             Open(null);
@@ -76,6 +77,8 @@ internal sealed class NodeBootstrap
         _ when _committed.IsReplicated => new(_committed.Index, default, EntryKind.Configuration, _committed.Current.Payload),
         _ => null,
     };
+
+    private LogPosition SnapshotEnd => _start.Recovered.Snapshot?.Last ?? default;
 
     /// <summary>Whether the log still holds entries that must be delivered before the server continues.</summary>
     public bool IsReplaying(LogIndex delivered) => Node is not null && (_replayEnd is not { } end || delivered < end.Skip);
@@ -195,18 +198,36 @@ internal sealed class NodeBootstrap
         _committed.Adopt(CommittedConfiguration.FirstIndex, default, initial.Payload);
     }
 
+    private void CheckFiles()
+    {
+        try
+        {
+            new StoredFiles(_services.Folder).Check(_durableState, SnapshotEnd);
+        }
+        catch (Exception e) when (e is ServerFailedException or IOException or UnauthorizedAccessException)
+        {
+            // The exception ends this step of the server, which could otherwise bootstrap a cluster before it stops.
+            Fail(e);
+            throw;
+        }
+    }
+
     private void Open((MemberList, long)? initial)
     {
         try
         {
-            Node = new DotNextNode(_services, _start.Options, _start.Disk, _start.Recovered.Snapshot?.Last ?? default, initial);
+            Node = new DotNextNode(_services, _start.Options, _start.Disk, SnapshotEnd, initial);
+            Node.Members.Migrate();
             _engine.NodeOpened(Node);
         }
         catch (Exception e) when (e is ServerFailedException or IOException or UnauthorizedAccessException)
         {
-            _services.Fail(e as ServerFailedException ?? new($"{_services.Folder} cannot be used: {e.Message}", e));
+            Fail(e);
         }
     }
+
+    private void Fail(Exception e) =>
+        _services.Fail(e as ServerFailedException ?? new($"{_services.Folder} cannot be used: {e.Message}", e));
 
     private void Write(ulong state, LogEntry[] entries)
     {

@@ -295,6 +295,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
 
             long count = await CommitAsync(endIndex, token).ConfigureAwait(false);
             MarkDurable(endIndex, _overwrites);
+            _directory.RecordCommit(count > 0 ? endIndex : 0);
             return count;
         }
         finally

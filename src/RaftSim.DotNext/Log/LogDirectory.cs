@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Globalization;
 using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
 using Microsoft.Win32.SafeHandles;
@@ -9,7 +8,7 @@ namespace RaftSim.DotNext;
 /// <summary>
 /// Makes the files of DotNext's log safe against power loss. It pre-creates each file, because DotNext neither syncs the
 /// directory entry nor restricts file permissions. It also writes a marker while entries are being replaced, because DotNext
-/// overwrites them in place. Not thread-safe, except for <see cref="FlushDriveCache"/>.
+/// overwrites them in place. Not thread-safe, except for <see cref="FlushDriveCache"/> and <see cref="RecordCommit"/>.
 /// </summary>
 /// <param name="path">The log directory.</param>
 internal sealed class LogDirectory(string path)
@@ -17,9 +16,10 @@ internal sealed class LogDirectory(string path)
     // Pages are created in batches, so that one directory sync covers about 1,000 entries.
     private const int MetadataPageBatch = 16;
 
-    private readonly string _replacingFile = Path.Combine(path, "replacing");
+    private readonly string _replacingFile = Path.Combine(path, ReplacementMarker.FileName);
+    private readonly Lock _markerLock = new();
     private volatile Exception? _fault;
-    private bool _isReplacing;
+    private ReplacementMarker _marker;
 
     // DotNext writes the next entry at this address or, after an interrupted message, at a lower one.
     private long _writeAddress;
@@ -39,7 +39,8 @@ internal sealed class LogDirectory(string path)
     public long LastTerm { get; private set; }
 
     /// <summary>Whether the directory contains the files that every log requires.</summary>
-    public bool Exists => File.Exists(Path.Combine(path, "state")) && File.Exists(Path.Combine(path, StoredEntries.Checkpoint));
+    public bool Exists =>
+        File.Exists(Path.Combine(path, StoredVote.FileName)) && File.Exists(Path.Combine(path, StoredEntries.Checkpoint));
 
     /// <summary>
     /// Creates the directory, or validates its entries and truncates a replacement that a crash interrupted. Returns the
@@ -50,17 +51,16 @@ internal sealed class LogDirectory(string path)
     {
         OpenPages(StoredEntries.Metadata, StoredEntries.MetadataPageBytes);
         OpenPages(StoredEntries.Data, StoredEntries.DataPageBytes);
-        Create(Path.Combine(path, "state"), 0);
+        Create(Path.Combine(path, StoredVote.FileName), 0);
         Create(Path.Combine(path, StoredEntries.Checkpoint), 0);
-        long? replacing = ReadReplacing();
-        (LastTerm, _writeAddress) = new StoredEntries(path).Recover(snapshot, replacing);
+        StoredEntries entries = new(path);
+        (LastTerm, _writeAddress) = entries.Recover(snapshot, ReplacementMarker.Read(path)?.From);
 
         // Created only after recovery, because its absence shows that an earlier release wrote the entries.
         Create(_replacingFile, 0);
         SyncDir(path);
         _nextDataPage = _writeAddress / StoredEntries.DataPageBytes;
-        _isReplacing = replacing > 0;
-        EndReplacing();
+        WriteMarker(new(0, entries.ReadCheckpoint().Commit), syncs: true);
         return new()
         {
             Location = path,
@@ -72,11 +72,6 @@ internal sealed class LogDirectory(string path)
             MemoryManagement = WriteAheadLog.MemoryManagementStrategy.SharedMemory,
         };
     }
-
-    /// <summary>
-    /// Returns the index from which entries were being replaced; 0 if none were, <see langword="null"/> if that is not recorded.
-    /// </summary>
-    public long? ReadReplacing() => File.Exists(_replacingFile) ? Decode(File.ReadAllBytes(_replacingFile)) : null;
 
     /// <summary>Creates the files that an entry will need. Must be called before each entry is appended.</summary>
     /// <param name="index">The index of the entry.</param>
@@ -110,17 +105,36 @@ internal sealed class LogDirectory(string path)
     /// </summary>
     public void BeginReplacing(long index)
     {
-        _isReplacing = true;
-        WriteMarker(index);
+        lock (_markerLock)
+        {
+            WriteMarker(_marker with { From = index }, syncs: true);
+        }
     }
 
     /// <summary>Records that all entries are on disk as they are in memory.</summary>
     public void EndReplacing()
     {
-        if (_isReplacing)
+        lock (_markerLock)
         {
-            WriteMarker(0);
-            _isReplacing = false;
+            if (_marker.From > 0)
+            {
+                WriteMarker(_marker with { From = 0 }, syncs: true);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Records that an entry is flushed and committed, so that an older checkpoint is detected. It needs no sync, because every
+    /// earlier value is true, too.
+    /// </summary>
+    public void RecordCommit(long index)
+    {
+        lock (_markerLock)
+        {
+            if (index > _marker.Committed)
+            {
+                WriteMarker(_marker with { Committed = index }, syncs: false);
+            }
         }
     }
 
@@ -134,8 +148,6 @@ internal sealed class LogDirectory(string path)
             Write(() => SyncDir(path));
         }
     }
-
-    private static long Decode(byte[] bytes) => bytes.Length == sizeof(long) ? BinaryPrimitives.ReadInt64LittleEndian(bytes) : 0;
 
     private static void Create(string file, int bytes)
     {
@@ -182,13 +194,15 @@ internal sealed class LogDirectory(string path)
         SyncDir(Path.Combine(path, kind));
     });
 
-    private void WriteMarker(long index) => Write(() =>
+    private void WriteMarker(ReplacementMarker marker, bool syncs) => Write(() =>
     {
-        byte[] marker = new byte[sizeof(long)];
-        BinaryPrimitives.WriteInt64LittleEndian(marker, index);
+        _marker = marker;
         using SafeFileHandle file = File.OpenHandle(_replacingFile, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
-        RandomAccess.Write(file, marker, 0);
-        FileSync.Sync(file, _replacingFile);
+        RandomAccess.Write(file, marker.Encode(), 0);
+        if (syncs)
+        {
+            FileSync.Sync(file, _replacingFile);
+        }
     });
 
     // Latches the first write failure. DotNext would just close the connection and continue, but the server has to stop.

@@ -52,9 +52,14 @@ internal sealed class StoredEntries(string path)
     public (long Term, long Address) Recover(LogPosition snapshot, long? replacing)
     {
         (_, long last, long stored) = Check(snapshot, replacing);
-        if (last < stored)
+        string file = Path.Combine(path, Checkpoint);
+        if (new FileInfo(file).Length == 0)
         {
-            string file = Path.Combine(path, Checkpoint);
+            // DotNext leaves it empty until the first flush, which could not be told from a truncation.
+            AtomicFile.Replace(file, [1, .. new byte[CheckpointBytes - 1]]);
+        }
+        else if (last < stored)
+        {
             byte[] checkpoint = File.ReadAllBytes(file);
             BinaryPrimitives.WriteInt64LittleEndian(checkpoint.AsSpan(LastOffset), last);
             using SafeFileHandle handle = File.OpenHandle(file, FileMode.Open, FileAccess.Write);
@@ -83,12 +88,48 @@ internal sealed class StoredEntries(string path)
     public (long Commit, long Last) ReadCheckpoint()
     {
         string file = Path.Combine(path, Checkpoint);
-        return File.ReadAllBytes(file) switch
+        (long commit, long last) = FixedSizeFile.Read(file, CheckpointBytes) switch
         {
             [] => default,
-            [1, 0, 0, 0, ..] and { Length: CheckpointBytes } all => (Int64At(all, CommitOffset), Int64At(all, LastOffset)),
-            _ => throw Corrupt(file),
+            [1, 0, 0, 0, ..] all => (Int64At(all, CommitOffset), Int64At(all, LastOffset)),
+            _ => throw Corruption.Of(file, "its format version is not 1"),
         };
+        return commit >= 0 && commit <= last
+            ? (commit, last)
+            : throw Corruption.Of(file, $"its commit index {commit} is not between 0 and its last index {last}");
+    }
+
+    /// <summary>Throws <see cref="ServerFailedException"/> if a page is too large for DotNext to map.</summary>
+    public void CheckPageSizes()
+    {
+        foreach ((string kind, int bytes) in new[] { (Metadata, MetadataPageBytes), (Data, DataPageBytes) })
+        {
+            if (PagesOf(kind).FirstOrDefault(page => page.File.Length > bytes).File is { } file)
+            {
+                throw Corruption.Of(file.FullName, $"it has {file.Length} bytes instead of {bytes}");
+            }
+        }
+    }
+
+    /// <summary>Whether the page with the slot of an index exists.</summary>
+    public bool HasPageOf(long index) => File.Exists(FileOf(Metadata, index / EntriesPerPage));
+
+    /// <summary>Whether the slot of a position has its term, and was written after that of an earlier index.</summary>
+    public bool WasAppendedAfter(long earlier, LogPosition position) => SlotOf((long)position.Index.Value) is var slot
+        && slot.Term == (long)position.Term.Value && slot.Address >= SlotOf(earlier).End;
+
+    /// <summary>Returns the term of an entry; 0 if the entry is missing or corrupt.</summary>
+    public long IntactTermAt(long index) => SlotOf(index) is var slot && IsIntact(slot) ? slot.Term : 0;
+
+    /// <summary>Returns the index of the last intact entry that continues the log beyond an index, or that index.</summary>
+    public long FindWrittenEnd(long last)
+    {
+        while (SlotOf(last + 1) is var next && IsIntact(next) && next.Address >= SlotOf(last).End)
+        {
+            last++;
+        }
+
+        return last;
     }
 
     /// <summary>
@@ -108,9 +149,11 @@ internal sealed class StoredEntries(string path)
 
         long firstAddress = FirstPageOf(Data) * DataPageBytes;
         long start = firstSlot > snapshotIndex + 1 ? firstSlot : snapshotIndex;
+        long slotsEnd = PagesOf(Metadata).Select(static page => page.Number + 1L).DefaultIfEmpty().Max() * EntriesPerPage;
         while (start < last && SlotOf(start + 1).Address < firstAddress)
         {
-            start++;
+            // A corrupt checkpoint may claim any number of slots beyond the pages.
+            start = start < slotsEnd ? start + 1 : last;
         }
 
         return start > snapshotIndex && start <= last ? new(new((ulong)start), new((ulong)SlotOf(start).Term)) : snapshot;
@@ -140,8 +183,7 @@ internal sealed class StoredEntries(string path)
 
     private static long Int64At(ReadOnlySpan<byte> bytes, int offset) => BinaryPrimitives.ReadInt64LittleEndian(bytes[offset..]);
 
-    private static ServerFailedException Corrupt(string subject) =>
-        new($"{subject} is corrupt. Empty the whole data folder, so that this server joins as a new one");
+    private static ServerFailedException Corrupt(string subject) => new($"{subject} is corrupt. {Corruption.Advice}");
 
     // Returns the last index to keep. Earlier releases wrote no replacement marker, so a replacement is also inferred from two
     // invariants: the payloads of new entries are stored after all old ones, and terms never decrease in a log.
@@ -201,8 +243,20 @@ internal sealed class StoredEntries(string path)
         return PageOf(Data, address / DataPageBytes, DataPageBytes).AsSpan(offset, count);
     }
 
-    private long FirstPageOf(string kind) => new DirectoryInfo(Path.Combine(path, kind)).EnumerateFiles()
-        .Min(static file => uint.TryParse(file.Name, CultureInfo.InvariantCulture, out uint page) ? page : default(uint?)) ?? 0;
+    private long FirstPageOf(string kind) => PagesOf(kind).Min(static page => (uint?)page.Number) ?? 0;
+
+    private IEnumerable<(uint Number, FileInfo File)> PagesOf(string kind)
+    {
+        foreach (FileInfo file in new DirectoryInfo(Path.Combine(path, kind)).EnumerateFiles())
+        {
+            if (uint.TryParse(file.Name, CultureInfo.InvariantCulture, out uint number))
+            {
+                yield return (number, file);
+            }
+        }
+    }
+
+    private string FileOf(string kind, long page) => Path.Combine(path, kind, page.ToString(CultureInfo.InvariantCulture));
 
     private Slot SlotOf(long index) => new(
         PageOf(Metadata, index / EntriesPerPage, MetadataPageBytes).AsMemory((int)(index % EntriesPerPage) * SlotBytes));
@@ -215,7 +269,7 @@ internal sealed class StoredEntries(string path)
             return cached.Bytes;
         }
 
-        string file = Path.Combine(path, kind, page.ToString(CultureInfo.InvariantCulture));
+        string file = FileOf(kind, page);
 
         // Slots reference their metadata page, so only the buffer of the large data page can be reused.
         byte[] bytes = kind is Data && cached.Bytes is not null ? cached.Bytes : new byte[size];

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Net;
 using DotNext.IO;
 using DotNext.Net.Cluster.Consensus.Raft.Membership;
@@ -7,9 +6,8 @@ using RaftSim.Runtime;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// Persists DotNext's member list, in the format of DotNext's own storage class: the version, then the list. That class is not
-/// used because it can leave an empty file after a crash, does not sync the directory entry of a new file, and makes the file
-/// world-readable.
+/// Persists DotNext's member list (see <see cref="MemberFileFormat"/>). DotNext's own storage class is not used because it can
+/// leave an empty file after a crash, does not sync the directory entry of a new file, and makes the file world-readable.
 /// </summary>
 internal sealed class MemberFile : IClusterConfigurationStorage<EndPoint>
 {
@@ -27,15 +25,16 @@ internal sealed class MemberFile : IClusterConfigurationStorage<EndPoint>
     private readonly string _file;
     private volatile Stored _stored = new(MemberList.Of([]), -1);
     private volatile MemberList? _override;
+    private bool _lacksChecksum;
 
     /// <summary>Loads the file. A missing or corrupt file counts as no stored list.</summary>
     public MemberFile(string file)
     {
         _file = file;
-        if (File.Exists(file) && File.ReadAllBytes(file) is { Length: > sizeof(long) } bytes
-            && MemberList.TryDecode(bytes.AsMemory(sizeof(long))) is { } list)
+        if (MemberFileFormat.Read(file) is var (list, version, hasChecksum))
         {
-            _stored = new(list, BinaryPrimitives.ReadInt64LittleEndian(bytes));
+            _stored = new(list, version);
+            _lacksChecksum = !hasChecksum;
         }
     }
 
@@ -50,6 +49,18 @@ internal sealed class MemberFile : IClusterConfigurationStorage<EndPoint>
 
     /// <summary>The stored members together with their version.</summary>
     public (MemberList List, long Version) Current => _stored is var (list, version) ? (list, version) : default;
+
+    /// <summary>Rewrites a file of format 1, which adds the checksum.</summary>
+    public void Migrate()
+    {
+        lock (_gate)
+        {
+            if (_lacksChecksum)
+            {
+                Write(List, Version);
+            }
+        }
+    }
 
     /// <summary>Stores members durably, unless this version or a later one is stored. Returns whether it did.</summary>
     public bool Save(MemberList list, long version)
@@ -110,20 +121,10 @@ internal sealed class MemberFile : IClusterConfigurationStorage<EndPoint>
 
     private void Write(MemberList list, long version)
     {
-        Span<byte> header = stackalloc byte[sizeof(long)];
-        BinaryPrimitives.WriteInt64LittleEndian(header, version);
-        string tempFile = _file + ".tmp";
-        using (FileStream file = PrivateFiles.Create(tempFile))
-        {
-            file.Write(header);
-            file.Write(list.Bytes.Span);
-            file.Flush();
-            FileSync.Sync(file.SafeFileHandle, tempFile);
-        }
-
-        FileMove.Move(tempFile, _file);
+        AtomicFile.Replace(_file, MemberFileFormat.Encode(list, version));
         FileSync.SyncDirectory(Path.GetDirectoryName(_file)!);
         _stored = new(list, version);
+        _lacksChecksum = false;
         PublishStored();
     }
 

@@ -14,6 +14,10 @@ namespace RaftSim.DotNext;
 /// </summary>
 internal sealed class MemberList : IClusterConfiguration<EndPoint>
 {
+    // An endpoint with a name has this kind, a port, an address family, the length of the name, and the name.
+    private const byte NamedKind = 2;
+    private const int NameOffset = 13;
+
     private readonly ImmutableHashSet<EndPoint> _members;
 
     private MemberList(ImmutableHashSet<EndPoint> members)
@@ -79,7 +83,8 @@ internal sealed class MemberList : IClusterConfiguration<EndPoint>
     {
         try
         {
-            return Decode(bytes) is { Members.Count: > 0 } list && list.Members.All(static member => member is DnsEndPoint)
+            return HasAllNames(bytes.Span) && Decode(bytes) is { Members.Count: > 0 } list
+                && list.Members.All(static member => member is DnsEndPoint)
                 ? list
                 : null;
         }
@@ -115,6 +120,28 @@ internal sealed class MemberList : IClusterConfiguration<EndPoint>
     public ValueTask WriteToAsync<TWriter>(TWriter writer, CancellationToken token)
         where TWriter : IAsyncBinaryWriter =>
         writer.Invoke(Bytes, token);
+
+    // DotNext allocates the length that a name claims before it reads the name.
+    private static bool HasAllNames(ReadOnlySpan<byte> bytes)
+    {
+        if (!BinaryPrimitives.TryReadInt32LittleEndian(bytes, out int count))
+        {
+            return false;
+        }
+
+        for (bytes = bytes[sizeof(int)..]; count > 0 && bytes is [NamedKind, ..] and { Length: >= NameOffset }; count--)
+        {
+            uint length = BinaryPrimitives.ReadUInt32LittleEndian(bytes[(NameOffset - sizeof(int))..]);
+            if (length > bytes.Length - NameOffset)
+            {
+                return false;
+            }
+
+            bytes = bytes[(NameOffset + (int)length)..];
+        }
+
+        return count == 0;
+    }
 
     // DotNext compares the references to see whether anything has changed.
     private MemberList With(ImmutableHashSet<EndPoint> members) => members == _members ? this : new(members);

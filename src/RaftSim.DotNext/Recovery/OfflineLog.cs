@@ -32,25 +32,18 @@ internal sealed class OfflineLog
         string engine = Path.Combine(directory, _engine);
         (LogPath, MembersPath) = (Path.Combine(engine, "log"), Path.Combine(engine, "members"));
         _entries = new(LogPath);
+        Start = server.Snapshot?.Snapshot.Last ?? default;
+        bool hasFiles = new StoredFiles(engine).Check(server.State.HardState.Term.Value, Start);
         using (MemberFile members = new(MembersPath))
         {
             (Members, MembersVersion) = members.Current;
         }
 
-        LogDirectory logDirectory = new(LogPath);
-        bool hasFiles = logDirectory.Exists && MembersVersion >= MemberFile.Provisional;
-        if (!hasFiles && server.State.HardState.Term.Value >= NodeBootstrap.StateHasFiles)
-        {
-            throw new ServerFailedException(
-                $"{engine} is missing or corrupt. Empty the whole data folder, so that this server joins as a new one");
-        }
-
-        Start = server.Snapshot?.Snapshot.Last ?? default;
         long last = (long)Start.Index.Value;
         if (hasFiles)
         {
             Start = Directory.Exists(Path.Combine(directory, "state")) ? FindStartOfStateOnDisk() : Start;
-            (Commit, last) = Check(logDirectory);
+            (Commit, last) = CheckEntries();
         }
 
         LogEntry? first = server.State.LoadedEntries is [{ } entry, ..] ? entry : null;
@@ -114,7 +107,7 @@ internal sealed class OfflineLog
     // snapshot. DotNext then deletes the pages before the checkpoint.
     private LogPosition FindStartOfStateOnDisk()
     {
-        LogPosition start = _entries.FindStart(Start, StoredVote.Read(LogPath, _serversByName).Term);
+        LogPosition start = _entries.FindStart(Start, StoredVote.ReadTerm(LogPath));
         if (start != Start)
         {
             _notes.Add($"entries {Start.Index.Next} to {start.Index} are only in the state on disk; only the server can check "
@@ -124,13 +117,18 @@ internal sealed class OfflineLog
         return start;
     }
 
-    private (long Commit, long Last) Check(LogDirectory logDirectory)
+    private (long Commit, long Last) CheckEntries()
     {
-        (long commit, long last, long stored) = _entries.Check(Start, logDirectory.ReadReplacing());
+        (long commit, long last, long stored) = _entries.Check(Start, ReplacementMarker.Read(LogPath)?.From);
         if (last < stored)
         {
             _notes.Add(FormattableString.Invariant(
                 $"entries {last + 1} to {stored}: a crash interrupted their replacement; the server discards them at startup"));
+        }
+        else if (_entries.FindWrittenEnd(last) is var written && written > last)
+        {
+            _notes.Add(FormattableString.Invariant($"entries {last + 1} to {written} are beyond the checkpoint; ")
+                + "a crash leaves such entries unacknowledged, and the server discards them");
         }
 
         return (commit, last);

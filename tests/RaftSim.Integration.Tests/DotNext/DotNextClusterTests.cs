@@ -102,6 +102,7 @@ public sealed class DotNextClusterTests : IDisposable
     [Theory]
     [InlineData("members")]
     [InlineData("log/checkpoint")]
+    [InlineData("log/replacing")]
     [InlineData("log/metadata/0")]
     public async Task A_server_that_has_lost_a_file_stops_and_joins_when_its_folder_is_emptied(string file)
     {

@@ -109,16 +109,17 @@ public sealed class StoredFoldersTests : IAsyncLifetime, IDisposable
 
     // The JSON file beside each archive records what that release had stored.
     [Theory]
-    [InlineData("0.2.0", Engines.Builtin)]
-    [InlineData("0.2.0", Engines.DotNext)]
-    [InlineData("0.3.0", Engines.Builtin)]
-    [InlineData("0.3.0", Engines.DotNext)]
-    [InlineData("0.4.0", Engines.Builtin)]
-    [InlineData("0.4.0", Engines.DotNext)]
+    [InlineData("release-0.2.0", Engines.Builtin)]
+    [InlineData("release-0.2.0", Engines.DotNext)]
+    [InlineData("release-0.3.0", Engines.Builtin)]
+    [InlineData("release-0.3.0", Engines.DotNext)]
+    [InlineData("release-0.4.0", Engines.Builtin)]
+    [InlineData("release-0.4.0", Engines.DotNext)]
+    [InlineData("format-2", Engines.DotNext)]
     [Vetted]
-    public async Task Everything_that_a_release_stored_is_read_back(string release, string engine)
+    public async Task Everything_that_a_release_stored_is_read_back(string origin, string engine)
     {
-        string name = $"release-{release}-{engine}";
+        string name = $"{origin}-{engine}";
         JsonNode expected = JsonNode.Parse(Archives.Stored(name + ".json"))!;
         string reader = $"{expected["reader"]}";
         await StartAsync(name, engine);
@@ -168,6 +169,7 @@ public sealed class StoredFoldersTests : IAsyncLifetime, IDisposable
     [InlineData("release-0.2.0-dotnext", Engines.DotNext)]
     [InlineData("release-0.3.0-dotnext", Engines.DotNext)]
     [InlineData("release-0.4.0-dotnext", Engines.DotNext)]
+    [InlineData("format-2-dotnext", Engines.DotNext)]
     public async Task One_server_of_an_earlier_release_is_inspected_and_recovered(string name, string engine)
     {
         await Archives.ExtractStoredAsync(name + ".tar.gz", _folder.Path);

@@ -1,0 +1,53 @@
+using System.Buffers.Binary;
+
+namespace RaftSim.DotNext;
+
+/// <summary>
+/// Encodes a <see cref="MemberFile"/>. Format 1 is that of DotNext's own storage class: the version, then the list. Format 2
+/// appends its number and the CRC-32C of all preceding bytes, which release 0.4.0 ignores.
+/// </summary>
+internal static class MemberFileFormat
+{
+    private const int Number = 2;
+    private const int TrailerBytes = sizeof(int) + sizeof(uint);
+
+    // Far more than the names of the largest configuration need.
+    private const int BytesMax = 4 << 20;
+
+    /// <summary>Encodes a list in format 2.</summary>
+    public static byte[] Encode(MemberList list, long version)
+    {
+        byte[] bytes = new byte[sizeof(long) + list.Bytes.Length + TrailerBytes];
+        BinaryPrimitives.WriteInt64LittleEndian(bytes, version);
+        list.Bytes.Span.CopyTo(bytes.AsSpan(sizeof(long)));
+        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(^TrailerBytes), Number);
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(^sizeof(uint)), ChecksumOf(bytes));
+        return bytes;
+    }
+
+    /// <summary>Reads a file of either format; <see langword="null"/> if it is missing or corrupt.</summary>
+    public static (MemberList List, long Version, bool HasChecksum)? Read(string file)
+    {
+        if (new FileInfo(file) is not { Exists: true, Length: > sizeof(long) + TrailerBytes and <= BytesMax })
+        {
+            return null;
+        }
+
+        // Format 1 ends with a name and its length, which never look like the trailer.
+        byte[] bytes = File.ReadAllBytes(file);
+        bool hasChecksum = BinaryPrimitives.ReadInt32LittleEndian(bytes.AsSpan(^TrailerBytes)) == Number;
+        if (hasChecksum && BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(^sizeof(uint))) != ChecksumOf(bytes))
+        {
+            return null;
+        }
+
+        long version = BinaryPrimitives.ReadInt64LittleEndian(bytes);
+        ReadOnlyMemory<byte> encoded = bytes.AsMemory(sizeof(long)..^(hasChecksum ? TrailerBytes : 0));
+        return version >= MemberFile.Provisional && MemberList.TryDecode(encoded) is { } list
+            && list.Bytes.Length == encoded.Length
+            ? (list, version, hasChecksum)
+            : null;
+    }
+
+    private static uint ChecksumOf(byte[] file) => Crc32C.Compute(file.AsSpan(..^sizeof(uint)));
+}
