@@ -25,11 +25,14 @@ public sealed class DataFolder : IDisposable
     /// Opens a directory for reading only; nothing in it is created or changed. Throws <see cref="DataFolderException"/>
     /// when the directory does not exist or a server uses it.
     /// </summary>
-    public static DataFolder OpenToRead(string folder)
+    public static DataFolder OpenToRead(string folder) => OpenToRead(folder, isExclusive: false);
+
+    /// <summary>Opens a directory for reading. Exclusive access also locks out other tools, and creates the lock file.</summary>
+    internal static DataFolder OpenToRead(string folder, bool isExclusive)
     {
         ArgumentException.ThrowIfNullOrEmpty(folder);
         EngineMarker.RequireNone(folder);
-        ReadOnlyFileDisk disk = new(folder);
+        ReadOnlyFileDisk disk = new(folder, isExclusive);
         return new DataFolder(Path.GetFullPath(folder), disk, disk.TakeCompletion);
     }
 

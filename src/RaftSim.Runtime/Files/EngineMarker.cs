@@ -14,7 +14,9 @@ internal static class EngineMarker
     /// </summary>
     public const string ServerDirectory = "server";
 
-    private const string FileName = "log-0000000000000001.seg";
+    /// <summary>The name of the marker, which is that of a log's first segment.</summary>
+    public const string FileName = "log-0000000000000001.seg";
+
     private const int FileBytes = 1024;
     private const uint Version = 1000;
     private const int VersionOffset = 8;

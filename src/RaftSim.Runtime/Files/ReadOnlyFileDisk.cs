@@ -17,10 +17,12 @@ internal sealed class ReadOnlyFileDisk : IDisk, IDisposable
     /// <summary>
     /// Opens an existing directory. Throws <see cref="DataFolderException"/> when it does not exist or is in use.
     /// </summary>
-    public ReadOnlyFileDisk(string directory)
+    /// <param name="directory">The path of the directory.</param>
+    /// <param name="isExclusive">Whether other readers are locked out, too. That creates the lock file if it is missing.</param>
+    public ReadOnlyFileDisk(string directory, bool isExclusive = false)
     {
         _directory = Path.GetFullPath(directory);
-        _lock = OpenDirectory(_directory);
+        _lock = OpenDirectory(_directory, isExclusive);
     }
 
     /// <inheritdoc/>
@@ -48,7 +50,7 @@ internal sealed class ReadOnlyFileDisk : IDisk, IDisposable
 
     // A server holds the lock exclusively, so a shared lock proves that none is running. A copied directory may have no lock
     // file.
-    private static SafeFileHandle? OpenDirectory(string directory)
+    private static SafeFileHandle? OpenDirectory(string directory, bool isExclusive)
     {
         if (!Directory.Exists(directory))
         {
@@ -57,7 +59,7 @@ internal sealed class ReadOnlyFileDisk : IDisk, IDisposable
 
         try
         {
-            return DirectoryLock.LockShared(directory);
+            return isExclusive ? DirectoryLock.LockExclusive(directory) : DirectoryLock.LockShared(directory);
         }
         catch (IOException e) when (FileDisk.IsInUse(e))
         {

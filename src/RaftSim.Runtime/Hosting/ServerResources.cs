@@ -99,6 +99,7 @@ internal sealed record ServerResources(
             return new InMemoryDirectory(memory, completed);
         }
 
+        UnusedDirectory.ReleaseFor(directory, options.Engine?.Name);
         if (options.Engine is null)
         {
             EngineMarker.RequireNone(directory);

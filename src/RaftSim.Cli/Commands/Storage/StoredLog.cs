@@ -48,7 +48,7 @@ internal sealed class StoredLog
 
     private string ServerDirectory => _isDotNext ? Path.Combine(FullPath, EngineMarker.ServerDirectory) : FullPath;
 
-    /// <inheritdoc cref="DataFolder.OpenToRead"/>
+    /// <inheritdoc cref="DataFolder.OpenToRead(string)"/>
     public DataFolder OpenToRead() => DataFolder.OpenToRead(ServerDirectory);
 
     /// <inheritdoc cref="DataFolder.OpenToAppend"/>

@@ -1,0 +1,63 @@
+using RaftSim.Storage;
+
+namespace RaftSim.Runtime;
+
+/// <summary>
+/// Frees a data directory for another engine if its server has never belonged to a cluster. Such a server has stored only its
+/// identity, and has neither voted nor acknowledged an entry, so it may start again as a new one.
+/// </summary>
+internal static class UnusedDirectory
+{
+    /// <summary>Deletes another engine's files if the directory is unused. Otherwise changes nothing.</summary>
+    /// <param name="directory">The data directory.</param>
+    /// <param name="engine">The engine that is to use it; <see langword="null"/> for the built-in one.</param>
+    public static void ReleaseFor(string directory, string? engine)
+    {
+        string? owner = EngineMarker.Read(directory);
+        if (string.Equals(owner, engine, StringComparison.Ordinal)
+            || !File.Exists(Path.Combine(directory, EngineMarker.FileName)))
+        {
+            return;
+        }
+
+        string server = owner is null ? directory : Path.Combine(directory, EngineMarker.ServerDirectory);
+        try
+        {
+            // An exclusive lock would create the lock file in a directory that must stay as it is.
+            using (DataFolder shared = DataFolder.OpenToRead(server))
+            {
+                if (!IsUnused(directory, owner, shared))
+                {
+                    return;
+                }
+            }
+
+            using DataFolder exclusive = DataFolder.OpenToRead(server, isExclusive: true);
+            if (IsUnused(directory, owner, exclusive))
+            {
+                // A marker goes last, so that an interruption leaves an unused directory.
+                DeleteFirstSegment(server);
+                DeleteFirstSegment(directory);
+            }
+        }
+        catch (Exception e) when (e is DataFolderException or IOException or UnauthorizedAccessException)
+        {
+            // The directory keeps its engine, which the caller reports.
+        }
+    }
+
+    private static bool IsUnused(string directory, string? owner, DataFolder server) =>
+        string.Equals(EngineMarker.Read(directory), owner, StringComparison.Ordinal)
+        && (owner is null || !Path.Exists(Path.Combine(directory, owner)))
+        && HasOnlyIdentity(server.ReadPaged(static _ => { }));
+
+    private static bool HasOnlyIdentity(LogReading log) =>
+        log is { Damage: null, Snapshot: null, Segments: [] or [{ Rest: 0 }], State.Cluster.IsNone: true }
+        && log.State.LastIndex == LogIndex.Zero && log.State.HardState == default;
+
+    private static void DeleteFirstSegment(string directory)
+    {
+        File.Delete(Path.Combine(directory, EngineMarker.FileName));
+        FileSync.SyncDirectory(directory);
+    }
+}
