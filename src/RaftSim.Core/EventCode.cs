@@ -250,7 +250,7 @@ public enum ReasonCode : byte
     /// <summary>A server returned at an address other than the configured one.</summary>
     NewAddress,
 
-    /// <summary>The server uses another version of the Raft protocol.</summary>
+    /// <summary>The server uses another version of the Raft protocol, or another consensus engine.</summary>
     OtherProtocol,
 
     /// <summary>A server runs a release that does not support this.</summary>

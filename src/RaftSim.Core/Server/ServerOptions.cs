@@ -256,6 +256,9 @@ public sealed record ServerOptions
     /// <summary>The operator-facing name of <see cref="SkipCommands"/>, including its configuration section.</summary>
     internal string SkipSetting { get; init; } = nameof(SkipCommands);
 
+    /// <summary>The name of the consensus engine, which the server announces; empty if its host does not name it.</summary>
+    internal string EngineName { get; init; } = "";
+
     /// <summary>The settings of the Raft engine, except its identity.</summary>
     internal RaftOptions Raft { get; init; } =
         new() { Self = default, Codec = WireCodec.Configurations, Budget = new(16L << 20) };

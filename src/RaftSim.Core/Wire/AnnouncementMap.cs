@@ -29,6 +29,7 @@ internal static class AnnouncementMap
             AwaitedSkip = announcement.AwaitedSkip?.ToString() ?? "",
             Applied = announcement.Applied.Value,
             NotAt = announcement.MisroutedAddress.ToString(),
+            Engine = announcement.Engine,
         };
         WireStrings.AddTags(result.Meta, announcement.Meta);
         foreach (PeerIdentity peer in announcement.Met)
@@ -72,6 +73,7 @@ internal static class AnnouncementMap
             AwaitedSkip = announcement.AwaitedSkip.Length == 0 ? null : SkipMap.Parse(announcement.AwaitedSkip),
             Applied = new(announcement.Applied),
             MisroutedAddress = WireStrings.Address(announcement.NotAt),
+            Engine = announcement.Engine,
         };
     }
 

@@ -427,6 +427,7 @@ public sealed class RaftServerOptions
             : FormationDelay,
         Meta = new SortedDictionary<string, string>(Meta, StringComparer.Ordinal),
         WallClockOrigin = wallClockOrigin,
+        EngineName = Engine?.Name ?? "builtin",
         LogMemoryBytes = LogMemoryBytes,
         SegmentBytes = DataFolder is null && Engine is null ? Math.Min(SegmentBytes, MemorySegmentBytesMax) : SegmentBytes,
     };

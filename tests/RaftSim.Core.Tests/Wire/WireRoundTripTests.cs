@@ -22,6 +22,17 @@ public sealed class WireRoundTripTests
         Assert.Equal(ValueText.Of(sent), ValueText.Of(back));
     });
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("dotnext")]
+    public void The_engine_of_an_announcement_round_trips(string engine)
+    {
+        Envelope sent = new EnvelopeSamples(1).Envelope(ServerMessageKind.Announcement);
+        sent = sent with { Message = ServerMessage.Of((Announcement)sent.Message.Body! with { Engine = engine }) };
+        Assert.True(WireCodec.TryDecode(Encode(sent), out Envelope back, out string error), error);
+        Assert.Equal(engine, ((Announcement)back.Message.Body!).Engine);
+    }
+
     [Fact]
     public void A_caching_decoder_gives_the_same_result()
     {

@@ -59,5 +59,6 @@ internal sealed class Announcer(
         CodeVersion = self.CodeVersion,
         Skips = self.Skips.Agreed,
         AwaitedSkip = self.Skips.Awaited,
+        Engine = self.Options.EngineName,
     };
 }

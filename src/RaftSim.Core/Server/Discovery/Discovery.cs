@@ -29,6 +29,7 @@ internal sealed class Discovery
     private readonly MemberDirectory _members;
     private readonly DurableLog _log;
     private readonly GracefulLeave _leave;
+    private readonly Compatibility _compatibility;
     private readonly JoinState _joinState;
     private readonly ClusterBootstrap _bootstrap;
     private MonoTime _announceAt;
@@ -44,6 +45,7 @@ internal sealed class Discovery
         _members = members;
         _log = log;
         _leave = leave;
+        _compatibility = compatibility;
         _joinState = new JoinState(self);
         _bootstrap = new ClusterBootstrap(self, events, identities, members, log, _joinState);
         Announcer = new Announcer(self, members, outbox, _joinState, _bootstrap);
@@ -95,7 +97,7 @@ internal sealed class Discovery
         }
 
         Joining.HandleAnnouncement(envelope, announcement, now);
-        if (Misrouted.IsFromForeignCluster(envelope, announcement))
+        if (RefusesEngine(envelope, announcement) || Misrouted.IsFromForeignCluster(envelope, announcement))
         {
             return AnnouncementOutcome.None;
         }
@@ -147,6 +149,34 @@ internal sealed class Discovery
         }
 
         return AnnouncementOutcome.None;
+    }
+
+    // The announcement of a server of another engine is not recorded, so neither a bootstrap nor a leader can include it.
+    private bool RefusesEngine(in Envelope envelope, Announcement announcement)
+    {
+        if (_compatibility.FindEngineMismatch(envelope, announcement) is not { } text)
+        {
+            return false;
+        }
+
+        // JoinCoordinator reports responses and invitations.
+        if (announcement.AskedAt.IsNone && announcement.Intent != JoinIntent.Invites)
+        {
+            EventAction action = (_self.HasEmptyLog, announcement.IsEmpty) switch
+            {
+                (true, true) => EventAction.FormCluster,
+                (true, false) => EventAction.JoinCluster,
+                _ => EventAction.AddServer,
+            };
+            _events.ReportRefusal(action, ReasonCode.OtherProtocol, text, envelope.From);
+        }
+
+        if (announcement.WantsAnswer)
+        {
+            Announcer.Respond(envelope, announcement);
+        }
+
+        return true;
     }
 
     private void SendAnnouncements(MonoTime now)

@@ -18,6 +18,11 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
     /// </summary>
     public (ReasonCode Reason, string Text)? FindMismatch(in Envelope envelope, Announcement other)
     {
+        if (FindEngineMismatch(envelope, other) is { } text)
+        {
+            return (ReasonCode.OtherProtocol, text);
+        }
+
         string peer = $"{other.Name} at {envelope.FromAddress}";
         if (!string.Equals(other.Region, self.Options.Region, StringComparison.Ordinal))
         {
@@ -35,6 +40,26 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
             ? (ReasonCode.OtherCluster,
                 $"{peer} has a log of cluster {envelope.Cluster}, and {self.Options.Name} of cluster {self.Cluster}")
             : null;
+    }
+
+    /// <summary>Returns the error for a server of another engine; null if the engines are equal, or one is unknown.</summary>
+    public string? FindEngineMismatch(in Envelope envelope, Announcement other)
+    {
+        const string Setting = "Engine (--engine)";
+        (string name, string engine) = (self.Options.Name, self.Options.EngineName);
+        if (engine.Length == 0 || other.Engine.Length == 0 || string.Equals(other.Engine, engine, StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        string advice = (self.HasEmptyLog, other.IsEmpty) switch
+        {
+            (true, false) => $"start {name} with {Setting} set to {other.Engine}",
+            (false, true) => $"start {other.Name} with {Setting} set to {engine}",
+            _ => $"all servers of a cluster need the same {Setting}",
+        };
+        return $"{other.Name} at {envelope.FromAddress} runs the engine {other.Engine}, and {name} runs the engine {engine}: "
+            + advice;
     }
 
     /// <summary>

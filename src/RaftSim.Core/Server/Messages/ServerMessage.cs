@@ -185,6 +185,9 @@ public sealed record Announcement
 
     /// <summary>An address to which the receiver sent a message for another server, which reached the sender instead.</summary>
     internal ServerAddress MisroutedAddress { get; init; }
+
+    /// <summary>The sender's <see cref="ServerOptions.EngineName"/>; empty up to release 0.4.0.</summary>
+    internal string Engine { get; init; } = "";
 }
 
 /// <summary>
