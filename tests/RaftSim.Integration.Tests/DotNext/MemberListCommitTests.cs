@@ -1,10 +1,8 @@
 using DotNext.IO.Log;
-using DotNext.Net.Cluster;
 using DotNext.Net.Cluster.Consensus.Raft;
 using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
-using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.DotNext;
 

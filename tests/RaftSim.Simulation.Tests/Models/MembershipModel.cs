@@ -48,7 +48,7 @@ internal sealed record MembershipModel(int Terms, int Changes, int Commands)
     public int MembersMin { get; init; } = 3;
 
     /// <summary>Adds every step that is possible in a state to a list.</summary>
-    public void AddSteps(in ModelState state, List<ModelStep> steps)
+    public void AddSteps(ModelState state, List<ModelStep> steps)
     {
         for (int server = 0; server < ModelState.ServerCount; server++)
         {
@@ -83,7 +83,7 @@ internal sealed record MembershipModel(int Terms, int Changes, int Commands)
     }
 
     // Counts the members that have acknowledged an entry of the leader's term (dissertation §3.6.2).
-    private static void Commit(in ModelState state, int server, List<ModelStep> steps)
+    private static void Commit(ModelState state, int server, List<ModelStep> steps)
     {
         ModelServer leader = state.Servers[server];
         for (int entry = leader.Last; entry > leader.Commit && state.Entries[entry].Term == leader.Term;
@@ -108,7 +108,7 @@ internal sealed record MembershipModel(int Terms, int Changes, int Commands)
     }
 
     // DotNext uses a member list when it has applied it, at any time after the commit. A leader that it removes steps down.
-    private static void Apply(in ModelState state, int server, List<ModelStep> steps)
+    private static void Apply(ModelState state, int server, List<ModelStep> steps)
     {
         ModelServer leader = state.Servers[server];
         for (int list = state.ListAt(leader.Commit); list > leader.List; list = state.ListAt(state.Entries[list].Parent))
@@ -149,9 +149,9 @@ internal sealed record MembershipModel(int Terms, int Changes, int Commands)
         return state.Contains(state.Committed, commit) ? default : ModelViolation.FalseCommit;
     }
 
-    private bool Has(MembershipRules rule) => (Omitted & rule) == 0;
+    private bool Has(MembershipRules rule) => (Omitted & rule) == MembershipRules.None;
 
-    private void Propose(in ModelState state, int server, List<ModelStep> steps)
+    private void Propose(ModelState state, int server, List<ModelStep> steps)
     {
         (int lists, int commands) = (0, 0);
         for (int id = 1; id < state.EntryCount; id++)
@@ -190,7 +190,7 @@ internal sealed record MembershipModel(int Terms, int Changes, int Commands)
     }
 
     // A message may be old or cut off, so it brings the follower any prefix of the leader's log. Non-voters get committed ones.
-    private void Replicate(in ModelState state, int server, List<ModelStep> steps)
+    private void Replicate(ModelState state, int server, List<ModelStep> steps)
     {
         ModelServer leader = state.Servers[server];
         for (int other = 0; other < ModelState.ServerCount; other++)
@@ -211,7 +211,7 @@ internal sealed record MembershipModel(int Terms, int Changes, int Commands)
         }
     }
 
-    private void Campaign(in ModelState state, int server, List<ModelStep> steps)
+    private void Campaign(ModelState state, int server, List<ModelStep> steps)
     {
         ModelServer candidate = state.Servers[server];
         int oldest = Has(MembershipRules.CampaignWithCommitted) ? Math.Max(candidate.List, candidate.Commit) : candidate.List;
@@ -238,7 +238,7 @@ internal sealed record MembershipModel(int Terms, int Changes, int Commands)
     }
 
     // The votes are cast at once. Failed campaigns only raise terms, so the winner takes the lowest term that its voters allow.
-    private void Elect(in ModelState state, int server, int list, int quorum, List<ModelStep> steps)
+    private void Elect(ModelState state, int server, int list, int quorum, List<ModelStep> steps)
     {
         (int term, int highest) = (0, 0);
         for (int other = 0; other < ModelState.ServerCount; other++)
@@ -247,12 +247,13 @@ internal sealed record MembershipModel(int Terms, int Changes, int Commands)
             highest = Math.Max(highest, state.Servers[other].Term);
         }
 
-        ModelViolation violation = !state.Contains(state.Servers[server].Last, state.Committed) ? ModelViolation.IncompleteLeader
-            : term <= highest ? ModelViolation.TwoLeaders
-            : default;
-        if (violation != default)
+        if (!state.Contains(state.Servers[server].Last, state.Committed))
         {
-            steps.Add(new(ModelAction.Elect, server, quorum, list, state, violation));
+            steps.Add(new(ModelAction.Elect, server, quorum, list, state, ModelViolation.IncompleteLeader));
+        }
+        else if (term <= highest)
+        {
+            steps.Add(new(ModelAction.Elect, server, quorum, list, state, ModelViolation.TwoLeaders));
         }
         else if (term <= Terms)
         {
@@ -273,7 +274,7 @@ internal sealed record MembershipModel(int Terms, int Changes, int Commands)
     }
 
     // The checkpoint with the commit index is written after the entries, so a crash can lose all commits since the stored list.
-    private void Crash(in ModelState state, int server, List<ModelStep> steps)
+    private void Crash(ModelState state, int server, List<ModelStep> steps)
     {
         ModelState next = state;
         next.Servers[server] = state.Servers[server] with { IsLeader = false, Commit = state.Servers[server].List };

@@ -102,6 +102,7 @@ internal struct ModelState
         return (sorted, entries);
     }
 
+#pragma warning disable RCS1169, RCS1213 // The field of an inline array only gives its element type.
     [InlineArray(EntriesMax)]
     public struct EntryArray
     {
@@ -113,4 +114,5 @@ internal struct ModelState
     {
         private ModelServer _first;
     }
+#pragma warning restore RCS1169, RCS1213
 }
