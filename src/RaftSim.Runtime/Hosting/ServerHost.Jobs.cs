@@ -14,5 +14,8 @@ public sealed partial class ServerHost
         ArgumentNullException.ThrowIfNull(job);
         using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _closing.Token);
         await new LeaderJobRunner(this, _inbox, _clock, _time, _logger).RunAsync(job, stopping.Token).ConfigureAwait(false);
+
+        // The job is cancelled at the beginning of the shutdown.
+        await Completion.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 }

@@ -76,6 +76,27 @@ public sealed class CompletedTaskTests
         }
     }
 
+    [Fact]
+    public async Task A_server_has_stopped_when_its_leader_job_has_completed()
+    {
+        using Gate applying = new();
+        await using ServerHost host = Quick.Alone(new StubStateMachine { OnApply = (_, _) => applying.Pass() });
+        Task job = host.RunLeaderJobAsync(static (_, _) => Task.CompletedTask);
+        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+        Task<ServerReply> command = host.RequestAsync(new ProposeRequest(new byte[1]));
+        await applying.WhenReachedAsync();
+
+        // The shutdown fails the command, and then waits for the state machine.
+        Task killed = host.KillAsync();
+        await command.WaitAsync(Quick.SafetyNet);
+        Assert.False(job.IsCompleted);
+        applying.Open();
+
+        await job.WaitAsync(Quick.SafetyNet);
+        Assert.True(host.Completion.IsCompleted);
+        await killed;
+    }
+
     // The shutdown waits for the state machine for up to this timeout.
     [Fact]
     public async Task A_server_stops_although_its_request_timeout_exceeds_the_range_of_timers()
