@@ -37,7 +37,8 @@ public sealed partial class ClusterCommandTests : IDisposable
         {
             addresses = await AddressesAsync(run);
             Assert.Equal(3, addresses.Count);
-            await run.Out.WaitForAsync("leads in term");
+
+            // Each server prints its events on its own thread, so a follower may report this before the leader its election.
             await run.Out.WaitForAsync("autopilot configuration written");
             foreach (string address in addresses)
             {
@@ -52,6 +53,7 @@ public sealed partial class ClusterCommandTests : IDisposable
             Assert.Contains("\"LastContactThreshold\":\"500ms\"", configuration, StringComparison.Ordinal);
             Assert.Equal(0, await run.InterruptAsync());
             Assert.True(run.Error.Text is "", run.Error.Text);
+            Assert.Contains("leads in term", run.Out.Text, StringComparison.Ordinal);
             Assert.Equal(2, run.Out.Text.Split("autopilot configuration written").Length);
         }
 
