@@ -314,6 +314,8 @@ public sealed class RaftServerOptions
     /// </summary>
     public IRaftEngine? Engine { get; set; }
 
+    internal string EngineName => Engine?.Name ?? "builtin";
+
     /// <summary>
     /// Validates the settings. Returns one line per error, with the value and the rule; empty if all are valid.
     /// </summary>
@@ -427,7 +429,7 @@ public sealed class RaftServerOptions
             : FormationDelay,
         Meta = new SortedDictionary<string, string>(Meta, StringComparer.Ordinal),
         WallClockOrigin = wallClockOrigin,
-        EngineName = Engine?.Name ?? "builtin",
+        EngineName = EngineName,
         LogMemoryBytes = LogMemoryBytes,
         SegmentBytes = DataFolder is null && Engine is null ? Math.Min(SegmentBytes, MemorySegmentBytesMax) : SegmentBytes,
     };

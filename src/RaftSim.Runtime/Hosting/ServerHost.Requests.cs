@@ -79,7 +79,7 @@ public sealed partial class ServerHost
     private async Task<ServerReply> AddSetupAsync(Task<ServerReply> replyTask)
     {
         ServerReply reply = await replyTask.ConfigureAwait(false);
-        string engine = _options.Engine?.Name ?? "builtin";
+        string engine = _options.EngineName;
         bool hasCustomRules = _stateMachine is { HasOwnAccessRules: true };
         return reply is AgentReply agent
             ? agent with

@@ -58,7 +58,7 @@ public sealed class UnevenLogTests
         // Gives the leader entries that no other server has. Returns false if it has lost its term before that.
         async Task<bool> TryLengthenAsync()
         {
-            _network.Isolate(NumberOf(first));
+            _network.Isolate(NumberedNetwork.NumberOf(first));
             LogIndex end = first.Status.LastIndex + 15;
             lost.AddRange(Enumerable.Range(0, 15).Select(_ => first.RequestAsync(SumMachine.Add(0))));
             await Quick.UntilAsync(cluster, () => first.Status.LastIndex >= end || first.Status.Role != RaftRole.Leader);
@@ -79,7 +79,7 @@ public sealed class UnevenLogTests
         {
             _network.Heal();
             (LocalServer first, target, _) = await CastAsync(cluster);
-            _network[NumberOf(first), NumberOf(target)].Latency = TimeSpan.FromMilliseconds(100);
+            _network[NumberedNetwork.NumberOf(first), NumberedNetwork.NumberOf(target)].Latency = TimeSpan.FromMilliseconds(100);
             await WriteAsync(cluster, first);
             await WriteAsync(cluster, first);
             return await first.RequestAsync(new TransferLeadershipRequest(target.Status.Id.Value, null))
@@ -88,8 +88,6 @@ public sealed class UnevenLogTests
 
         Assert.Equal(target.Status.Id, moved.To);
     }
-
-    private static int NumberOf(LocalServer server) => server.Name[1] - '1';
 
     // Adds 1 until that is acknowledged, and returns the sum.
     private static async Task<long> WriteAsync(LocalCluster cluster, LocalServer through) => SumMachine.SumOf(

@@ -26,7 +26,7 @@ public sealed class LinkFaultTests
         for (int bytes = CommandBytes; bytes > 0; bytes -= 331)
         {
             (LocalServer leader, LocalServer[] others) = await Quick.SettledAsync(cluster);
-            _network[NumberOf(leader), NumberOf(others[0])].CutAfter(bytes);
+            _network[NumberedNetwork.NumberOf(leader), NumberedNetwork.NumberOf(others[0])].CutAfter(bytes);
 
             CommandReply reply = await Quick.UntilAsync(
                 cluster, async () => await leader.RequestAsync(new ProposeRequest(new byte[CommandBytes])) as CommandReply);
@@ -50,7 +50,7 @@ public sealed class LinkFaultTests
         });
         (LocalServer leader, LocalServer[] others) = await Quick.SettledAsync(cluster);
         LocalServer distant = others[0];
-        _network[NumberOf(distant), NumberOf(leader)].Latency = TimeSpan.FromMilliseconds(150);
+        _network[NumberedNetwork.NumberOf(distant), NumberedNetwork.NumberOf(leader)].Latency = TimeSpan.FromMilliseconds(150);
         await Quick.AddAsync(leader, times: 1);
 
         // The others refuse its pre-votes, so only its responses carry the term.
@@ -59,8 +59,6 @@ public sealed class LinkFaultTests
         LogIndex last = await Quick.AddAsync(leader, times: 1);
         await Quick.UntilAsync(cluster, () => distant.Status.Applied >= last && cluster.Leader?.Status.Term.Value > 1_000);
     }
-
-    private static int NumberOf(LocalServer server) => server.Name[1] - '1';
 
     private void Attach(RaftServerOptions options)
     {

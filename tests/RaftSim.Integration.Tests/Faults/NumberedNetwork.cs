@@ -20,6 +20,8 @@ internal sealed class NumberedNetwork
 
     public static ServerAddress AddressOf(int server) => new($"s{server + 1}:1");
 
+    public static int NumberOf(LocalServer server) => NumberOf(server.Name);
+
     public void Isolate(int server) => _network.Partition(AddressOf(server));
 
     public void Heal() => _network.Heal();
