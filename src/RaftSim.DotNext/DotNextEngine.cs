@@ -13,6 +13,9 @@ public sealed class DotNextEngine : IRaftEngine
 {
     private static readonly RaftServerOptions _defaults = new();
 
+    // DotNext takes the upper bound, which is twice the election timeout, in milliseconds as an Int32.
+    private static readonly Duration _electionTimeoutMax = Duration.Milliseconds(int.MaxValue / 2);
+
     /// <inheritdoc/>
     public string Name => "dotnext";
 
@@ -29,6 +32,13 @@ public sealed class DotNextEngine : IRaftEngine
         List<string> problems = [];
         Check(options.ReadLease, nameof(options.ReadLease), "read leases");
         Check(options.ClockDriftPpmMax != _defaults.ClockDriftPpmMax, nameof(options.ClockDriftPpmMax), "read leases");
+        if (options.ElectionTimeout > _electionTimeoutMax)
+        {
+            problems.Add(
+                $"{nameof(options.ElectionTimeout)} {options.ElectionTimeout}: "
+                + $"must be at most {_electionTimeoutMax} with the engine {Name}");
+        }
+
         return problems;
 
         void Check(bool isSet, string setting, string feature)
