@@ -70,7 +70,7 @@ public sealed class EngineTests : IDisposable
     [Theory]
     [InlineData("--engine raft", "--engine \"raft\": must be builtin or dotnext")]
     [InlineData("--engine dotnext --read-lease", "the engine dotnext does not support read leases")]
-    [InlineData("--engine dotnext --election-timeout 299h", "299h: must be at most 298h15m41.823s with the engine dotnext")]
+    [InlineData("--engine dotnext --election-timeout 299h", "\"299h\": must be at most 298h15m41.823s with the engine dotnext")]
     public async Task A_feature_that_an_engine_lacks_is_rejected(string options, string reason)
     {
         string line = await InProcess.FailAsync(
