@@ -125,10 +125,10 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
     bool IConsensus.HasApplyBacklog => Commit < LastCommitted;
 
     /// <inheritdoc/>
-    bool IConsensus.HasCapacity => !IsChangingMembers;
+    public bool HasCapacity => !IsChangingMembers;
 
     /// <inheritdoc/>
-    ConfigurationChange? IConsensus.UnrecordedChange => HasCommittedThisTerm ? _leadership!.Membership.UnrecordedChange : null;
+    public ConfigurationChange? UnrecordedChange => HasCommittedThisTerm ? _leadership!.Membership.UnrecordedChange : null;
 
     private DotNextNode? Node => _bootstrap.Node;
 

@@ -227,6 +227,20 @@ internal sealed class DotNextNode : IAsyncDisposable
         return IsLeaderIn((long)term.Value);
     });
 
+    /// <summary>Forces rounds of replication until the members have responded to one.</summary>
+    public static async Task AwaitRoundAsync(Func<ValueTask> forceRound, Func<int> memberCount)
+    {
+        bool wasImmediate;
+        do
+        {
+            // If a round begins during this call, DotNext completes the wait immediately, before any member has responded.
+            ValueTask round = forceRound();
+            wasImmediate = round.IsCompleted;
+            await round.ConfigureAwait(false);
+        }
+        while (wasImmediate && memberCount() > 1);
+    }
+
     /// <summary>Enters standby (no leading or campaigning) or leaves it. A server in standby still votes.</summary>
     public Task<bool> SetStandByAsync(bool standby) => TryAsync(() => standby
         ? _cluster!.EnableStandbyModeAsync(_stopping.Token).AsTask()
@@ -326,15 +340,8 @@ internal sealed class DotNextNode : IAsyncDisposable
     private async Task ReplicateAsync(long index)
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token, _cluster!.LeadershipToken);
-        bool wasImmediate;
-        do
-        {
-            // If a round begins during this call, DotNext completes the wait immediately, before any member has responded.
-            ValueTask round = _cluster.ForceReplicationAsync(linked.Token);
-            wasImmediate = round.IsCompleted;
-            await round.ConfigureAwait(false);
-        }
-        while (wasImmediate && _cluster.Members.Count > 1);
+        await AwaitRoundAsync(() => _cluster.ForceReplicationAsync(linked.Token), () => _cluster.Members.Count)
+            .ConfigureAwait(false);
         await Log.WaitForApplyAsync(index, linked.Token).ConfigureAwait(false);
     }
 
