@@ -182,6 +182,39 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
     }
 
     [Theory]
+    [InlineData(new[] { 0, 1, 2 }, true)]
+    [InlineData(new[] { 0, 1, 2, 3 }, false)]
+    [InlineData(new[] { 0, 2, 3 }, false)]
+    public async Task Two_survivors_are_a_majority_only_if_they_are_more_than_half_of_the_members(int[] members, bool expected)
+    {
+        SaveMembers("s1", Last, [.. members.Select(static member => _addresses.ElementAtOrDefault(member) ?? "127.0.0.1:24131")]);
+
+        string text = await RecoverAsync(_addresses[..2]);
+
+        Assert.Equal(expected, text.Contains("are a majority", StringComparison.Ordinal));
+        Assert.Equal((Last + 2, Last + 2), new StoredEntries(At("dotnext", "log")).ReadCheckpoint());
+    }
+
+    // The others could not reach it, because they use their committed configurations.
+    [Fact]
+    public async Task A_server_at_a_new_address_is_not_recovered_with_two_others() => Assert.Contains(
+        $"because the committed configuration does not have server {_before["Server"]} at 127.0.0.1:24131",
+        await RefuseAsync("127.0.0.1:24131", _addresses[1], _addresses[2]),
+        StringComparison.Ordinal);
+
+    [Fact]
+    public async Task Provisional_members_do_not_count_as_voters()
+    {
+        using (MemberFile file = new(At("dotnext", "members")))
+        {
+            file.SaveProvisional(MemberList.Of(_addresses[..2]), file.Version);
+        }
+
+        Assert.Contains("is not a voter", await RefuseAsync(_addresses), StringComparison.Ordinal);
+        Assert.DoesNotContain("are a majority", await RecoverAsync(_addresses[..2]), StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("inspect")]
     [InlineData("verify")]
     [InlineData("recover --yes --peers s1")]

@@ -1,0 +1,117 @@
+using System.Threading.Channels;
+using DotNext.IO.Log;
+using DotNext.Net.Cluster.Consensus.Raft;
+using Microsoft.Extensions.Logging.Abstractions;
+using RaftSim.DotNext;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Raft;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.DotNext;
+
+/// <summary>
+/// What a server provides to its engine, for tests of the engine's components. Servers are numbered from 1. The election timeout
+/// is so long that DotNext never begins an election, and no request times out.
+/// </summary>
+internal sealed class EngineHost : IAsyncDisposable
+{
+    public static readonly Duration ElectionTimeout = Duration.Seconds(3_600);
+
+    private readonly TemporaryFolder _folder = new();
+    private readonly LoopbackTransport _transport;
+    private readonly Channel<bool> _wakes = Channel.CreateUnbounded<bool>();
+    private volatile Exception? _failure;
+
+    public EngineHost(int number, LoopbackHub? hub = null)
+    {
+        Number = number;
+        ServerAddress address = new(NameOf(number));
+        _transport = (hub ?? new()).Connect(address, static _ => { });
+        Options = new()
+        {
+            Name = $"s{number}",
+            Address = address,
+            Peers = [],
+            WallClockOrigin = default,
+            ElectionTimeout = ElectionTimeout,
+            HeartbeatInterval = Duration.Milliseconds(25),
+        };
+        Services = new()
+        {
+            Name = Options.Name,
+            Address = address,
+            Folder = Path.Combine(_folder.Path, "dotnext"),
+            Transport = _transport,
+            Clock = static () => default,
+            Wake = () => _wakes.Writer.TryWrite(true),
+            Fail = failure => _failure = failure,
+            Loggers = NullLoggerFactory.Instance,
+        };
+    }
+
+    public int Number { get; }
+
+    public ServerOptions Options { get; }
+
+    public EngineServices Services { get; }
+
+    /// <summary>The error with which the engine has stopped its server.</summary>
+    public Exception? Failure => _failure;
+
+    public static ServerId IdOf(int number) => new($"s{number}");
+
+    public static DiskId DiskOf(int number) => new(1, (ulong)number);
+
+    /// <summary>Returns the address of a server, which is also its name in DotNext.</summary>
+    public static string NameOf(int number) => $"s{number}:1";
+
+    public static MemberList MembersOf(params int[] numbers) => MemberList.Of(numbers.Select(NameOf));
+
+    /// <summary>Returns the sorted numbers of the members.</summary>
+    public static int[] NumbersOf(MemberList members) => [.. members.Names.Select(static name => name[1] - '0').Order()];
+
+    /// <summary>Returns the entry of a configuration in which the first servers are voters.</summary>
+    public static LogEntry ConfigurationOf(int voters, ulong index = 1)
+    {
+        Configuration servers = new([.. Enumerable.Range(1, voters).Select(static number =>
+            new ConfiguredServer(IdOf(number), new(NameOf(number)), DiskOf(number), Suffrage.Voter, new(1)))]);
+        return new(new(index), new(1), EntryKind.Configuration, NamedConfiguration.Empty.Next(servers).Payload);
+    }
+
+    /// <summary>Stores commands with these terms at an index, as a follower does.</summary>
+    public static async Task ReceiveAsync(GatedLog log, long index, params long[] terms)
+    {
+        await using LogEntryProducer<BufferedEntry> message = new([.. terms.Select(Command)]);
+        await ((IAuditTrail<IRaftLogEntry>)log).AppendAsync(message, index, skipCommitted: true, CancellationToken.None);
+    }
+
+    public static BufferedEntry Command(long term) => new(term, new byte[] { 1 }) { CommandId = (int)EntryKind.Command };
+
+    /// <summary>Returns the state of a server that has stored a step of its bootstrap, and perhaps a configuration.</summary>
+    public ConsensusStart StartAt(ulong state, params LogEntry[] entries) =>
+        new(Options, IdOf(Number), DiskOf(Number), new() { HardState = new(new(state), default), Entries = entries }, default);
+
+    /// <summary>Creates the files of a node, which is not started.</summary>
+    public async Task<DotNextNode> OpenAsync(MemberList members, long version)
+    {
+        DotNextNode node = new(Services, Options, DiskOf(Number), default, (members, version));
+        Assert.True(await node.ReplayTask.WaitAsync(Quick.SafetyNet));
+        return node;
+    }
+
+    /// <summary>Waits until a node has completed its start.</summary>
+    public async Task StartedAsync(DotNextNode node)
+    {
+        while (!node.IsStarted)
+        {
+            await _wakes.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _transport.DisposeAsync();
+        _folder.Dispose();
+    }
+}

@@ -1,0 +1,161 @@
+using RaftSim.DotNext;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Raft;
+
+namespace RaftSim.Integration.Tests.DotNext;
+
+/// <summary>Tests the steps of a leadership transfer up to the target's campaign (dissertation §3.10).</summary>
+public sealed class LeadershipTransferTests
+{
+    private static readonly Duration _timeout = EngineHost.ElectionTimeout;
+
+    [Fact]
+    public async Task Only_another_voter_is_accepted_as_the_target()
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(1);
+        await cluster.AddNonVoterAsync();
+
+        Assert.Equal(ProposeResult.NoChange, Transfer(cluster, 1).Result);
+        Assert.Equal(ProposeResult.TargetNonVoter, Transfer(cluster, 2).Result);
+        Assert.Equal(ProposeResult.UnknownServer, Transfer(cluster, 3).Result);
+        Assert.Equal(ProposeResult.NoSuccessor, Transfer(cluster, null).Result);
+        Assert.Equal(ProposeResult.NotLeader, cluster[2].Engine.TransferLeadership(cluster.Leader.Id, cluster.Now).Result);
+        Assert.Equal(ProposeResult.Accepted, cluster.Propose().Result);
+    }
+
+    [Fact]
+    public async Task A_leader_steps_down_only_when_the_target_has_its_whole_log()
+    {
+        await using SteppedCluster cluster = await StartWithLaggingServerAsync(2);
+
+        Assert.Equal(ProposeResult.Accepted, Transfer(cluster, 2).Result);
+        cluster.Step();
+        Assert.Empty(StandbyRequests(cluster));
+
+        cluster.OpenGates();
+        await cluster.UntilAsync(() => cluster.Leader.Node.IsStandby && cluster[3].Node.IsStandby);
+        Assert.Equal([(cluster[3].Id, cluster.Leader.Engine.Term)], StandbyRequests(cluster));
+        Assert.False(cluster[2].Node.IsStandby);
+    }
+
+    [Fact]
+    public async Task A_leader_accepts_nothing_until_the_transfer_times_out()
+    {
+        await using SteppedCluster cluster = await StartWithLaggingServerAsync(2);
+        Transfer(cluster, 2);
+
+        cluster.Advance(_timeout - Duration.Seconds(1));
+        cluster.Step();
+        Assert.All(
+            [cluster.Propose(), cluster.Change(ConfigurationChangeKind.Demote, 3), Transfer(cluster, 3)],
+            outcome => Assert.Equal((ProposeResult.TransferInProgress, cluster[2].Id), (outcome.Result, outcome.Server)));
+
+        cluster.Advance(Duration.Seconds(1));
+        cluster.Step();
+        Assert.True(cluster.Leader.Engine.TransferTarget.IsNone);
+        cluster.OpenGates();
+        await cluster.SettleAsync();
+        await cluster.CommitAsync(cluster.Propose());
+        Assert.Empty(StandbyRequests(cluster));
+    }
+
+    [Theory]
+    [InlineData(2, 3)]
+    [InlineData(3, 2)]
+    public async Task The_successor_is_the_voter_with_the_longest_log(int lagging, int expected)
+    {
+        await using SteppedCluster cluster = await StartWithLaggingServerAsync(lagging);
+
+        Assert.Equal(cluster[expected].Id, Transfer(cluster, null).Server);
+    }
+
+    [Fact]
+    public async Task A_voter_that_has_stopped_responding_is_no_successor()
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(2);
+        await cluster.BlockRequestsAsync(2);
+
+        cluster.Advance(_timeout);
+        cluster.Step();
+
+        Assert.Equal(ProposeResult.NoSuccessor, Transfer(cluster, null).Result);
+    }
+
+    [Fact]
+    public async Task A_leader_does_not_step_down_between_a_member_list_and_its_configuration()
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(4);
+        cluster.Leader.MemberLists.Close();
+        LogIndex reserved = cluster.Change(ConfigurationChangeKind.Demote, 4).First;
+        await cluster.UntilAsync(() => cluster.Leader.Node.ProgressOf(cluster[2].Name)?.Match == (long)reserved.Previous.Value);
+
+        Assert.Equal(ProposeResult.Accepted, Transfer(cluster, 2).Result);
+        cluster.Step();
+
+        Assert.Empty(StandbyRequests(cluster));
+    }
+
+    [Fact]
+    public async Task A_server_stands_by_for_a_request_of_its_term_but_not_of_an_earlier_one()
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(3);
+        Term earlier = cluster.Leader.Engine.Term;
+        await cluster.ReelectAsync();
+        await cluster.SettleAsync();
+        RaftMessage request = new() { Kind = RaftMessageKind.StandBy, From = cluster[2].Id, To = default, Term = earlier };
+
+        // A leader that stands by steps down, which ends this read.
+        await cluster.BlockRequestsAsync(2, 3);
+        Task<bool> read = cluster.Leader.Node.ConfirmReadAsync(cluster.Leader.Engine.Term);
+        cluster.Leader.Engine.Receive(request, cluster.Now);
+        cluster.OpenGates();
+        Assert.True(await read.WaitAsync(Quick.SafetyNet));
+
+        cluster[3].Engine.Receive(request with { Term = cluster.Leader.Engine.Term }, cluster.Now);
+        await cluster.UntilAsync(() => cluster[3].Node.IsStandby);
+    }
+
+    [Theory]
+    [InlineData(2, null, true, true)]
+    [InlineData(3, null, true, false)]
+    [InlineData(0, 5UL, true, true)]
+    [InlineData(0, 6UL, true, false)]
+    [InlineData(3, 6UL, false, true)]
+    public async Task Standby_ends_with_a_later_leader_or_after_three_election_timeouts(
+        int timeouts, ulong? leaderTerm, bool mayCampaign, bool expected)
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(2);
+        await cluster.DeposeAsync();
+        DotNextNode node = cluster.Leader.Node;
+        StandbyController standby = new(_timeout);
+        standby.Begin(node, new(5), cluster.Now);
+        await cluster.WithoutStepsUntilAsync(() => node.IsStandby);
+
+        standby.Apply(node, leaderTerm is { } term ? new Term(term) : null, mayCampaign, cluster.Now + (_timeout * timeouts));
+
+        // DotNext handles this after the change of state.
+        Assert.True(await node.ObserveTermAsync(node.Term).WaitAsync(Quick.SafetyNet));
+        Assert.Equal(expected, node.IsStandby);
+    }
+
+    private static ProposeOutcome Transfer(SteppedCluster cluster, int? target) =>
+        cluster.Leader.Engine.TransferLeadership(target is { } number ? EngineHost.IdOf(number) : null, cluster.Now);
+
+    private static IEnumerable<(ServerId To, Term Term)> StandbyRequests(SteppedCluster cluster) =>
+        from message in cluster.Leader.Sent where message.Kind == RaftMessageKind.StandBy select (message.To, message.Term);
+
+    // One of three voters lacks the last entry.
+    private static async Task<SteppedCluster> StartWithLaggingServerAsync(int server)
+    {
+        SteppedCluster cluster = new();
+        await cluster.StartAsync(3);
+        cluster[server].Syncs.Close();
+        await cluster.CommitAsync(cluster.Propose());
+        return cluster;
+    }
+}

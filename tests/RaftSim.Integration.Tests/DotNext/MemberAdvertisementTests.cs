@@ -1,0 +1,152 @@
+using DotNext.IO.Log;
+using DotNext.Net.Cluster.Consensus.Raft;
+using RaftSim.DotNext;
+using RaftSim.Integration.Tests.Hosting;
+using static RaftSim.Integration.Tests.DotNext.EngineHost;
+
+namespace RaftSim.Integration.Tests.DotNext;
+
+/// <summary>Tests the safety argument of <see cref="MemberAdvertisement"/>, on a node with 4 of 5 entries committed.</summary>
+public sealed class MemberAdvertisementTests
+{
+    private const long Commit = 4;
+    private const long OldTerm = 2;
+    private const long RecoveryTerm = OldTerm + (1 << 20);
+
+    [Theory]
+    [InlineData(MemberFile.Provisional, null)]
+    [InlineData(MemberFile.Initial, null)]
+    [InlineData(Commit, Commit)]
+    [InlineData(Commit + 1, MemberFile.Provisional)]
+    public async Task A_list_is_advertised_with_its_version_only_if_that_is_committed(long stored, long? advertised)
+    {
+        await using EngineHost host = new(1);
+        await using DotNextNode node = await OpenAsync(host, stored);
+
+        MemberAdvertisement? sent = MemberAdvertisement.Of(node);
+
+        Assert.Equal((advertised, advertised is null ? null : OldTerm), (sent?.Version, sent?.LastTerm));
+    }
+
+    [Theory]
+    [InlineData(MemberFile.Provisional, false)]
+    [InlineData(Commit - 1, false)]
+    [InlineData(Commit, false)]
+    [InlineData(Commit + 1, true)]
+    public async Task Only_a_newer_list_is_stored(long version, bool isStored)
+    {
+        await using EngineHost host = new(1);
+        await using DotNextNode node = await OpenAsync(host, Commit);
+
+        Advertise(node, version, OldTerm + 1, 1, 2);
+
+        Require(node, isStored ? version : Commit, isStored ? [1, 2] : [1, 2, 3]);
+    }
+
+    [Theory]
+    [InlineData(Commit + 1, RecoveryTerm, MemberFile.Provisional)]
+    [InlineData(Commit + 1, RecoveryTerm - 1_000, MemberFile.Provisional)]
+    [InlineData(Commit + 1, OldTerm + 1_000, Commit + 1)]
+    [InlineData(Commit, RecoveryTerm, Commit)]
+    public async Task A_list_that_is_ahead_of_the_log_becomes_provisional_with_the_term_of_a_recovery(
+        long stored, long term, long expected)
+    {
+        await using EngineHost host = new(1);
+        await using DotNextNode node = await OpenAsync(host, stored);
+
+        await ((IPersistentState)node.Log).UpdateTermAsync(term, resetLastVote: true, CancellationToken.None);
+
+        Require(node, expected, [1, 2, 3]);
+    }
+
+    [Fact]
+    public async Task A_survivor_stores_the_recovered_members_as_provisional_and_only_in_standby()
+    {
+        await using EngineHost host = new(1);
+        await using DotNextNode node = await OpenAsync(host, Commit);
+
+        Advertise(node, 9, RecoveryTerm, 1, 2);
+        Advertise(node, 9, RecoveryTerm, 1, 2);
+        Require(node, MemberFile.Provisional, [1, 2, 3]);
+
+        node.Start(NameOf(1), StartRole.StandBy);
+        await host.StartedAsync(node);
+        Advertise(node, 9, RecoveryTerm, 1, 2);
+        Require(node, MemberFile.Provisional, [1, 2]);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_server_that_knows_of_a_recovery_ignores_one_that_has_missed_it(bool hasRecoveredLog)
+    {
+        await using EngineHost host = new(1);
+        await using DotNextNode node = await OpenAsync(host, Commit, hasRecoveredLog ? RecoveryTerm : OldTerm);
+        if (!hasRecoveredLog)
+        {
+            Advertise(node, 9, RecoveryTerm, 1, 2);
+        }
+
+        Advertise(node, 20, OldTerm, 1, 2, 3, 4);
+
+        Require(node, hasRecoveredLog ? Commit : MemberFile.Provisional, [1, 2, 3]);
+    }
+
+    [Theory]
+    [InlineData(MemberFile.Initial, new[] { 1, 2 }, true)]
+    [InlineData(MemberFile.Initial, new[] { 2, 3 }, false)]
+    [InlineData(MemberFile.Provisional, new[] { 1, 2 }, false)]
+    [InlineData(MemberFile.Provisional, new[] { 1 }, true)]
+    public async Task Provisional_members_do_not_campaign(long version, int[] members, bool expected)
+    {
+        await using EngineHost host = new(1);
+        await using DotNextNode node = await host.OpenAsync(MembersOf(members), version);
+
+        Assert.Equal(expected, node.MayCampaignAs(NameOf(1)));
+    }
+
+    [Fact]
+    public async Task A_list_from_the_log_is_not_made_provisional_in_place_of_an_earlier_one()
+    {
+        await using EngineHost host = new(1);
+        await using DotNextNode node = await OpenAsync(host, Commit);
+
+        node.Members.SaveProvisional(MembersOf(1, 2), expectedVersion: Commit - 1);
+
+        Require(node, Commit, [1, 2, 3]);
+    }
+
+    [Fact]
+    public async Task Servers_without_a_leader_exchange_their_lists()
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(3);
+        await cluster.BlockRequestsAsync(3);
+        long version = (long)cluster.Leader.Node.AppendMembers(MembersOf(1, 2, 3), cluster.Leader.Engine.Term).Value;
+        await cluster.UntilAsync(() => cluster.Leader.Node.Members.Version == version);
+
+        await cluster.DeposeAsync();
+        cluster.Step();
+
+        Assert.Equal(version, cluster[3].Node.Members.Version);
+    }
+
+    private static void Advertise(DotNextNode node, long version, long lastTerm, params int[] members) =>
+        new MemberAdvertisement(MembersOf(members).Bytes, version, lastTerm).ApplyTo(node);
+
+    private static void Require(DotNextNode node, long version, int[] members)
+    {
+        Assert.Equal(version, node.Members.Version);
+        Assert.Equal(members, NumbersOf(node.Members.List));
+    }
+
+    private static async Task<DotNextNode> OpenAsync(EngineHost host, long version, long term = OldTerm)
+    {
+        DotNextNode node = await host.OpenAsync(MembersOf(1, 2, 3), version);
+        await ((IPersistentState)node.Log).UpdateTermAsync(OldTerm, resetLastVote: true, CancellationToken.None);
+        await ReceiveAsync(node.Log, 1, 1, 1, 1, 1, term);
+        await ((IAuditTrail)node.Log).CommitAsync(Commit, CancellationToken.None);
+        await node.Log.WaitForApplyAsync(Commit).AsTask().WaitAsync(Quick.SafetyNet);
+        return node;
+    }
+}

@@ -1,0 +1,203 @@
+using RaftSim.DotNext;
+using RaftSim.Raft;
+using static RaftSim.Integration.Tests.DotNext.EngineHost;
+using static RaftSim.Raft.ConfigurationChangeKind;
+
+namespace RaftSim.Integration.Tests.DotNext;
+
+/// <summary>Tests the rules in the safety argument of <see cref="MembershipChanges"/>, and how a leader counts members.</summary>
+public sealed class MembershipChangesTests
+{
+    [Fact]
+    public async Task No_change_begins_before_the_previous_configuration_is_committed()
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(2);
+        cluster[2].Syncs.Close();
+        ProposeOutcome first = cluster.ProposeNonVoter();
+        cluster.Step();
+
+        Assert.Equal(ProposeResult.ChangePending, cluster.Change(Demote, 2).Result);
+        DotNextConsensus engine = cluster.Leader.Engine;
+        Assert.Equal((first.First, first.First), (engine.ConfigurationIndex, engine.LastIndex));
+        Assert.Equal((3, 2), (engine.Configuration.Servers.Length, engine.SettledConfiguration.Servers.Length));
+    }
+
+    [Fact]
+    public async Task A_new_leader_changes_nothing_before_it_has_committed_an_entry()
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(2);
+        cluster[2].Syncs.Close();
+        await cluster.ReelectAsync();
+        await cluster.UntilAsync(() => cluster[2].Syncs.IsBlocking);
+
+        Assert.Equal(ProposeResult.NoCommitThisTerm, cluster.Change(Demote, 2).Result);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Nothing_follows_a_member_list_until_the_leader_uses_it(bool isCommitted)
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(2);
+        SteppedServer leader = cluster.Leader;
+        HookGate gate = isCommitted ? leader.MemberLists : cluster[2].Syncs;
+        gate.Close();
+
+        ProposeOutcome demotion = cluster.Change(Demote, 2);
+        await cluster.UntilAsync(() => gate.IsBlocking);
+        cluster.Step();
+
+        Assert.Equal(ProposeResult.ChangePending, cluster.Propose().Result);
+        Assert.Equal(ProposeResult.ChangePending, cluster.Change(Remove, 2).Result);
+        Assert.False(leader.Engine.HasCapacity);
+        Assert.Null(leader.Engine.UnrecordedChange);
+        Assert.Equal(demotion.First.Previous, leader.Engine.LastIndex);
+        gate.Open();
+        await cluster.CommitAsync(demotion);
+        Assert.Equal((demotion.First, EntryKind.Configuration), (leader.Delivered[^1].Index, leader.Delivered[^1].Kind));
+        Assert.Equal([leader.Name], leader.Node.MemberNames);
+    }
+
+    [Fact]
+    public async Task A_node_neither_campaigns_nor_changes_members_before_it_uses_the_stored_list()
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(3);
+        SteppedServer leader = cluster.Leader;
+        Assert.True(leader.Node.Log.MayCampaign());
+        leader.MemberLists.Close();
+
+        leader.Node.AppendMembers(MembersOf(1, 2), leader.Engine.Term);
+        await cluster.UntilAsync(() => leader.MemberLists.IsBlocking);
+
+        Assert.False(leader.Node.Log.MayCampaign());
+        Assert.Equal(ProposeResult.ChangePending, cluster.Change(Demote, 3).Result);
+    }
+
+    [Theory]
+    [InlineData(Promote, 4, new[] { 1, 2, 3, 4 })]
+    [InlineData(Demote, 3, new[] { 1, 2 })]
+    public async Task The_next_leader_records_an_interrupted_change_before_any_other(
+        ConfigurationChangeKind kind, int server, int[] members)
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(3);
+        await cluster.AddNonVoterAsync();
+        DotNextNode node = cluster.Leader.Node;
+        long list = (long)cluster.Change(kind, server).First.Previous.Value;
+        await cluster.WithoutStepsUntilAsync(() => node.Log.LastAppliedIndex == list);
+
+        await cluster.ReelectAsync();
+        await cluster.SettleAsync();
+
+        ConfigurationChange? unrecorded = cluster.Leader.Engine.UnrecordedChange;
+        Assert.Equal((kind, IdOf(server)), (unrecorded?.Kind, unrecorded?.Server));
+        Assert.Equal(ProposeResult.ChangePending, cluster.Change(Demote, 2).Result);
+        await cluster.CommitAsync(cluster.Change(kind, server));
+        Assert.Null(cluster.Leader.Engine.UnrecordedChange);
+        Assert.Equal((list, members.Length), (node.Members.Version, cluster.Leader.Engine.Configuration.VoterCount));
+        Assert.Equal(members, NumbersOf(node.Members.List));
+    }
+
+    // An earlier release removed a server from the configuration first.
+    [Fact]
+    public async Task A_member_that_the_configuration_lacks_is_removed()
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(3);
+        SteppedServer leader = cluster.Leader;
+
+        LogIndex index = leader.Node.Append(EntryKind.Configuration, ConfigurationOf(voters: 2).Payload, leader.Engine.Term);
+        await cluster.UntilAsync(() => leader.Engine.Commit >= index);
+        await cluster.SettleAsync();
+
+        Assert.Equal([1, 2], NumbersOf(leader.Node.Members.List));
+    }
+
+    [Theory]
+    [InlineData(Demote)]
+    [InlineData(Remove)]
+    public async Task A_leader_transfers_its_leadership_instead_of_giving_up_its_vote(ConfigurationChangeKind kind)
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(2);
+        LogIndex last = cluster.Leader.Engine.LastIndex;
+
+        Assert.Equal(ProposeResult.TransferInProgress, cluster.Change(kind, 1).Result);
+
+        Assert.Equal((cluster[2].Id, last), (cluster.Leader.Engine.TransferTarget, cluster.Leader.Engine.LastIndex));
+    }
+
+    [Fact]
+    public async Task A_server_campaigns_only_while_it_is_a_voter_and_not_displaced()
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(2);
+        SteppedServer added = await cluster.AddNonVoterAsync();
+        Assert.True(added.Node.IsStandby);
+
+        ProposeOutcome promotion = cluster.Change(Promote, 3);
+        Assert.False(cluster.Leader.Engine.Configuration.IsVoter(added.Id));
+        await cluster.CommitAsync(promotion);
+        await cluster.UntilAsync(() => !added.Node.IsStandby);
+
+        cluster[2].Engine.IsDisplaced = true;
+        await cluster.CommitAsync(cluster.Change(Demote, 3));
+        await cluster.UntilAsync(() => added.Node.IsStandby && cluster[2].Node.IsStandby);
+    }
+
+    [Theory]
+    [InlineData(2, 1, false)]
+    [InlineData(3, 2, true)]
+    [InlineData(4, 2, false)]
+    [InlineData(4, 3, true)]
+    [InlineData(5, 2, false)]
+    public async Task A_majority_is_more_than_half_of_the_members(int voters, int holders, bool isMajority)
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(voters);
+        DotNextNode node = cluster.Leader.Node;
+        for (int server = holders + 1; server <= voters; server++)
+        {
+            cluster[server].Syncs.Close();
+        }
+
+        long index = (long)cluster.Propose().First.Value;
+        await cluster.UntilAsync(() => Enumerable.Range(2, holders - 1).All(one => node.ProgressOf(NameOf(one))!.Match == index));
+
+        Assert.Equal(isMajority ? index : index - 1, node.Log.Majority());
+        Assert.Null(cluster[2].Node.Log.Majority());
+    }
+
+    [Fact]
+    public async Task A_new_member_does_not_inherit_the_progress_of_a_former_one_with_its_name()
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(3);
+        await cluster.CommitAsync(cluster.Change(Remove, 3));
+        await cluster.SettleAsync();
+        DotNextNode node = cluster.Leader.Node;
+
+        // DotNext begins to track a new member only in its next round.
+        await cluster.BlockRequestsAsync(2);
+        LogIndex index = node.AppendMembers(MembersOf(1, 2, 3), cluster.Leader.Engine.Term);
+        node.Members.Save(MembersOf(1, 2, 3), (long)index.Value);
+
+        Assert.Null(node.ProgressOf(NameOf(3)));
+    }
+
+    [Fact]
+    public async Task Progress_does_not_outlast_its_term()
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(2);
+        await cluster.DeposeAsync();
+
+        await cluster.Leader.Node.Log.SelfElectAsync(default, CancellationToken.None);
+
+        Assert.Null(cluster.Leader.Node.ProgressOf(NameOf(2)));
+    }
+}

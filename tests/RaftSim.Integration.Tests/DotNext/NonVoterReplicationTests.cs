@@ -1,0 +1,147 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using RaftSim.DotNext;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Raft;
+using static RaftSim.Raft.ConfigurationChangeKind;
+
+namespace RaftSim.Integration.Tests.DotNext;
+
+/// <summary>Tests what a leader sends to a non-voter, and when it promotes one.</summary>
+public sealed class NonVoterReplicationTests
+{
+    [Fact]
+    public async Task A_non_voter_gets_an_entry_only_when_the_voters_have_committed_it()
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(2);
+        SteppedServer replica = await cluster.AddNonVoterAsync();
+        cluster[2].Syncs.Close();
+
+        LogIndex index = cluster.Propose().First;
+        await cluster.AwaitRequestsAsync(3);
+
+        Assert.Equal((index.Previous, index.Previous), (replica.Engine.LastIndex, cluster.Leader.Engine.Commit));
+        cluster.OpenGates();
+        await cluster.UntilAsync(() => replica.Engine.Commit == index);
+        Assert.Equal(Describe(cluster.Leader), Describe(replica));
+
+        static IEnumerable<(LogIndex, Term, EntryKind)> Describe(SteppedServer server) =>
+            server.Delivered.Select(static entry => (entry.Index, entry.Term, entry.Kind));
+    }
+
+    [Fact]
+    public async Task A_non_voter_that_needs_compacted_entries_gets_the_snapshot_and_the_members()
+    {
+        await using SteppedCluster cluster = new() { Configure = static options => options with { TrailingEntries = 0 } };
+        await cluster.StartAsync(1);
+        DotNextConsensus leader = cluster.Leader.Engine;
+        await cluster.CommitAsync(cluster.Propose());
+        SnapshotHandle snapshot = leader.DescribeSnapshot(leader.Commit);
+        leader.SnapshotTaken(snapshot, cluster.Now);
+
+        await cluster.CommitAsync(cluster.ProposeNonVoter());
+        await cluster.UntilAsync(() => cluster[2].Offer is not null);
+
+        Assert.Equal(new SnapshotOffer(cluster.Leader.Id, snapshot.Last), cluster[2].Offer);
+        cluster[2].Engine.SnapshotInstalled(snapshot, cluster.Now);
+        await cluster.SettleAsync();
+        Assert.Equal(snapshot.Last.Index.Next, cluster[2].Delivered[0].Index);
+        Assert.Equal([1], EngineHost.NumbersOf(cluster[2].Node.Members.List));
+        Assert.Equal(cluster.Leader.Node.Members.Version, cluster[2].Node.Members.Version);
+    }
+
+    [Fact]
+    public async Task A_leader_adopts_the_higher_term_of_a_non_voter()
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(1);
+        SteppedServer replica = await cluster.AddNonVoterAsync();
+        DotNextNode leader = cluster.Leader.Node;
+        Assert.True(await replica.Node.ObserveTermAsync(1_000).WaitAsync(Quick.SafetyNet));
+        await using RpcClient client = new(
+            new(cluster.Leader.Host.Options, leader.Connections, NullLoggerFactory.Instance), cluster.Leader.Name, replica.Name);
+
+        await new NonVoterReplicator(leader, leader.Log.ElectedTerm, () => cluster.Now)
+            .RunAsync(await client.OpenAsync(CancellationToken.None), TimeSpan.Zero, CancellationToken.None)
+            .WaitAsync(Quick.SafetyNet);
+
+        Assert.Equal((1_000, false), (leader.Term, leader.IsLeaderIn(1_000)));
+    }
+
+    [Theory]
+    [InlineData(3, ProposeResult.Accepted)]
+    [InlineData(4, ProposeResult.NotCaughtUp)]
+    public async Task A_non_voter_is_promoted_only_within_PromoteLagMax(int lag, ProposeResult expected)
+    {
+        await using SteppedCluster cluster = new() { Configure = static options => options with { PromoteLagMax = 3 } };
+        await cluster.StartAsync(1);
+        await cluster.AddNonVoterAsync();
+        await cluster.BlockRequestsAsync(2);
+        cluster.Propose(commands: lag);
+        await cluster.UntilAsync(() => cluster.Leader.Engine.Commit == cluster.Leader.Engine.LastIndex);
+
+        Assert.Equal(expected, cluster.Change(Promote, 2).Result);
+    }
+
+    [Fact]
+    public async Task A_non_voter_that_has_stopped_responding_is_not_promoted()
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(1);
+        await cluster.AddNonVoterAsync();
+        await cluster.BlockRequestsAsync(2);
+
+        cluster.Advance(EngineHost.ElectionTimeout);
+        cluster.Step();
+
+        Assert.Equal(ProposeResult.NotCaughtUp, cluster.Change(Promote, 2).Result);
+    }
+
+    // It has rejected the first request, which counts as a response.
+    [Fact]
+    public async Task A_non_voter_that_has_acknowledged_nothing_is_not_promoted()
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(1);
+        ProposeOutcome added = cluster.ProposeNonVoter();
+        cluster[2].Syncs.Close();
+        await cluster.CommitAsync(added);
+        await cluster.UntilAsync(() => cluster[2].Syncs.IsBlocking);
+        await cluster.UntilAsync(() => cluster.Leader.Engine.Commit == cluster.Leader.Engine.LastIndex);
+
+        Assert.Equal(ProposeResult.NotCaughtUp, cluster.Change(Promote, 2).Result);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Replication_to_a_non_voter_ends_with_the_leadership_or_its_removal(bool isRemoved)
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(1);
+        SteppedServer replica = await cluster.AddNonVoterAsync();
+
+        await (isRemoved ? cluster.CommitAsync(cluster.Change(Remove, 2)) : cluster.DeposeAsync());
+        cluster.Step();
+
+        Assert.Null(cluster.Leader.Node.ProgressOf(replica.Name));
+    }
+
+    [Fact]
+    public async Task The_configuration_records_whether_every_server_supports_non_voters()
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(1);
+        await cluster.AddNonVoterAsync();
+        Assert.Equal((true, true), (cluster.Leader.Engine.HasNonVoters, IsRecorded()));
+
+        await cluster.AddNonVoterAsync(protocolLevel: 0);
+        Assert.Equal((false, false), (cluster.Leader.Engine.HasNonVoters, IsRecorded()));
+
+        await cluster.CommitAsync(cluster.Change(Remove, 3));
+        await cluster.SettleAsync();
+        Assert.Equal((true, true), (cluster.Leader.Engine.HasNonVoters, IsRecorded()));
+
+        bool IsRecorded() => NamedConfiguration.Decode(cluster.Leader.Delivered[^1].Payload).HasNonVoters;
+    }
+}

@@ -1,0 +1,177 @@
+using System.Threading.Channels;
+using RaftSim.DotNext;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Raft;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.DotNext;
+
+/// <summary>
+/// Engines whose server loops and clock the test runs. There is no autopilot and no election, so server 1 leads and the
+/// configuration stays until the test changes them. DotNext replicates on its own threads, which each server's gates can block.
+/// </summary>
+internal sealed class SteppedCluster : IAsyncDisposable
+{
+    // The engine's interval for heartbeats and maintenance.
+    private static readonly Duration _step = Duration.Milliseconds(50);
+
+    // DotNext raises no event for a response, or when it uses a member list.
+    private static readonly TimeSpan _idleStep = TimeSpan.FromMilliseconds(10);
+
+    private readonly LoopbackHub _hub = new();
+    private readonly List<SteppedServer> _servers = [];
+    private readonly Channel<bool> _wakes =
+        Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+
+    private long _nanos;
+
+    /// <summary>Changes the settings of the servers that are created afterwards.</summary>
+    public Func<ServerOptions, ServerOptions> Configure { get; init; } = static options => options;
+
+    public MonoTime Now => new(Volatile.Read(ref _nanos));
+
+    /// <summary>Server 1.</summary>
+    public SteppedServer Leader => this[1];
+
+    public SteppedServer this[int number] => _servers[number - 1];
+
+    /// <summary>Bootstraps the cluster, and waits until the log has replaced the initial configuration and members.</summary>
+    public async Task StartAsync(int voters)
+    {
+        Create(host => host.StartAt(NodeBootstrap.StateJoined, EngineHost.ConfigurationOf(voters))).Engine.Campaign(Now);
+        while (_servers.Count < voters)
+        {
+            Create(static host => host.StartAt(0));
+        }
+
+        await UntilAsync(() => _servers.All(static server => server.IsStarted && server.Node.Members.Version > MemberFile.Initial)
+            && Leader.Engine.HasNonVoters);
+        await SettleAsync();
+    }
+
+    /// <summary>Creates a server with an empty data directory, and proposes to add it.</summary>
+    public ProposeOutcome ProposeNonVoter(ulong protocolLevel = PeerHeartbeat.NonVoterLevel)
+    {
+        SteppedServer added = Create(static host => host.StartAt(0), protocolLevel);
+        return Leader.Engine.ChangeConfiguration(
+            new(ConfigurationChangeKind.AddNonVoter, added.Id, new(added.Name), EngineHost.DiskOf(added.Host.Number)), Now);
+    }
+
+    /// <summary>Adds a server, and waits until it has the log.</summary>
+    public async Task<SteppedServer> AddNonVoterAsync(ulong protocolLevel = PeerHeartbeat.NonVoterLevel)
+    {
+        await CommitAsync(ProposeNonVoter(protocolLevel));
+        await SettleAsync();
+        return _servers[^1];
+    }
+
+    public ProposeOutcome Change(ConfigurationChangeKind kind, int server) =>
+        Leader.Engine.ChangeConfiguration(new(kind, EngineHost.IdOf(server)), Now);
+
+    public ProposeOutcome Propose(int commands = 1) =>
+        Leader.Engine.Propose([.. Enumerable.Repeat(new Proposal(new byte[] { 1 }), commands)], Now);
+
+    /// <summary>Requires that a proposal was accepted, and waits until the leader has delivered its first entry.</summary>
+    public Task CommitAsync(ProposeOutcome outcome)
+    {
+        Assert.Equal(ProposeResult.Accepted, outcome.Result);
+        return UntilAsync(() => Leader.Engine.Commit >= outcome.First);
+    }
+
+    /// <summary>Waits until the configured servers have applied the leader's whole log, and the leader knows that.</summary>
+    public async Task SettleAsync()
+    {
+        long last;
+        do
+        {
+            last = Leader.Node.Log.LastEntryIndex;
+            await UntilAsync(() => Leader.Engine.HasCommittedThisTerm && _servers.All(server =>
+                !Leader.Engine.Configuration.Contains(server.Id)
+                || (server.IsStarted && server.Node.Log.LastAppliedIndex >= last
+                    && (server == Leader || Leader.Node.ProgressOf(server.Name)?.Match >= last))));
+
+            // The first step delivers the last entries, and the second may append in response to them.
+            Step();
+            Step();
+        }
+        while (Leader.Node.Log.LastEntryIndex > last);
+    }
+
+    /// <summary>Makes server 1 the leader of the next term. Its engine notices that in the next step.</summary>
+    public async Task ReelectAsync()
+    {
+        DotNextNode node = Leader.Node;
+        node.Start(Leader.Name, StartRole.FirstLeader);
+        await WithoutStepsUntilAsync(() => node.IsStarted && node.Members.List.HasExactly(node.MemberNames));
+    }
+
+    /// <summary>Tells the leader of a higher term. Its engine notices that in the next step.</summary>
+    public async Task DeposeAsync() =>
+        Assert.True(await Leader.Node.ObserveTermAsync(Leader.Node.Term + 1).WaitAsync(Quick.SafetyNet));
+
+    /// <summary>Waits until a server has received several more of DotNext's requests.</summary>
+    public Task AwaitRequestsAsync(int server)
+    {
+        int before = this[server].Requests.Passed;
+        return UntilAsync(() => this[server].Requests.Passed >= before + 4);
+    }
+
+    /// <summary>Blocks the next request to each of these servers. The leader has then recorded all earlier responses.</summary>
+    public Task BlockRequestsAsync(params int[] servers)
+    {
+        Array.ForEach(servers, server => this[server].Requests.Close());
+        return UntilAsync(() => servers.All(server => this[server].Requests.IsBlocking));
+    }
+
+    public void OpenGates() => _servers.ForEach(static server => server.OpenGates());
+
+    public void Advance(Duration time) => Volatile.Write(ref _nanos, (Now + time).Nanos);
+
+    /// <summary>Runs each server loop once, and delivers its messages.</summary>
+    public void Step()
+    {
+        Advance(_step);
+        foreach (SteppedServer sender in _servers)
+        {
+            foreach (RaftMessage message in sender.Step(Now))
+            {
+                _servers.Find(server => server.Id == message.To)?.Engine
+                    .Receive(message with { Disk = EngineHost.DiskOf(sender.Host.Number) }, Now);
+            }
+        }
+    }
+
+    public Task UntilAsync(Func<bool> holds) => WithoutStepsUntilAsync(() =>
+    {
+        Step();
+        return holds();
+    });
+
+    public async Task WithoutStepsUntilAsync(Func<bool> holds)
+    {
+        await using Timer idle = new(_ => _wakes.Writer.TryWrite(true), null, _idleStep, _idleStep);
+        using CancellationTokenSource net = new(Quick.SafetyNet);
+        while (!holds())
+        {
+            await _wakes.Reader.ReadAsync(net.Token);
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        OpenGates();
+        foreach (SteppedServer server in _servers)
+        {
+            await server.DisposeAsync();
+        }
+    }
+
+    private SteppedServer Create(Func<EngineHost, ConsensusStart> stored, ulong protocolLevel = PeerHeartbeat.NonVoterLevel)
+    {
+        EngineHost host = new(_servers.Count + 1, _hub);
+        EngineServices services = host.Services with { Clock = () => Now, Wake = () => _wakes.Writer.TryWrite(true) };
+        _servers.Add(new(host, stored(host) with { Options = Configure(host.Options), Now = Now }, services, protocolLevel));
+        return _servers[^1];
+    }
+}
