@@ -94,7 +94,12 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
     public bool IsDisplaced { get; set; }
 
     /// <inheritdoc/>
-    public MonoTime NextDeadline => IsChangingMembers ? MonoTime.Min(_heartbeatAt, _now + _membersPollInterval) : _heartbeatAt;
+    public MonoTime NextDeadline => _leadership switch
+    {
+        { HasProposed: true } => _now,
+        { Membership.IsChangingMembers: true } => MonoTime.Min(_heartbeatAt, _now + _membersPollInterval),
+        _ => _heartbeatAt,
+    };
 
     /// <inheritdoc/>
     public RaftStatus Status => new()
@@ -115,6 +120,7 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
         ConfigurationIndex = ConfigurationIndex,
         LeaderContact = LeaderContact(),
         TransferTarget = TransferTarget,
+        LogStart = Node?.Entries.LogStart ?? default,
         Snapshot = SnapshotEnd,
     };
 
@@ -129,6 +135,9 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
 
     /// <inheritdoc/>
     public ConfigurationChange? UnrecordedChange => HasCommittedThisTerm ? _leadership!.Membership.UnrecordedChange : null;
+
+    /// <inheritdoc/>
+    Duration? IConsensus.ContactIntervalMax => _heartbeatInterval;
 
     private DotNextNode? Node => _bootstrap.Node;
 
@@ -213,6 +222,7 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
     /// <inheritdoc/>
     public ProposeOutcome ChangeConfiguration(in ConfigurationChange change, MonoTime now)
     {
+        _leadership?.AppendProposed();
         if (CheckCanPropose() is { } rejection)
         {
             return rejection;
@@ -235,6 +245,7 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
     /// <inheritdoc/>
     public ProposeOutcome TransferLeadership(ServerId? target, MonoTime now)
     {
+        _leadership?.AppendProposed();
         ProposeOutcome outcome =
             IsLeader ? _leadership.BeginTransfer(target, _now) : new(ProposeResult.NotLeader, default, Term, Leader);
         StepDownIfReady();
@@ -318,6 +329,7 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
             return;
         }
 
+        _leadership?.AppendProposed();
         long term = node.Term;
         bool isLeader;
         try
@@ -448,7 +460,7 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
 
         if (node.FindFault() is { } fault)
         {
-            _services.Fail(new ServerFailedException($"the DotNext log failed: {fault.Message}", fault));
+            _services.Fail(DotNextNode.LogFailure(fault));
             return;
         }
 

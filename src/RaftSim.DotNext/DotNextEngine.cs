@@ -30,8 +30,11 @@ public sealed class DotNextEngine : IRaftEngine
     {
         ArgumentNullException.ThrowIfNull(options);
         List<string> problems = [];
-        Check(options.ReadLease, nameof(options.ReadLease), "read leases");
-        Check(options.ClockDriftPpmMax != _defaults.ClockDriftPpmMax, nameof(options.ClockDriftPpmMax), "read leases");
+        if (options.ReadLease)
+        {
+            problems.Add($"{nameof(options.ReadLease)}: the engine {Name} does not support read leases");
+        }
+
         if (options.ElectionTimeout > _electionTimeoutMax)
         {
             problems.Add(
@@ -40,14 +43,6 @@ public sealed class DotNextEngine : IRaftEngine
         }
 
         return problems;
-
-        void Check(bool isSet, string setting, string feature)
-        {
-            if (isSet)
-            {
-                problems.Add($"{setting}: the engine {Name} does not support {feature}");
-            }
-        }
     }
 
     /// <inheritdoc/>

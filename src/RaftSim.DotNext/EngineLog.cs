@@ -17,4 +17,7 @@ internal static partial class EngineLog
         + "on every server")]
     public static partial void RoundTripTooLong(
         ILogger logger, string server, Duration roundTrip, Duration electionTimeout, Duration needed);
+
+    [LoggerMessage(3, LogLevel.Warning, "{Server} stops its heartbeats, because its disk hangs: a flush has taken {Elapsed}")]
+    public static partial void DiskHangs(ILogger logger, string server, Duration elapsed);
 }

@@ -62,4 +62,7 @@ public sealed record EngineServices
 
     /// <inheritdoc cref="RaftServerOptions.BeforeSync"/>
     internal Action? BeforeSync { get; init; }
+
+    /// <summary>Receives the durations of the engine's syncs.</summary>
+    internal SyncMonitor Syncs { get; init; } = SyncMonitor.None;
 }

@@ -8,12 +8,12 @@ internal static class SettingConflicts
     /// <summary>Returns one line for each conflict, which names both settings.</summary>
     /// <param name="settings">The settings of autopilot.</param>
     /// <param name="state">The servers.</param>
-    /// <param name="heartbeatInterval">
-    /// The leader's heartbeat interval, if that setting determines how often followers hear from the leader.
-    /// </param>
-    public static IEnumerable<string> Of(AutopilotConfig settings, AutopilotState state, Duration? heartbeatInterval)
+    /// <param name="heartbeatInterval">The leader's heartbeat interval.</param>
+    /// <param name="contactIntervalMax">The time within which the engine contacts each follower in any case, if any.</param>
+    public static IEnumerable<string> Of(
+        AutopilotConfig settings, AutopilotState state, Duration heartbeatInterval, Duration? contactIntervalMax)
     {
-        if (settings.LastContactThreshold <= heartbeatInterval)
+        if (settings.LastContactThreshold <= heartbeatInterval && !(settings.LastContactThreshold > contactIntervalMax))
         {
             yield return $"LastContactThreshold {settings.LastContactThreshold} is not above HeartbeatInterval "
                 + $"{heartbeatInterval}, so working servers are reported as unhealthy and are not promoted";

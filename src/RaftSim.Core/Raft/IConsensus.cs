@@ -59,6 +59,9 @@ public interface IConsensus
     /// <summary>Whether a leader can append commands now. While it cannot, the server queues them in their order.</summary>
     internal bool HasCapacity => true;
 
+    /// <summary>The time within which a follower hears from its leader whatever the heartbeat interval, if any.</summary>
+    internal Duration? ContactIntervalMax => null;
+
     /// <summary>
     /// On the leader of an engine with its own list of voters: a promotion or demotion that an earlier leader has committed in
     /// that list, but not in <see cref="Configuration"/>. The server must propose it before other changes are accepted.

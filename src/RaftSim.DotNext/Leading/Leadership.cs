@@ -18,6 +18,10 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
     // The data directory ids of the servers that have responded to a heartbeat, which proves that their nodes are running.
     private readonly HashSet<DiskId> _responded = [];
 
+    // The commands that were accepted in this round of the server loop, and the index of the last one.
+    private readonly List<BufferedEntry> _proposed = [];
+    private long _lastProposed;
+
     // The transfer's target, its deadline, and whether standby requests were sent to the other servers.
     private (ServerId Target, MonoTime Until, bool HasYielded) _transfer;
 
@@ -26,6 +30,9 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
 
     /// <summary>Whether an entry of this term, and therefore every earlier entry, has been delivered to the server.</summary>
     public bool HasCommitted { get; set; }
+
+    /// <summary>Whether commands wait for <see cref="AppendProposed"/>.</summary>
+    public bool HasProposed => _proposed.Count > 0;
 
     /// <summary>The pending linearizable reads.</summary>
     public PendingReads Reads { get; } = new(() => node.ConfirmReadAsync(term));
@@ -42,7 +49,7 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
     /// <summary>Records that a server has responded to a heartbeat.</summary>
     public void RecordResponse(DiskId from) => _responded.Add(from);
 
-    /// <summary>Appends commands, unless too many entries are uncommitted or unapplied.</summary>
+    /// <summary>Accepts commands for <see cref="AppendProposed"/>, unless too many entries are not applied yet.</summary>
     public ProposeOutcome Propose(ReadOnlySpan<Proposal> batch, LogIndex applied)
     {
         if (Membership.IsChangingMembers)
@@ -50,26 +57,41 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
             return new(ProposeResult.ChangePending, default, term, default);
         }
 
+        // Read before the check, because the next leader may truncate the log, and an index must not be given out twice.
+        long last = node.Log.LastEntryIndex + _proposed.Count;
+        if (!node.IsLeaderIn((long)term.Value))
+        {
+            return new(ProposeResult.NotLeader, default, term, start.Id);
+        }
+
         // The server never applies DotNext's internal entries.
         long appliedIndex = applied >= node.Entries.Queue.Last ? node.Log.LastCommittedEntryIndex : (long)applied.Value;
-        if (node.Log.LastEntryIndex - appliedIndex + batch.Length > _options.UncommittedEntriesMax && !batch[0].BypassesLimits)
+        if (last - appliedIndex + batch.Length > _options.UncommittedEntriesMax && !batch[0].BypassesLimits)
         {
             return new(ProposeResult.Busy, default, term, start.Id);
         }
 
-        LogIndex first = default;
         foreach (ref readonly Proposal proposal in batch)
         {
-            LogIndex index = node.Append(EntryKind.Command, proposal.Payload, term);
-            if (index == LogIndex.Zero)
-            {
-                return new(ProposeResult.NotLeader, default, term, start.Id);
-            }
-
-            first = first == LogIndex.Zero ? index : first;
+            _proposed.Add(new((long)term.Value, proposal.Payload) { CommandId = (int)EntryKind.Command });
         }
 
-        return new(ProposeResult.Accepted, first, term, default);
+        _lastProposed = last + batch.Length;
+        return new(ProposeResult.Accepted, new((ulong)last + 1), term, default);
+    }
+
+    /// <summary>
+    /// Appends the accepted commands, so that they share one flush and one round of replication. Must be called before anything
+    /// else uses the end of the log. If the leadership has ended, they are lost like any entry that was not replicated.
+    /// </summary>
+    public void AppendProposed()
+    {
+        if (_proposed.Count > 0)
+        {
+            long first = (long)node.Append([.. _proposed]).Value;
+            Invariant.Require(first == 0 || first + _proposed.Count - 1 == _lastProposed, "commands must get their indexes");
+            _proposed.Clear();
+        }
     }
 
     /// <inheritdoc cref="IConsensus.TransferLeadership"/>

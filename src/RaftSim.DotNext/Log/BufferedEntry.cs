@@ -6,16 +6,13 @@ namespace RaftSim.DotNext;
 /// <summary>An in-memory log entry of any kind. DotNext's equivalent type cannot hold a member list.</summary>
 /// <param name="Term">The term.</param>
 /// <param name="Content">The payload.</param>
-internal readonly record struct BufferedEntry(long Term, ReadOnlyMemory<byte> Content) : IInputLogEntry
+internal readonly record struct BufferedEntry(long Term, ReadOnlyMemory<byte> Content) : IRaftLogEntry
 {
     /// <inheritdoc/>
     public int? CommandId { get; init; }
 
     /// <inheritdoc/>
     public bool IsConfiguration { get; init; }
-
-    /// <inheritdoc/>
-    public object? Context { get; init; }
 
     /// <inheritdoc/>
     public bool IsReusable => true;

@@ -55,6 +55,9 @@ internal sealed class CommittedEntries(MemberFile members, Action wake) : IState
     /// <summary>The last position of the snapshot from which the server started.</summary>
     public LogPosition StartPosition { get; private set; }
 
+    /// <summary>The position after which DotNext serves entries from its log.</summary>
+    public LogPosition LogStart => _published is { } start ? new(new((ulong)start.Index), new((ulong)start.Term)) : default;
+
     /// <summary>The snapshot that the leader requires this server to install; <see langword="null"/> for none.</summary>
     public LogPosition? RequestedSnapshot
     {

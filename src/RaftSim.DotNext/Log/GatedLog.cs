@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using DotNext.IO.Log;
 using DotNext.Net.Cluster;
 using DotNext.Net.Cluster.Consensus.Raft;
@@ -21,10 +20,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
 
     // Serializes flushes, because the log's flush signal wakes only one waiter.
     private readonly SemaphoreSlim _flushLock = new(1, 1);
-    private readonly AsyncLocal<AppendRpc?> _currentRpc = new();
-
-    // The senders whose last request has failed.
-    private readonly ConditionalWeakTable<object, object?> _unresponsive = [];
+    private readonly AsyncLocal<MemberReplicator?> _replicator = new();
     private readonly Lock _durableLock = new();
     private readonly CommittedEntries _entries;
     private readonly LogDirectory _directory;
@@ -34,6 +30,8 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     private long _durableIndex;
     private int _overwrites;
     private LogGuards _disabledGuards;
+    private Task? _beforeSync;
+    private volatile bool _commitsAsLeader;
 
     /// <summary>Opens the log in a directory.</summary>
     /// <param name="dir">The log directory.</param>
@@ -58,9 +56,6 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     /// <summary>Called before a term from another server is stored.</summary>
     public Action<long> UpdatingTerm { get; init; } = static _ => { };
 
-    /// <summary>Called when a member has responded with a higher term than that of this server.</summary>
-    public Action<long> HigherTermSeen { get; init; } = static _ => { };
-
     /// <summary>Returns whether the running node uses the stored member list, and may campaign with it.</summary>
     public Func<bool> MayCampaign { get; set; } = static () => true;
 
@@ -70,11 +65,8 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     /// <inheritdoc cref="Runtime.RaftServerOptions.BeforeSync"/>
     public Action? BeforeSync { get; init; }
 
-    /// <summary>The size limits of a message to a follower.</summary>
-    public AppendLimits Limits { get; init; } = AppendLimits.None;
-
-    /// <summary>Called when a member has acknowledged a partial batch, so that the rest is sent without waiting.</summary>
-    public Action MemberLagging { get; init; } = static () => { };
+    /// <summary>Runs the commits of a leader; <see langword="null"/> to wait for each of them.</summary>
+    public LeaderCommits? LeaderCommits { get; init; }
 
     /// <summary>The disabled guards. Tests disable them to show what each one prevents.</summary>
     public LogGuards DisabledGuards
@@ -90,6 +82,12 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     /// <summary>The term in which this server was last elected.</summary>
     public long ElectedTerm => Volatile.Read(ref _electedTerm);
 
+    /// <summary>
+    /// Whether this server has been elected since a leader last wrote to it. DotNext's last round may still commit while the node
+    /// stores a higher term or stops, so neither the term nor the node's state can tell.
+    /// </summary>
+    public bool CommitsAsLeader => _commitsAsLeader;
+
     /// <summary>The term of the last entry.</summary>
     public long LastTerm => Volatile.Read(ref _lastTerm);
 
@@ -97,10 +95,10 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     public long DurableIndex => Volatile.Read(ref _durableIndex);
 
     /// <summary>
-    /// The last index that a member has just acknowledged, or 0. Read by the member's failure detector, which DotNext calls
-    /// right after the response.
+    /// Sets the replicator for the task that this thread starts next. DotNext starts one task for each member, and its calls do
+    /// not name the member.
     /// </summary>
-    public long AckedIndex => _currentRpc.Value?.AckedIndex ?? 0;
+    public void ReplicateThrough(MemberReplicator replicator) => _replicator.Value = replicator;
 
     /// <summary>Begins a term in which this server leads without an election.</summary>
     public async Task SelfElectAsync(ClusterMemberId self, CancellationToken token)
@@ -108,31 +106,54 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
         // Without a new term, other servers could hold entries that this one lost in a crash, with the same index and term as
         // new entries.
         long term = await ((IPersistentState)this).IncrementTermAsync(self, token).ConfigureAwait(false);
+        _commitsAsLeader = true;
         Volatile.Write(ref _electedTerm, term);
     }
 
     /// <summary>Sends a follower the entries from an index on, or the latest snapshot if some of them were compacted.</summary>
-    public async ValueTask<Result<ReplicationStatus>> SendAsync(AppendRpc message, long from, long to, CancellationToken token)
+    public ValueTask<Result<ReplicationStatus>> SendAsync(AppendRpc message, long from, long to, CancellationToken token)
     {
         _entries.PrepareToSend(from);
-        try
-        {
-            Result<ReplicationStatus> response = await message.SendAsync(this, from, to, token).ConfigureAwait(false);
-            _unresponsive.Remove(message.Sender);
-            return response;
-        }
-        catch
-        {
-            _unresponsive.TryAdd(message.Sender, null);
-            throw;
-        }
+        return message.SendAsync(this, from, to, token);
     }
 
     /// <summary>
-    /// Returns the size limits for a sender's next message. After a failed request, only an empty probe is sent; otherwise the
-    /// leader would re-read the same entries in every round while a follower is down.
+    /// Appends a leader's own entries of one term, either all of them or none. Returns the index of the first one, or 0 if this
+    /// server was not elected in that term, or has seen a later one.
     /// </summary>
-    public AppendLimits LimitsFor(object sender) => _unresponsive.TryGetValue(sender, out _) ? AppendLimits.Probe : Limits;
+    /// <typeparam name="TEntry">The type of the entries.</typeparam>
+    public async ValueTask<long> AppendAsLeaderAsync<TEntry>(TEntry[] entries, CancellationToken token)
+        where TEntry : IRaftLogEntry
+    {
+        await _appendLock.WaitAsync(token).ConfigureAwait(false);
+        try
+        {
+            long term = ((IPersistentState)this).Term;
+            if (typeof(TEntry) == typeof(EmptyLogEntry) && entries[0].Term == term)
+            {
+                RecordElection(term);
+            }
+
+            if (entries[0].Term != term || term != _electedTerm)
+            {
+                return 0;
+            }
+
+            // One append starts one flush. It is not cancellable, because a caller would propose the first entries again.
+            LogEntryProducer<TEntry> batch = new(entries);
+            await using (batch.ConfigureAwait(false))
+            {
+                NewEntries<TEntry> appended = new(batch, LastEntryIndex + 1, _directory);
+                await AppendAsync(appended, appended.Index, skipCommitted: false, CancellationToken.None).ConfigureAwait(false);
+                Volatile.Write(ref _lastTerm, term);
+                return appended.Index;
+            }
+        }
+        finally
+        {
+            _appendLock.Release();
+        }
+    }
 
     /// <summary>
     /// Waits until the committed entries have been applied. <see cref="LogDirectory"/> has already validated them.
@@ -146,6 +167,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     /// <summary>Releases the resources of the log.</summary>
     protected override async ValueTask DisposeAsyncCore()
     {
+        await ((Task?)LeaderCommits?.Pending ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await base.DisposeAsyncCore().ConfigureAwait(false);
         _appendLock.Dispose();
         _flushLock.Dispose();
@@ -156,7 +178,9 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     {
         // A campaign begins. DotNext applies a committed member list, and then uses it, on other threads.
         bool usesCommittedMembers = LastAppliedIndex >= LastCommittedEntryIndex && MayCampaign();
+        long startedAt = _directory.Syncs.Begin();
         long term = await PrivateLogMethods.IncrementTerm(this, member, token).ConfigureAwait(false);
+        _directory.Syncs.End(startedAt);
         Volatile.Write(ref _refusedTerm, usesCommittedMembers ? -1 : term);
         _directory.FlushDriveCache();
         return term;
@@ -165,13 +189,17 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     async ValueTask IPersistentState.UpdateTermAsync(long term, bool resetLastVote, CancellationToken token)
     {
         UpdatingTerm(term);
+        long startedAt = _directory.Syncs.Begin();
         await PrivateLogMethods.UpdateTerm(this, term, resetLastVote, token).ConfigureAwait(false);
+        _directory.Syncs.End(startedAt);
         _directory.FlushDriveCache();
     }
 
     async ValueTask IPersistentState.UpdateVotedForAsync(ClusterMemberId member, CancellationToken token)
     {
+        long startedAt = _directory.Syncs.Begin();
         await PrivateLogMethods.UpdateVotedFor(this, member, token).ConfigureAwait(false);
+        _directory.Syncs.End(startedAt);
         _directory.FlushDriveCache();
     }
 
@@ -179,6 +207,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     async ValueTask IAuditTrail<IRaftLogEntry>.AppendAsync<TEntry>(
         ILogEntryProducer<TEntry> entries, long startIndex, bool skipCommitted, CancellationToken token)
     {
+        _commitsAsLeader = false;
         OnLeaderContact();
         NewEntries<TEntry> incoming = new(entries, startIndex, _directory);
         await _appendLock.WaitAsync(token).ConfigureAwait(false);
@@ -207,42 +236,11 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
         }
     }
 
-    // Appends a leader's own entries: commands, member lists, and the empty entry that begins its term.
-    async ValueTask<long> IAuditTrail<IRaftLogEntry>.AppendAsync<TEntry>(TEntry entry, CancellationToken token)
-    {
-        PendingAppend? pending = (entry as IInputLogEntry)?.Context as PendingAppend;
-        try
-        {
-            await _appendLock.WaitAsync(token).ConfigureAwait(false);
-            try
-            {
-                long term = ((IPersistentState)this).Term;
-                if (typeof(TEntry) == typeof(EmptyLogEntry) && entry.Term == term)
-                {
-                    RecordElection(term);
-                }
-
-                if (entry.Term != term || term != _electedTerm)
-                {
-                    throw new NotLeaderException();
-                }
-
-                _directory.Reserve(LastEntryIndex + 1, entry.Length ?? 0, isStreamed: !entry.TryGetMemory(out _));
-                long index = await AppendAsync(entry, token).ConfigureAwait(false);
-                Volatile.Write(ref _lastTerm, term);
-                pending?.Accept(index);
-                return index;
-            }
-            finally
-            {
-                _appendLock.Release();
-            }
-        }
-        finally
-        {
-            pending?.Close();
-        }
-    }
+    // Appends the empty entry that begins a leader's term.
+    async ValueTask<long> IAuditTrail<IRaftLogEntry>.AppendAsync<TEntry>(TEntry entry, CancellationToken token) =>
+        await AppendAsLeaderAsync([entry], token).ConfigureAwait(false) is > 0 and var index
+            ? index
+            : throw new NotLeaderException();
 
     // Appends a snapshot from the leader.
     async ValueTask IAuditTrail<IRaftLogEntry>.AppendAsync<TEntry>(TEntry entry, long startIndex, CancellationToken token)
@@ -269,15 +267,30 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
         }
     }
 
-    async ValueTask<long> IAuditTrail.CommitAsync(long endIndex, CancellationToken token)
+    ValueTask<long> IAuditTrail.CommitAsync(long endIndex, CancellationToken token)
     {
-        if (!DisabledGuards.HasFlag(LogGuards.Majority) && Majority() is { } majority && majority < endIndex)
+        long? majority = Majority();
+        if (!DisabledGuards.HasFlag(LogGuards.Majority) && majority < endIndex)
         {
             // The next heartbeat retries. Committing only a prefix is unsafe, because the last committed entry must be from the
             // leader's current term.
-            return 0;
+            return new(0);
         }
 
+        return majority is null || LeaderCommits is null
+            ? FlushAndCommitAsync(endIndex, token)
+            : LeaderCommits.CommitAsync(() => FlushAndCommitAsync(endIndex, token).AsTask());
+    }
+
+    // A leader replicates to a member inside a log read, whose result is the member's response.
+    ValueTask<TResult> IAuditTrail<IRaftLogEntry>.ReadAsync<TResult>(
+        ILogEntryConsumer<IRaftLogEntry, TResult> reader, long startIndex, long endIndex, CancellationToken token) =>
+        reader is ILogEntryConsumer<IRaftLogEntry, Result<ReplicationStatus>> sender
+            ? new((Task<TResult>)(object)_replicator.Value!.ReplicateAsync(sender, startIndex, token))
+            : ReadAsync(reader, startIndex, endIndex, token);
+
+    private async ValueTask<long> FlushAndCommitAsync(long endIndex, CancellationToken token)
+    {
         await _flushLock.WaitAsync(token).ConfigureAwait(false);
         try
         {
@@ -288,11 +301,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
                 await FlushLockedAsync(token).ConfigureAwait(false);
             }
 
-            if (endIndex > DurableIndex)
-            {
-                BeforeSync?.Invoke();
-            }
-
+            await CallBeforeSyncAsync(endIndex, token).ConfigureAwait(false);
             long count = await CommitAsync(endIndex, token).ConfigureAwait(false);
             MarkDurable(endIndex, _overwrites);
             _directory.RecordCommit(count > 0 ? endIndex : 0);
@@ -304,36 +313,13 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
         }
     }
 
-    // A leader replicates to a member inside a log read, whose result is the member's response. This method is not async,
-    // because the AsyncLocal value set here must stay visible to the caller, which calls the same member's failure detector
-    // next.
-    ValueTask<TResult> IAuditTrail<IRaftLogEntry>.ReadAsync<TResult>(
-        ILogEntryConsumer<IRaftLogEntry, TResult> reader, long startIndex, long endIndex, CancellationToken token)
+    // Like a flush, the hook runs on another thread, and continues when its caller is cancelled.
+    private async ValueTask CallBeforeSyncAsync(long endIndex, CancellationToken token)
     {
-        if (reader is not ILogEntryConsumer<IRaftLogEntry, Result<ReplicationStatus>> sender)
+        if (BeforeSync is not null && endIndex > DurableIndex)
         {
-            return ReadAsync(reader, startIndex, endIndex, token);
-        }
-
-        AppendRpc rpc = new(sender, ElectedTerm, LimitsFor(sender));
-        _currentRpc.Value = rpc;
-        return SendToMemberAsync();
-
-        async ValueTask<TResult> SendToMemberAsync()
-        {
-            Result<ReplicationStatus> response = await SendAsync(rpc, startIndex, endIndex, token).ConfigureAwait(false);
-
-            // DotNext ignores every response that arrives after those of a majority.
-            if (response.Term > ((IPersistentState)this).Term)
-            {
-                HigherTermSeen(response.Term);
-            }
-            else if (rpc is { IsPartial: true, AckedIndex: > 0 })
-            {
-                MemberLagging();
-            }
-
-            return (TResult)(object)response;
+            await (_beforeSync ??= Task.Run(BeforeSync, CancellationToken.None)).WaitAsync(token).ConfigureAwait(false);
+            _beforeSync = null;
         }
     }
 
@@ -345,6 +331,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
         }
         else
         {
+            _commitsAsLeader = true;
             Volatile.Write(ref _electedTerm, term);
         }
     }
@@ -355,7 +342,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
             .ConfigureAwait(false);
         if (proven > 0)
         {
-            await ((IAuditTrail)this).CommitAsync(proven, token).ConfigureAwait(false);
+            await FlushAndCommitAsync(proven, token).ConfigureAwait(false);
         }
     }
 
@@ -423,11 +410,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     {
         int overwrites = Volatile.Read(ref _overwrites);
         long end = LastEntryIndex;
-        if (end > DurableIndex)
-        {
-            BeforeSync?.Invoke();
-        }
-
+        await CallBeforeSyncAsync(end, token).ConfigureAwait(false);
         await FlushAsync(token).ConfigureAwait(false);
 
         // A heartbeat has written nothing.

@@ -29,6 +29,9 @@ internal sealed class LogDirectory(string path)
     /// <summary>Syncs a directory, which makes its entries durable. Tests replace it to observe the syncs.</summary>
     public Action<string> SyncDir { get; init; } = FileSync.SyncDirectory;
 
+    /// <summary>Measures the syncs.</summary>
+    public SyncMonitor Syncs { get; init; } = SyncMonitor.None;
+
     /// <summary>Whether DotNext's flushes leave data in the drive's write cache, as on macOS.</summary>
     public bool HasDriveCache { get; init; } = OperatingSystem.IsMacOS();
 
@@ -58,7 +61,7 @@ internal sealed class LogDirectory(string path)
 
         // Created only after recovery, because its absence shows that an earlier release wrote the entries.
         Create(_replacingFile, 0);
-        SyncDir(path);
+        SyncDirectory(path);
         _nextDataPage = _writeAddress / StoredEntries.DataPageBytes;
         WriteMarker(new(0, entries.ReadCheckpoint().Commit), syncs: true);
         return new()
@@ -145,7 +148,7 @@ internal sealed class LogDirectory(string path)
     {
         if (HasDriveCache)
         {
-            Write(() => SyncDir(path));
+            Write(() => SyncDirectory(path));
         }
     }
 
@@ -191,7 +194,7 @@ internal sealed class LogDirectory(string path)
             }
         }
 
-        SyncDir(Path.Combine(path, kind));
+        SyncDirectory(Path.Combine(path, kind));
     });
 
     private void WriteMarker(ReplacementMarker marker, bool syncs) => Write(() =>
@@ -201,9 +204,18 @@ internal sealed class LogDirectory(string path)
         RandomAccess.Write(file, marker.Encode(), 0);
         if (syncs)
         {
+            long startedAt = Syncs.Begin();
             FileSync.Sync(file, _replacingFile);
+            Syncs.End(startedAt);
         }
     });
+
+    private void SyncDirectory(string directory)
+    {
+        long startedAt = Syncs.Begin();
+        SyncDir(directory);
+        Syncs.End(startedAt, isDirectory: true);
+    }
 
     // Latches the first write failure. DotNext would just close the connection and continue, but the server has to stop.
     private void Write(Action write)

@@ -41,6 +41,9 @@ internal sealed class MemberFile : IClusterConfigurationStorage<EndPoint>
     /// <inheritdoc/>
     public event Func<IClusterConfiguration<EndPoint>, CancellationToken, ValueTask>? ConfigurationChanged;
 
+    /// <summary>Measures the syncs.</summary>
+    public SyncMonitor Syncs { get; init; } = SyncMonitor.None;
+
     /// <summary>The stored members.</summary>
     public MemberList List => _stored.List;
 
@@ -121,8 +124,12 @@ internal sealed class MemberFile : IClusterConfigurationStorage<EndPoint>
 
     private void Write(MemberList list, long version)
     {
+        long startedAt = Syncs.Begin();
         AtomicFile.Replace(_file, MemberFileFormat.Encode(list, version));
+        Syncs.End(startedAt);
+        startedAt = Syncs.Begin();
         FileSync.SyncDirectory(Path.GetDirectoryName(_file)!);
+        Syncs.End(startedAt, isDirectory: true);
         _stored = new(list, version);
         _lacksChecksum = false;
         PublishStored();

@@ -1,5 +1,5 @@
-using System.Collections.Concurrent;
 using System.Net;
+using DotNext.Diagnostics;
 using DotNext.Net.Cluster;
 using DotNext.Net.Cluster.Consensus.Raft;
 using RaftSim.Runtime;
@@ -10,13 +10,15 @@ namespace RaftSim.DotNext;
 /// <summary>Wraps one server's DotNext cluster node and its log.</summary>
 internal sealed class DotNextNode : IAsyncDisposable
 {
-    private readonly ConcurrentDictionary<EndPoint, MemberProgress> _progress = new();
+    private readonly Lock _replicatorsLock = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly EngineServices _services;
+    private readonly ServerOptions _options;
     private readonly NodeSettings _settings;
     private readonly NonVoterReplicators _nonVoters;
     private readonly LogDirectory _directory;
     private TermAwareCluster? _cluster;
+    private MemberReplicators? _replicators;
     private Task _startTask = Task.CompletedTask;
     private long _leaderContactAt = -1;
     private long _highestLastTerm;
@@ -36,12 +38,12 @@ internal sealed class DotNextNode : IAsyncDisposable
         EngineServices services, ServerOptions options, DiskId disk, LogPosition snapshot,
             (MemberList List, long Version)? initial)
     {
-        _services = services;
-        _directory = new LogDirectory(Path.Combine(services.Folder, "log"));
+        (_services, _options) = (services, options);
+        _directory = new LogDirectory(Path.Combine(services.Folder, "log")) { Syncs = services.Syncs };
         Connections = new StreamConnections(services.Transport, disk, new(options.ElectionTimeout.ToTimeSpan()));
         _settings = new NodeSettings(options, Connections, services.Loggers);
         _nonVoters = new NonVoterReplicators(this, _settings, services);
-        Members = new MemberFile(Path.Combine(services.Folder, "members"));
+        Members = new MemberFile(Path.Combine(services.Folder, "members")) { Syncs = services.Syncs };
         if (initial is null && (Members.Version < MemberFile.Provisional || !_directory.Exists))
         {
             throw new ServerFailedException(
@@ -61,20 +63,7 @@ internal sealed class DotNextNode : IAsyncDisposable
             Queue = new(services.Wake) { SkipIndex = skip, BytesMax = options.LogMemoryBytes },
         };
         Entries.StartFrom(snapshot);
-        Log = new GatedLog(_directory, Entries)
-        {
-            OnLeaderContact = () => Volatile.Write(ref _leaderContactAt, services.Clock().Nanos),
-            UpdatingTerm = term => MemberAdvertisement.PrepareForTerm(this, term),
-            HigherTermSeen = term => _ = ObserveTermAsync(term),
-            MayCampaign = () => MayCampaignAs(Name!) && Members.List.HasExactly(MemberNames),
-            BeforeSync = services.BeforeSync,
-
-            // The StandbyController then makes it a follower again.
-            ElectionRefused = () => _ = SetStandByAsync(true),
-            Majority = MajorityIndex,
-            Limits = new(options.AppendEntriesMax, options.AppendBytesMax),
-            MemberLagging = () => FireAndForget(Volatile.Read(ref _cluster)?.ForceReplicationAsync(_stopping.Token).AsTask()),
-        };
+        Log = FlushListener.Open(OpenLog, duration => services.Syncs.Record(duration));
         ReplayTask = TryAsync(() => Log.InitializeAsync(_stopping.Token));
     }
 
@@ -127,6 +116,25 @@ internal sealed class DotNextNode : IAsyncDisposable
     /// <summary>Whether the node is in standby. DotNext also puts it there after a failed attempt to lead.</summary>
     public bool IsStandby => Volatile.Read(ref _cluster) is { Standby: true };
 
+    // Those of the term in which this server was last elected.
+    private MemberReplicators Replicators
+    {
+        get
+        {
+            lock (_replicatorsLock)
+            {
+                return _replicators = _replicators?.Term == Log.ElectedTerm
+                    ? _replicators
+                    : new(Log, Log.ElectedTerm, _options, _services.Clock)
+                    {
+                        Members = () => Volatile.Read(ref _cluster)?.Members ?? [],
+                        RequestRound = RequestRound,
+                        HigherTermSeen = term => _ = ObserveTermAsync(term),
+                    };
+            }
+        }
+    }
+
     /// <summary>
     /// Whether this server is the leader of a term and has committed an entry in it. Throws if the node has failed, in which
     /// case the server must stop.
@@ -150,6 +158,9 @@ internal sealed class DotNextNode : IAsyncDisposable
         return applied.IsFaulted ? applied.AsTask().Exception!.InnerException
             : _directory.Fault ?? Entries.Queue.ReadTask.Exception?.InnerException;
     }
+
+    /// <summary>Returns the error with which a server stops after such a failure.</summary>
+    public static ServerFailedException LogFailure(Exception fault) => new($"the DotNext log failed: {fault.Message}", fault);
 
     /// <summary>Moves the next committed entries into a list, given how far the server has applied earlier ones.</summary>
     public void DrainTo(List<LogEntry> entries, LogIndex applied) =>
@@ -181,12 +192,33 @@ internal sealed class DotNextNode : IAsyncDisposable
     /// Appends an entry to the log of the leader. Returns its index, or 0 when this server does not lead in that term and
     /// nothing was appended.
     /// </summary>
-    public LogIndex Append(EntryKind kind, ReadOnlyMemory<byte> payload, Term term)
+    public LogIndex Append(EntryKind kind, ReadOnlyMemory<byte> payload, Term term) =>
+        Append([new BufferedEntry((long)term.Value, payload) { CommandId = (int)kind }]);
+
+    /// <summary>
+    /// Appends entries of one term, and starts one round of replication for them. Returns the index of the first one, or 0 as for
+    /// a single entry. It blocks for the time of an in-memory write.
+    /// </summary>
+    public LogIndex Append(BufferedEntry[] entries)
     {
-        PendingAppend pending = new();
-        return Append(
-            new BinaryLogEntry { Content = payload, Term = (long)term.Value, CommandId = (int)kind, Context = pending },
-            pending);
+        try
+        {
+            // The server identifies its entries by index and term, so the log refuses them in a later term that this server has
+            // won without noticing.
+            CancellationToken leading = Volatile.Read(ref _cluster)?.LeadershipToken ?? new(canceled: true);
+            long first = Log.AppendAsLeaderAsync(entries, leading).AsTask().GetAwaiter().GetResult();
+            RequestRound();
+            return new((ulong)first);
+        }
+        catch (OperationCanceledException)
+        {
+            return LogIndex.Zero;
+        }
+        catch (Exception e)
+        {
+            // Some of the entries may be in the log, so they must not be proposed again.
+            throw LogFailure(FindFault() ?? e);
+        }
     }
 
     /// <summary>
@@ -197,12 +229,10 @@ internal sealed class DotNextNode : IAsyncDisposable
         // A new member may reuse a former member's name, whose match index does not apply to the new member's log.
         foreach (EndPoint added in members.Members.Except(Members.List.Members))
         {
-            _progress.TryRemove(added, out _);
+            Replicators.Remove(added);
         }
 
-        PendingAppend pending = new();
-        LogIndex index =
-            Append(new BufferedEntry((long)term.Value, members.Bytes) { IsConfiguration = true, Context = pending }, pending);
+        LogIndex index = Append([new BufferedEntry((long)term.Value, members.Bytes) { IsConfiguration = true }]);
         MembersAppended();
         return index;
     }
@@ -223,23 +253,11 @@ internal sealed class DotNextNode : IAsyncDisposable
         // Avoids DotNext's read barrier: on a leader that was just deposed, it retries in a busy loop and would hang the server
         // loop.
         long committed = Log.LastCommittedEntryIndex;
-        await ReplicateAsync(committed).ConfigureAwait(false);
+        using var leading = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token, _cluster!.LeadershipToken);
+        await Replicators.ConfirmLeadershipAsync(leading.Token).ConfigureAwait(false);
+        await Log.WaitForApplyAsync(committed, leading.Token).ConfigureAwait(false);
         return IsLeaderIn((long)term.Value);
     });
-
-    /// <summary>Forces rounds of replication until the members have responded to one.</summary>
-    public static async Task AwaitRoundAsync(Func<ValueTask> forceRound, Func<int> memberCount)
-    {
-        bool wasImmediate;
-        do
-        {
-            // If a round begins during this call, DotNext completes the wait immediately, before any member has responded.
-            ValueTask round = forceRound();
-            wasImmediate = round.IsCompleted;
-            await round.ConfigureAwait(false);
-        }
-        while (wasImmediate && memberCount() > 1);
-    }
 
     /// <summary>Enters standby (no leading or campaigning) or leaves it. A server in standby still votes.</summary>
     public Task<bool> SetStandByAsync(bool standby) => TryAsync(() => standby
@@ -250,7 +268,8 @@ internal sealed class DotNextNode : IAsyncDisposable
     /// Returns a server's replication progress in this leader's term; <see langword="null"/> if there is none.
     /// </summary>
     public MemberProgress? ProgressOf(string name) =>
-        (Members.List.Contains(name) ? ProgressOf(MemberList.EndPointOf(name)) : null) ?? _nonVoters.ProgressOf(name);
+        (Members.List.Contains(name) ? Replicators.ProgressOf(MemberList.EndPointOf(name)) : null)
+        ?? _nonVoters.ProgressOf(name);
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
@@ -266,32 +285,26 @@ internal sealed class DotNextNode : IAsyncDisposable
         _stopping.Dispose();
     }
 
-    private static void FireAndForget(Task? task) => _ = task?.ContinueWith(
-        static task => _ = task.Exception,
-        CancellationToken.None,
-        TaskContinuationOptions.ExecuteSynchronously,
-        TaskScheduler.Default);
-
-    // The server identifies its entries by index and term, so they must not be appended in a later term that it has won without
-    // noticing.
-    private LogIndex Append<TEntry>(TEntry entry, PendingAppend pending)
-        where TEntry : IRaftLogEntry
+    private GatedLog OpenLog() => new(_directory, Entries)
     {
-        if (Volatile.Read(ref _cluster) is not { } cluster)
-        {
-            return LogIndex.Zero;
-        }
+        OnLeaderContact = () => Volatile.Write(ref _leaderContactAt, _services.Clock().Nanos),
+        UpdatingTerm = term => MemberAdvertisement.PrepareForTerm(this, term),
+        MayCampaign = () => MayCampaignAs(Name!) && Members.List.HasExactly(MemberNames),
+        BeforeSync = _services.BeforeSync,
 
-        Task replicated = cluster.ReplicateAsync(entry, _stopping.Token).AsTask();
-        if (replicated.IsCompleted)
-        {
-            pending.Close();
-        }
+        // The StandbyController then makes it a follower again.
+        ElectionRefused = () => _ = SetStandByAsync(true),
+        Majority = () => Log.CommitsAsLeader ? Replicators.MajorityIndex : null,
+        LeaderCommits = new(_options, _services.Clock, elapsed =>
+            EngineLog.DiskHangs(EngineLog.LoggerOf(_services), _services.Name, elapsed.Rounded())),
+    };
 
-        // The outcome becomes visible when this entry, or another one in its place, is committed.
-        FireAndForget(replicated);
-        return new((ulong)pending.Wait());
-    }
+    // The wait for the round fails if this server does not lead.
+    private void RequestRound() => _ = Volatile.Read(ref _cluster)?.ForceReplicationAsync().AsTask().ContinueWith(
+        static round => _ = round.Exception,
+        CancellationToken.None,
+        TaskContinuationOptions.OnlyOnFaulted | TaskContinuationOptions.ExecuteSynchronously,
+        TaskScheduler.Default);
 
     private async Task StartAsync(string name, StartRole role, CancellationToken token)
     {
@@ -312,11 +325,9 @@ internal sealed class DotNextNode : IAsyncDisposable
             await ((IPersistentState)Log).UpdateTermAsync(1, resetLastVote: false, token).ConfigureAwait(false);
         }
 
-        TermAwareCluster cluster = new(_settings.For(name, Members, standby: role == StartRole.StandBy, listens: true))
-        {
-            AuditTrail = Log,
-            FailureDetectorFactory = (_, member) => TrackMember(member.EndPoint),
-        };
+        TermAwareCluster cluster = TermAwareCluster.WithShortTimeout(
+            _settings.For(name, Members, standby: role == StartRole.StandBy, listens: true),
+            configuration => new(configuration) { AuditTrail = Log, FailureDetectorFactory = (_, member) => Track(member)! });
         cluster.LeaderChanged += (_, _) => _services.Wake();
 
         // The node is stored before it starts, because it may become leader before that call returns.
@@ -334,15 +345,6 @@ internal sealed class DotNextNode : IAsyncDisposable
             await cluster.StopAsync(CancellationToken.None).ConfigureAwait(false);
             await cluster.DisposeAsync().ConfigureAwait(false);
         }
-    }
-
-    // Waits until a majority has responded to a message sent after this call, and the index is applied.
-    private async Task ReplicateAsync(long index)
-    {
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token, _cluster!.LeadershipToken);
-        await AwaitRoundAsync(() => _cluster.ForceReplicationAsync(linked.Token), () => _cluster.Members.Count)
-            .ConfigureAwait(false);
-        await Log.WaitForApplyAsync(index, linked.Token).ConfigureAwait(false);
     }
 
     private Task<bool> TryAsync(Func<Task> action) => TryAsync(async () =>
@@ -373,31 +375,12 @@ internal sealed class DotNextNode : IAsyncDisposable
         }
     }
 
-    private MemberProgress TrackMember(EndPoint member)
+    // DotNext asks for a member's failure detector just before it starts the member's task. It gets none, because autopilot
+    // decides which servers are removed.
+    private IFailureDetector? Track(IRaftClusterMember member)
     {
-        MemberProgress progress = new(Log.ElectedTerm, () => Log.AckedIndex, _services.Clock);
-        _progress[member] = progress;
-        return progress;
-    }
-
-    private MemberProgress? ProgressOf(EndPoint member) =>
-        _progress.TryGetValue(member, out MemberProgress? progress) && progress.Term == Log.ElectedTerm ? progress : null;
-
-    // Returns the largest index that a majority of the members has; null when this server does not lead.
-    private long? MajorityIndex()
-    {
-        if (Log.ElectedTerm != Term || Volatile.Read(ref _cluster) is not { } cluster)
-        {
-            return null;
-        }
-
-        long[] matchIndexes =
-        [
-            .. cluster.Members
-                .Select(member => member.IsRemote ? ProgressOf(member.EndPoint)?.Match ?? 0 : Log.LastEntryIndex)
-                .Order(),
-        ];
-        return matchIndexes.Length == 0 ? null : matchIndexes[(matchIndexes.Length - 1) / 2];
+        Log.ReplicateThrough(Replicators.Add(member));
+        return null;
     }
 }
 

@@ -16,6 +16,9 @@ internal sealed class NodeSettings(ServerOptions options, StreamConnections conn
     /// <summary>The interval between two messages to a follower.</summary>
     public TimeSpan HeartbeatInterval => options.HeartbeatInterval.ToTimeSpan();
 
+    /// <summary>The size limits of a message to a follower.</summary>
+    public AppendLimits Limits => AppendLimits.Of(options);
+
     /// <summary>Returns the configuration of a node.</summary>
     /// <param name="name">The name by which the members know this server.</param>
     /// <param name="members">Stores the members.</param>
@@ -34,9 +37,10 @@ internal sealed class NodeSettings(ServerOptions options, StreamConnections conn
             LowerElectionTimeout = (int)(timeout.Nanos / 1_000_000),
             UpperElectionTimeout = (int)(timeout.Nanos / 500_000),
             HeartbeatThreshold = (double)options.HeartbeatInterval.Nanos / timeout.Nanos,
+            MaxReplicationLag = MemberReplicators.QueuedRoundsMax,
 
             // DotNext has a single timeout for requests of any size. The connections enforce shorter, size-dependent timeouts.
-            RequestTimeout = 2 * connections.Timeouts.ForRequest((long)options.AppendBytesMax + Limits.CommandBytesMax),
+            RequestTimeout = 2 * connections.Timeouts.ForRequest((long)options.AppendBytesMax + RaftSim.Limits.CommandBytesMax),
             ConnectTimeout = connections.Timeouts.ConnectWait,
             LoggerFactory = new QuietLoggerFactory(loggers),
         };

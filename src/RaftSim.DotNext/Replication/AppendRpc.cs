@@ -23,14 +23,14 @@ internal sealed class AppendRpc(
     private BufferedEntry[]? _buffered;
     private PlaceholderSnapshot? _snapshot;
 
-    /// <summary>Identifies the follower within one term.</summary>
-    public object Sender => sender;
-
     /// <summary>Whether even a small message is sent after the read, so that this follower can never delay the leader.</summary>
     public bool NeverHoldsLock { get; init; }
 
     /// <summary>The last index that the follower has acknowledged, or 0.</summary>
     public long AckedIndex { get; private set; }
+
+    /// <summary>Whether the snapshot was sent instead of entries.</summary>
+    public bool IsSnapshot { get; private set; }
 
     /// <summary>Whether the limits have left entries for the next message.</summary>
     public bool IsPartial { get; private set; }
@@ -60,7 +60,7 @@ internal sealed class AppendRpc(
         where TList : IReadOnlyList<TEntry>
     {
         (int count, long bytes) = snapshotIndex is null ? limits.Fit<TEntry, TList>(entries) : (entries.Count, 0);
-        IsPartial = count < entries.Count;
+        (IsPartial, IsSnapshot) = (count < entries.Count, snapshotIndex is not null);
         Result<ReplicationStatus> response = default;
         if (NeverHoldsLock && snapshotIndex is { } end)
         {
@@ -122,11 +122,11 @@ internal sealed class AppendRpc(
 /// <param name="Bytes">The maximum total payload size. The first entry may exceed it.</param>
 internal readonly record struct AppendLimits(int Entries, long Bytes)
 {
-    /// <summary>No limits.</summary>
-    public static AppendLimits None => new(int.MaxValue, long.MaxValue);
-
     /// <summary>No entries: an empty probe message.</summary>
     public static AppendLimits Probe => default;
+
+    /// <summary>Returns the limits that a server's settings give.</summary>
+    public static AppendLimits Of(Server.ServerOptions options) => new(options.AppendEntriesMax, options.AppendBytesMax);
 
     /// <summary>Returns how many of the first entries fit, and their bytes.</summary>
     /// <typeparam name="TEntry">The type of the entries.</typeparam>

@@ -14,17 +14,21 @@ internal sealed class NonVoterReplicator : ILogEntryConsumer<IRaftLogEntry, Resu
 {
     private readonly DotNextNode _node;
     private readonly long _term;
+    private readonly AppendLimits _limits;
     private IRaftClusterMember? _client;
 
     // The message in flight: the entry before its first one, and the commit index.
     private (long PreviousIndex, long PreviousTerm, long Commit) _message;
     private long _ackedIndex;
 
+    // After a failed request, only an empty one is sent. Otherwise the leader would read the same entries again and again.
+    private bool _hasFailed;
+
     /// <summary>Prepares the replication.</summary>
-    public NonVoterReplicator(DotNextNode node, long term, Func<MonoTime> clock)
+    public NonVoterReplicator(DotNextNode node, long term, AppendLimits limits, Func<MonoTime> clock)
     {
-        (_node, _term) = (node, term);
-        Progress = new(term, () => _ackedIndex, clock);
+        (_node, _term, _limits) = (node, term, limits);
+        Progress = new(clock);
     }
 
     /// <summary>The non-voter's match index and last contact.</summary>
@@ -57,7 +61,7 @@ internal sealed class NonVoterReplicator : ILogEntryConsumer<IRaftLogEntry, Resu
             }
 
             // After a rejection, the leader lowers the next index until the logs match (dissertation §3.5).
-            Progress.ReportHeartbeat();
+            Progress.RecordResponse(_ackedIndex);
             next = _ackedIndex > 0 ? _ackedIndex + 1 : Math.Min(next - 1, last + 1);
             if (next > CommitIndex)
             {
@@ -93,13 +97,14 @@ internal sealed class NonVoterReplicator : ILogEntryConsumer<IRaftLogEntry, Resu
             long[] terms =
                 next > 1 ? await Log.ReadAsync(TermReader.Instance, next - 1, next - 1, token).ConfigureAwait(false) : [0];
             _message = (next - 1, terms[0], CommitIndex);
-            AppendRpc request = new(this, _term, Log.LimitsFor(this)) { NeverHoldsLock = true };
+            AppendRpc request = new(this, _term, _hasFailed ? AppendLimits.Probe : _limits) { NeverHoldsLock = true };
             Result<ReplicationStatus> response = await Log.SendAsync(request, next, _message.Commit, token).ConfigureAwait(false);
-            _ackedIndex = request.AckedIndex;
+            (_ackedIndex, _hasFailed) = (request.AckedIndex, false);
             return response;
         }
         catch (Exception e) when (e is MemberUnavailableException or OperationCanceledException)
         {
+            _hasFailed = true;
             return null;
         }
     }

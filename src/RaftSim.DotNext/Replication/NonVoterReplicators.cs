@@ -28,7 +28,7 @@ internal sealed class NonVoterReplicators(DotNextNode node, NodeSettings setting
         foreach (Target target in desired.Where(target => !_running.ContainsKey(target)))
         {
             (NonVoterReplicator replicator, CancellationTokenSource stop) =
-                _running[target] = (new(node, term, services.Clock), new());
+                _running[target] = (new(node, term, settings.Limits, services.Clock), new());
             (string localName, CancellationToken token) = (node.Name!, stop.Token);
             _tasks.Add(Task.Run(() => RunAsync(replicator, localName, target.Name, token), CancellationToken.None));
         }

@@ -19,7 +19,6 @@ public sealed class FileDisk : IDisk, IDisposable
     private readonly WorkQueue<DiskOp> _queue = new();
     private readonly Preallocator _preallocator = new();
     private readonly Thread _thread;
-    private ServerMetrics? _metrics;
     private string? _syncFailure;
     private int _isDisposed;
 
@@ -84,8 +83,8 @@ public sealed class FileDisk : IDisk, IDisposable
     /// <inheritdoc cref="RaftServerOptions.BeforeSync"/>
     internal Action? BeforeSync { get; set; }
 
-    /// <summary>Sets the metrics that record sync latency. Must be called before the first operation.</summary>
-    internal void SetMetrics(ServerMetrics metrics) => _metrics = metrics;
+    /// <summary>Measures the syncs. Must be set before the first operation.</summary>
+    internal SyncMonitor Syncs { get; set; } = SyncMonitor.None;
 
     /// <summary>Whether a file could not be opened because another process holds it.</summary>
     internal static bool IsInUse(IOException e) => e.HResult == SharingViolationOnWindows || IsWouldBlock(e.HResult);
@@ -250,7 +249,7 @@ public sealed class FileDisk : IDisk, IDisposable
 
     private void Sync(in DiskOp op)
     {
-        long? startedAt = _metrics?.BeginSync();
+        long startedAt = Syncs.Begin();
         BeforeSync?.Invoke();
         if (op.Kind == DiskOpKind.Sync)
         {
@@ -261,7 +260,7 @@ public sealed class FileDisk : IDisk, IDisposable
             FileSync.SyncDirectory(_directory);
         }
 
-        _metrics?.EndSync(op.Kind, startedAt);
+        Syncs.End(startedAt, isDirectory: op.Kind == DiskOpKind.SyncDirectory);
     }
 
     private string PathOf(FileId file) => Path.Combine(_directory, file.Name);

@@ -247,8 +247,9 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         (_transport, Address) = _resources.OpenTransport(HandleReceived);
         _disk = _resources.OpenDisk(completion =>
             _inbox.TryPost(ServerInput.DiskCompleted(completion), wakes: !(_allowsInline && _disk is FileDisk)));
-        _engine = _options.Engine?.Open(ServicesFor(_options.Engine));
-        (_disk as FileDisk)?.SetMetrics(_metrics);
+        SyncMonitor syncs = new(_time, _options.ElectionTimeout.ToTimeSpan(), _metrics.RecordSync, WarnAboutSlowDisk);
+        _engine = _options.Engine?.Open(ServicesFor(_options.Engine, syncs));
+        (_disk as FileDisk)?.Syncs = syncs;
         (_disk as FileDisk)?.BeforeSync = _options.BeforeSync;
         _apply = new ApplyStage(Name, _stateMachine, _inbox, Fail)
         {
@@ -289,7 +290,10 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         }
     }
 
-    private EngineServices ServicesFor(IRaftEngine engine) => new()
+    private void WarnAboutSlowDisk(TimeSpan sync) =>
+        ServerLog.SlowDisk(_logger, Name, Duration.Milliseconds((long)sync.TotalMilliseconds), _options.ElectionTimeout);
+
+    private EngineServices ServicesFor(IRaftEngine engine, SyncMonitor syncs) => new()
     {
         Name = Name,
         Address = Address,
@@ -301,6 +305,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         Fail = Fail,
         Loggers = _loggers,
         BeforeSync = _options.BeforeSync,
+        Syncs = syncs,
     };
 
     private IStreamTransport? StreamsOf(ITransport? transport) =>

@@ -39,6 +39,10 @@ internal static partial class ServerLog
     [LoggerMessage(12, LogLevel.Warning, "An observer of {Server} was too slow, and has missed {Count} events")]
     public static partial void EventsLost(ILogger logger, string server, long count);
 
+    [LoggerMessage(13, LogLevel.Warning,
+        "The disk of {Server} is slow: a sync took {Sync}, with an ElectionTimeout of {ElectionTimeout}. Writes wait for it")]
+    public static partial void SlowDisk(ILogger logger, string server, Duration sync, Duration electionTimeout);
+
     /// <summary>Warns if other machines can reach a port without protection.</summary>
     /// <param name="logger">The logger.</param>
     /// <param name="server">The name of the server.</param>

@@ -1,7 +1,6 @@
 using System.Diagnostics.Metrics;
 using RaftSim.Raft;
 using RaftSim.Server;
-using RaftSim.Storage;
 
 namespace RaftSim.Runtime;
 
@@ -204,16 +203,8 @@ public sealed partial class ServerMetrics : IDisposable
         }
     }
 
-    internal long? BeginSync() => Start(_syncSeconds.Enabled);
-
-    internal void EndSync(DiskOpKind kind, long? startedAt)
-    {
-        if (startedAt is { } at)
-        {
-            string target = kind == DiskOpKind.SyncDirectory ? "folder" : "file";
-            _syncSeconds.Record(_time.GetElapsedTime(at).TotalSeconds, _server, new("kind", target));
-        }
-    }
+    internal void RecordSync(TimeSpan duration, bool isDirectory) =>
+        _syncSeconds.Record(duration.TotalSeconds, _server, new("kind", isDirectory ? "folder" : "file"));
 
     // This does not use ToString, because that would box the value.
     private static string? KindOf(ServerMessage message) =>

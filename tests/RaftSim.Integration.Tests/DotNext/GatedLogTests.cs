@@ -105,14 +105,14 @@ public sealed class GatedLogTests : IDisposable
         long answeredTerm, HeartbeatResult expected, long confirmed)
     {
         Result<ReplicationStatus> rejected = Answer(answeredTerm, HeartbeatResult.Rejected, lastIndex: 2);
-        AppendRpc sent = new(new Member(rejected), term: 5, AppendLimits.None);
+        AppendRpc sent = new(new Member(rejected), term: 5, new(Entries: 1, Bytes: 1));
         Result<ReplicationStatus> answer = await sent.ReadAsync<BinaryLogEntry, BinaryLogEntry[]>(
             [default], snapshotIndex: 2, CancellationToken.None);
         Assert.Equal(Answer(answeredTerm, expected, lastIndex: 2), answer);
         Assert.Equal(confirmed, sent.AckedIndex);
 
         // Rejected log entries, in contrast, are really missing.
-        AppendRpc entries = new(new Member(rejected), term: 5, AppendLimits.None);
+        AppendRpc entries = new(new Member(rejected), term: 5, new(Entries: 1, Bytes: 1));
         Assert.Equal(
             rejected,
             await entries.ReadAsync<BinaryLogEntry, BinaryLogEntry[]>([default], snapshotIndex: null, CancellationToken.None));
@@ -137,25 +137,6 @@ public sealed class GatedLogTests : IDisposable
         await log.SendAsync(sent, 1, count, CancellationToken.None);
 
         Assert.Equal((expected, expected < count), (member.Received, sent.IsPartial));
-    }
-
-    [Fact]
-    public async Task After_a_failed_request_a_member_gets_no_entries_until_it_responds()
-    {
-        await using GatedLog log = Open(nameof(LogGuards.None));
-        await AppendAsync(log, 1, 2, 3);
-        Member member = new(Answer(1, HeartbeatResult.Replicated, lastIndex: 0)) { IsDown = true };
-        await Assert.ThrowsAsync<IOException>(ReplicateAsync);
-        member.IsDown = false;
-
-        Assert.Equal(0, await ReplicateAsync());
-        Assert.Equal(log.LastEntryIndex, await ReplicateAsync());
-
-        async Task<int> ReplicateAsync()
-        {
-            await ((IAuditTrail<IRaftLogEntry>)log).ReadAsync(member, 1, log.LastEntryIndex, CancellationToken.None);
-            return member.Received;
-        }
     }
 
     [Fact]
@@ -222,12 +203,10 @@ public sealed class GatedLogTests : IDisposable
             where TList : IReadOnlyList<TEntry>
         {
             Received = entries.Count;
-            return IsDown ? throw new IOException("refused") : ValueTask.FromResult(answer);
+            return ValueTask.FromResult(answer);
         }
 
         public int Received { get; private set; }
-
-        public bool IsDown { get; set; }
     }
 
     private sealed class Snapshot(long term) : IRaftLogEntry

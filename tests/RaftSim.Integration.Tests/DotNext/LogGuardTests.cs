@@ -88,14 +88,10 @@ public sealed class LogGuardTests : IDisposable
         await using GatedLog log = new(new(LogPath), Entries());
         await (hasWon ? log.SelfElectAsync(default, CancellationToken.None) : Task.CompletedTask);
         await ((IPersistentState)log).UpdateTermAsync(currentTerm, resetLastVote: true, CancellationToken.None);
-        PendingAppend pending = new();
 
-        Exception? failure = await Record.ExceptionAsync(async () => await ((IAuditTrail<IRaftLogEntry>)log)
-            .AppendAsync(Command(entryTerm) with { Context = pending }, CancellationToken.None));
+        long first = await log.AppendAsLeaderAsync([Command(entryTerm), Command(entryTerm)], CancellationToken.None);
 
-        long last = isAppended ? 1 : 0;
-        Assert.Equal(isAppended ? null : typeof(NotLeaderException), failure?.GetType());
-        Assert.Equal((last, last, last), (log.LastEntryIndex, log.LastTerm, pending.Wait()));
+        Assert.Equal(isAppended ? (1, 2, 1) : default, (first, log.LastEntryIndex, log.LastTerm));
     }
 
     [Fact]

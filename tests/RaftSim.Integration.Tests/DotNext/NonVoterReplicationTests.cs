@@ -61,7 +61,7 @@ public sealed class NonVoterReplicationTests
         await using RpcClient client = new(
             new(cluster.Leader.Host.Options, leader.Connections, NullLoggerFactory.Instance), cluster.Leader.Name, replica.Name);
 
-        await new NonVoterReplicator(leader, leader.Log.ElectedTerm, () => cluster.Now)
+        await new NonVoterReplicator(leader, leader.Log.ElectedTerm, new(Entries: 256, Bytes: 1 << 20), () => cluster.Now)
             .RunAsync(await client.OpenAsync(CancellationToken.None), TimeSpan.Zero, CancellationToken.None)
             .WaitAsync(Quick.SafetyNet);
 

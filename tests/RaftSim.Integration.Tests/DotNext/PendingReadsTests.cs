@@ -62,19 +62,4 @@ public sealed class PendingReadsTests
         _rounds[1].SetResult(true);
         Assert.Equal([1, 2], _reads.TakeConfirmed());
     }
-
-    // DotNext completes the wait at once if a round begins during the call. No member has responded to that round yet.
-    [Theory]
-    [InlineData(3, 3, false)]
-    [InlineData(2, 3, false)]
-    [InlineData(1, 1, true)]
-    public void A_round_that_completes_immediately_counts_only_for_a_sole_member(int members, int expected, bool isConfirmed)
-    {
-        TaskCompletionSource responses = new();
-        int rounds = 0;
-
-        Task round = DotNextNode.AwaitRoundAsync(() => ++rounds < 3 ? default : new(responses.Task), () => members);
-
-        Assert.Equal((expected, isConfirmed), (rounds, round.IsCompleted));
-    }
 }

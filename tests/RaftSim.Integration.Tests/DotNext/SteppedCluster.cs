@@ -124,6 +124,13 @@ internal sealed class SteppedCluster : IAsyncDisposable
         return UntilAsync(() => servers.All(server => this[server].Requests.IsBlocking));
     }
 
+    /// <summary>Stops the server with the highest number.</summary>
+    public async Task StopLastAsync()
+    {
+        await _servers[^1].DisposeAsync();
+        _servers.RemoveAt(_servers.Count - 1);
+    }
+
     public void OpenGates() => _servers.ForEach(static server => server.OpenGates());
 
     public void Advance(Duration time) => Volatile.Write(ref _nanos, (Now + time).Nanos);

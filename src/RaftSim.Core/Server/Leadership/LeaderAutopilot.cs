@@ -56,7 +56,7 @@ internal sealed class LeaderAutopilot(
     /// <summary>Describes settings that conflict with each other.</summary>
     public IEnumerable<string> ConflictingSettings =>
         EffectiveSettings is { } settings && State is { } current
-            ? SettingConflicts.Of(settings, current, self.HasCustomEngine ? null : self.Options.HeartbeatInterval)
+            ? SettingConflicts.Of(settings, current, self.Options.HeartbeatInterval, self.Raft.ContactIntervalMax)
             : [];
 
     private Divergence Divergence => reports.Checksums.Latest.Divergence;

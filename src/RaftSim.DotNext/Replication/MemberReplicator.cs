@@ -1,0 +1,150 @@
+using DotNext.IO.Log;
+using DotNext.Net.Cluster;
+using DotNext.Net.Cluster.Consensus.Raft;
+
+namespace RaftSim.DotNext;
+
+// A DotNext leader replicates in rounds. It queues each round for each member, begins the next one when a majority has responded,
+// and steps down if a majority has failed. Left alone, a distant member works through rounds that have long ended, and one
+// closed connection deposes the leader.
+//
+// Safety argument (each hazard, and what prevents it):
+// 1. A round completes although no majority has responded, because a skipped round counts as a response. It acknowledges no
+//    entry. Commits and reads rely on the responses recorded here, not on the outcome of a round (MemberReplicators).
+// 2. A leader without a majority never steps down. Rounds fail again for a member that has been silent for an election timeout,
+//    or that responds to nothing but probes for several of them.
+// 3. A probe changes the follower's log or commit index. No log has its previous index, so every follower rejects it.
+
+/// <summary>Decides what each of DotNext's rounds sends to one member, for one term.</summary>
+/// <param name="member">DotNext's client of the member.</param>
+/// <param name="all">The replicators of this term.</param>
+internal sealed class MemberReplicator(IRaftClusterMember member, MemberReplicators all)
+{
+    // In election timeouts: how long requests with entries may fail in a row, as on a link that drops large packets.
+    private const int FailingTimeouts = 5;
+
+    private readonly MonoTime _createdAt = all.Clock();
+    private long _round = all.LatestRound;
+    private long _confirmedRead;
+    private Task _probing = Task.CompletedTask;
+    private MonoTime _failedAt;
+    private MonoTime? _failingSince;
+    private MonoTime _nextProbeAt;
+    private CancellationTokenSource? _request;
+
+    /// <summary>The member's match index and last contact.</summary>
+    public MemberProgress Progress { get; } = new(all.Clock);
+
+    /// <summary>The latest read before which the member had not seen a higher term.</summary>
+    public long ConfirmedRead => Volatile.Read(ref _confirmedRead);
+
+    // The one result that DotNext counts as a response without moving the member's next index.
+    private static Result<ReplicationStatus> Skipped =>
+        new() { Term = 0, Value = new() { Result = HeartbeatResult.UnsupportedVersion, LastIndex = 0 } };
+
+    // A request may fail late, because it is large or the member's disk is slow. The probe after it still gets time to connect.
+    private bool IsSilent => all.Clock() >= MonoTime.Max(
+        (Progress.RespondedAt ?? _createdAt) + all.ElectionTimeout, _failedAt + (all.ElectionTimeout / 2));
+
+    private bool KeepsFailing => _failedAt - _failingSince >= all.ElectionTimeout * FailingTimeouts;
+
+    /// <summary>Handles the member's next queued round. Throws if the member is unavailable.</summary>
+    /// <param name="sender">Sends the entries, and advances DotNext's next index of the member.</param>
+    /// <param name="from">That next index.</param>
+    /// <param name="token">Cancelled when the leadership or the membership ends.</param>
+    public async Task<Result<ReplicationStatus>> ReplicateAsync(
+        ILogEntryConsumer<IRaftLogEntry, Result<ReplicationStatus>> sender, long from, CancellationToken token)
+    {
+        token.ThrowIfCancellationRequested();
+        if (!all.EnterRound(Interlocked.Increment(ref _round)))
+        {
+            return Skipped;
+        }
+
+        if (!_probing.IsCompleted)
+        {
+            return IsSilent || KeepsFailing ? throw new MemberUnavailableException(member) : Skipped;
+        }
+
+        if (_request is not { IsCancellationRequested: false })
+        {
+            Volatile.Write(ref _request, CancellationTokenSource.CreateLinkedTokenSource(token));
+        }
+
+        (AppendRpc rpc, long read) = (new(sender, all.Term, all.Limits), all.LatestRead);
+        try
+        {
+            Result<ReplicationStatus> response =
+                await all.Log.SendAsync(rpc, from, all.Log.LastEntryIndex, _request.Token).ConfigureAwait(false);
+            _failingSince = null;
+            RecordResponse(response.Term, rpc.AckedIndex, read);
+            if (rpc is { IsPartial: true, AckedIndex: > 0 })
+            {
+                all.RequestRound();
+            }
+
+            return response;
+        }
+        catch (Exception e) when (IsFailedRequest(e))
+        {
+            token.ThrowIfCancellationRequested();
+            _failedAt = all.Clock();
+
+            // A request with the snapshot times out for as long as the member fetches it.
+            _failingSince = rpc.IsSnapshot ? null : _failingSince ?? _failedAt;
+            _probing = ProbeAsync(token);
+            return KeepsFailing ? throw new MemberUnavailableException(member) : Skipped;
+        }
+    }
+
+    /// <summary>Cancels the request in flight if it has held up this many rounds, so that the queue does not overflow.</summary>
+    public void CancelIfBehind(long latestRound, int rounds)
+    {
+        if (latestRound - Volatile.Read(ref _round) >= rounds)
+        {
+            _ = Volatile.Read(ref _request)?.CancelAsync();
+        }
+    }
+
+    // DotNext disposes the client of a removed member before it cancels the member's task.
+    private static bool IsFailedRequest(Exception e) =>
+        e is MemberUnavailableException or OperationCanceledException or ObjectDisposedException;
+
+    // Sends empty requests until one gets a response. They do not wait for the member's disk, and no round waits for them.
+    private async Task ProbeAsync(CancellationToken token)
+    {
+        while (!token.IsCancellationRequested)
+        {
+            try
+            {
+                MonoTime now = all.Clock();
+                await Task.Delay((MonoTime.Max(_nextProbeAt, now) - now).ToTimeSpan(), token).ConfigureAwait(false);
+                _nextProbeAt = all.Clock() + all.HeartbeatInterval;
+                long read = all.LatestRead;
+                Result<ReplicationStatus> response = await member
+                    .AppendEntriesAsync<EmptyLogEntry, EmptyLogEntry[]>(all.Term, [], long.MaxValue, 0, 0, token)
+                    .ConfigureAwait(false);
+                RecordResponse(response.Term, ackedIndex: 0, read);
+                return;
+            }
+            catch (Exception e) when (IsFailedRequest(e))
+            {
+                // The member is still unavailable, or the loop ends.
+            }
+        }
+    }
+
+    private void RecordResponse(long term, long ackedIndex, long read)
+    {
+        Progress.RecordResponse(ackedIndex);
+        if (term > all.Term)
+        {
+            // DotNext ignores every response that arrives after those of a majority.
+            all.HigherTermSeen(term);
+        }
+        else if (Interlocked.Exchange(ref _confirmedRead, read) < read)
+        {
+            all.SignalReads();
+        }
+    }
+}

@@ -1,0 +1,114 @@
+using System.Diagnostics;
+using FsCheck;
+using FsCheck.Fluent;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Runtime;
+using RaftSim.Server;
+using RaftSim.Testing;
+
+namespace RaftSim.Integration.Tests.Faults;
+
+/// <summary>
+/// Tests the liveness property of both engines: faults that leave the leader a responsive majority cause no election and no
+/// failed write. The timeouts are the default ones.
+/// </summary>
+[TestGroup(TestGroup.Bursty)]
+public sealed class LeaderStabilityTests
+{
+    private const int SyncMilliseconds = 300;
+
+    // A pause of the whole process is a fault without a responsive majority, and DotNext's timers cannot be stopped for it.
+    private static readonly TimeSpan _pauseMax = TimeSpan.FromMilliseconds(150);
+
+    [Theory]
+    [InlineData("simulator", 30, 500)]
+    [InlineData(Engines.Builtin, 1, 30)]
+    [InlineData(Engines.DotNext, 3, 90)]
+    public Task Faults_that_leave_a_responsive_majority_cause_no_election(string target, int quick, int full)
+    {
+        Gen<int> follower = Gen.Choose(0, 3);
+        Gen<FaultStep> fault = Gen.OneOf(
+            follower.Select(MoveAway),
+            Gen.Constant(FaultStep.ResetConnections()),
+            follower.Zip(Gen.Choose(0, 500), static (one, bytes) => OnFollower(
+                $"CutStream({one}, {bytes})",
+                one,
+                (run, server) => FaultStep.CutStream(FaultStep.Leader, server, bytes).Run(run))),
+            Gen.Choose(0, 4).Select(server => FaultStep.SlowSync(server, FlushMilliseconds(target))),
+            Gen.Constant(CrashFirstFollower()),
+            Gen.Constant(FaultStep.Heal()));
+        Gen<(int, FaultStep[])> schedules = Gen.Elements(3, 3, 5).Zip(fault.ArrayOf(5));
+
+        return Prop.ForAll(schedules.ToArbitrary(), drawn => RunAsync(target, drawn.Item1, drawn.Item2).GetAwaiter().GetResult())
+            .CheckAsync(Repeats.Of(quick, full));
+    }
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public Task A_distant_follower_takes_over_the_quorum_and_survives_closed_connections(string engine) =>
+        RunAsync(engine, 3, [MoveAway(1), FaultStep.Wait(1_500), CrashFirstFollower(), FaultStep.ResetConnections()]);
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public Task Slow_syncs_on_all_servers_only_delay_writes(string engine) =>
+        RunAsync(engine, 3, [.. Enumerable.Range(0, 3).Select(server => FaultStep.SlowSync(server, FlushMilliseconds(engine)))]);
+
+    // A flush of DotNext's log takes three syncs.
+    private static int FlushMilliseconds(string target) => target is Engines.DotNext ? 3 * SyncMilliseconds : SyncMilliseconds;
+
+    private static FaultStep MoveAway(int follower) => OnFollower($"MoveAway({follower})", follower, static (run, server) =>
+    {
+        Enumerable.Range(0, run.Cluster.Count).ToList().ForEach(other => run.SetLatency(server, other, 75));
+        return Task.CompletedTask;
+    });
+
+    private static FaultStep CrashFirstFollower() =>
+        OnFollower("CrashFirstFollower()", 0, static (run, server) => run.CrashAsync(server));
+
+    private static FaultStep OnFollower(string code, int follower, Func<ScheduleRun, int, Task> action) => new(code, run =>
+        action(run, (run.Resolve(FaultStep.Leader) + 1 + (follower % (run.Cluster.Count - 1))) % run.Cluster.Count));
+
+    private static Task RunAsync(string target, int servers, FaultStep[] faults)
+    {
+        (int Leader, Term Term, long Real, long Running) start = default;
+        FaultStep begin = new("Begin()", async run =>
+        {
+            await run.RequireAsync("the servers did not become healthy", async () =>
+                await run.GetHealthAsync() is { Healthy: true } state && state.Voters.Count == servers);
+            int leader = run.Resolve(FaultStep.Leader);
+            start = (leader, run.Cluster.StateOf(leader).Term, Stopwatch.GetTimestamp(), RunningTime.Clock.GetTimestamp());
+        });
+        FaultStep check = new("Check()", async run =>
+        {
+            ServerReply? reply = await run.RequestAsync(start.Leader, SumMachine.Add(1), 30_000);
+            await run.WaitAsync(300);
+            TimeSpan paused = Stopwatch.GetElapsedTime(start.Real) - RunningTime.Clock.GetElapsedTime(start.Running);
+            if (target is not Engines.DotNext || paused <= _pauseMax)
+            {
+                Assert.IsType<CommandReply>(reply);
+                Assert.Equal((start.Leader, start.Term), (run.Cluster.Leader, run.Cluster.StateOf(start.Leader).Term));
+            }
+        });
+        FaultTest<SumMachine> test = new(static () => new())
+        {
+            Target = target switch
+            {
+                Engines.Builtin => FaultTarget.Builtin(TestTransports.Loopback),
+                Engines.DotNext => FaultTarget.DotNext(TestTransports.Loopback),
+                _ => FaultTarget.Simulator,
+            },
+            Configure = options =>
+            {
+                RaftServerOptions defaults = new();
+                (options.ElectionTimeout, options.HeartbeatInterval) = (defaults.ElectionTimeout, defaults.HeartbeatInterval);
+                (options.RequestTimeout, options.FailureTimeout) = (defaults.RequestTimeout, defaults.FailureTimeout);
+
+                // A snapshot adds several syncs, and a built-in leader steps down if its disk is an election timeout behind.
+                options.SnapshotEntries = defaults.SnapshotEntries;
+                options.SystemTime = RunningTime.Clock;
+                Quick.KeepDeadServers(options);
+            },
+        };
+        return test.RunAsync(new(servers, seed: 1, [begin, .. faults.SelectMany(fault => new[] { fault, check })]));
+    }
+}

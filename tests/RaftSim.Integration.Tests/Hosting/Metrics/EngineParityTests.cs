@@ -1,0 +1,89 @@
+using System.Text.RegularExpressions;
+using Microsoft.Extensions.Logging;
+using RaftSim.Integration.Tests.Transport;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Tests that both engines have the same metrics and warnings. Source: docs/OPERATIONS.md, "Engines".</summary>
+public sealed partial class EngineParityTests : IDisposable
+{
+    private const int Writes = 60;
+
+    // The values of these depend on the timing of a run.
+    private static readonly string[] _transient =
+    [
+        "raftsim.messages.dropped", "raftsim.inbox.depth", "raftsim.requests.waiting", "raftsim.disk.queue.depth",
+        "raftsim.apply.queue.depth", "raftsim.transport.queue.depth", "raftsim.follower.lag", "raftsim.follower.state",
+        "raftsim.sessions",
+    ];
+
+    private readonly TemporaryFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public async Task Both_engines_report_the_same_metrics_and_warnings()
+    {
+        Observed builtin = await ObserveAsync(Engines.Builtin);
+        Observed dotNext = await ObserveAsync(Engines.DotNext);
+
+        Assert.Equal(builtin.Series, dotNext.Series);
+        Assert.Equal(builtin.Positive, dotNext.Positive);
+        Assert.Contains("raftsim.log.start_index", dotNext.Positive);
+        Assert.Equal(builtin.Warnings, dotNext.Warnings);
+
+        // A majority syncs each write.
+        Assert.All([builtin.SyncsDuringWrites, dotNext.SyncsDuringWrites], static syncs => Assert.True(syncs >= 2 * Writes));
+    }
+
+    [GeneratedRegex(@"\w+-s\d|term \d+", RegexOptions.None, 1_000)]
+    private static partial Regex Varying();
+
+    private async Task<Observed> ObserveAsync(string engine)
+    {
+        string prefix = $"parity{engine}-";
+        using Gauge gauge = new(prefix);
+        ListeningLogger logger = new();
+        using ILoggerFactory loggers = new LoggerFactory([logger.AsProvider()]);
+        await using LocalCluster cluster = new(new LocalClusterOptions
+        {
+            DataFolder = Path.Combine(_folder.Path, engine),
+            StateMachine = static _ => new SumMachine(),
+            Loggers = loggers,
+            Configure = options =>
+            {
+                Quick.Configure(options);
+                Quick.KeepDeadServers(options);
+                (options.Name, options.Engine) = (prefix + options.Name, Engines.Of(engine));
+                (options.SnapshotEntries, options.TrailingEntries, options.ClockDriftPpmMax) = (Writes / 2, 4, 1_000);
+            },
+        });
+        await cluster.StartAsync().WaitAsync(Quick.SafetyNet);
+        (LocalServer leader, _) = await Quick.SettledAsync(cluster);
+        int syncs = gauge.Of("raftsim.disk.sync.duration").Count;
+        await Quick.AddAsync(leader, Writes);
+        await Quick.UntilAsync(cluster, () => cluster.Servers.All(static one => one.Status.LogStart.Index > LogIndex.Zero));
+        syncs = gauge.Of("raftsim.disk.sync.duration").Count - syncs;
+        await Quick.UntilAsync(
+            cluster, () => gauge.Collect().Any(static one => one is { Name: "raftsim.autopilot.healthy", Value: 1 }));
+
+        SetAutopilotConfigRequest conflict =
+            new(leader.Options.InitialAutopilot with { LastContactThreshold = Duration.Milliseconds(10) }, null);
+        await Quick.UntilAsync(
+            cluster, async () => await leader.RequestAsync(conflict) is var reply and not ErrorReply ? reply : null);
+        await logger.LineWithAsync("LastContactThreshold 10ms is not above HeartbeatInterval 50ms");
+
+        Measured[] all = [.. gauge.Instruments.Select(static one => one.Name).Distinct().SelectMany(gauge.Of)];
+        return new(
+            [.. all.Where(static one => one.Name is not "raftsim.messages.dropped")
+                .Select(static one => $"{one.Name} {string.Join(' ', one.Tags.Keys.Order())}").Distinct().Order()],
+            [.. all.Where(static one => one.Value > 0).Select(static one => one.Name).Except(_transient).Order()],
+            [.. logger.Lines.Where(static line => line.StartsWith("Warning", StringComparison.Ordinal))
+                .Select(static line => Varying().Replace(line, "")).Distinct().Order()],
+            syncs);
+    }
+
+    private sealed record Observed(string[] Series, string[] Positive, string[] Warnings, int SyncsDuringWrites);
+}
