@@ -57,26 +57,32 @@ def milliseconds(cluster, program):
     return (time.perf_counter() - start) * 1000
 
 
-def print_row(title, turns):
-    ours, theirs = zip(*turns)
-    print(f"| {title} | {median(ours):,.0f} | {median(theirs):,.0f} | {median(a / b for a, b in turns):.2f} |", flush=True)
+def print_header(titles):
+    print("| " + " | ".join(titles) + " |\n" + "|---" * len(titles) + "|")
 
 
 def race(clusters, given):
+    ours = clusters[1:]
     for cluster in clusters:
         cluster.start()
         fill(cluster)
 
     # The just-in-time compiler needs this time while all processors are busy.
-    for _, *work in WORK:
-        rate(clusters[0], 4, *work)
-    print("| requests a second | callers | RaftSim | Nomad | ratio |\n|---|---|---|---|---|")
+    for cluster in ours:
+        for _, *work in WORK:
+            rate(cluster, 4, *work)
+    print_header(["", "callers", "Nomad, requests/s", *(f"`{cluster.folder.name}`" for cluster in ours)])
     for title, *work in WORK:
-        print_row(f"{title} | {work[0]}", [[rate(cluster, 1, *work) for cluster in clusters] for _ in range(given.turns)])
-    print("\n| `var get` in ms, beside | RaftSim | other | ratio |\n|---|---|---|---|")
+        turns = [[rate(cluster, 1, *work) for cluster in clusters] for _ in range(given.turns)]
+        ratios = [f"{median(turn[column] / turn[0] for turn in turns):.2f}" for column in range(1, len(clusters))]
+        print(f"| {title} | {work[0]} | {median(turn[0] for turn in turns):,.0f} | {' | '.join(ratios)} |", flush=True)
+
+    print()
+    print_header(["`var get` in ms, beside", "RaftSim", "other", "ratio"])
     for other in [None, *given.against]:
-        turns = [[milliseconds(clusters[0], program) for program in (given.program, other)] for _ in range(3 * given.turns)]
-        print_row(other or "Nomad", turns)
+        turns = [[milliseconds(ours[0], program) for program in (given.program, other)] for _ in range(3 * given.turns)]
+        own, others = zip(*turns)
+        print(f"| {other or 'Nomad'} | {median(own):,.0f} | {median(others):,.0f} | {median(a / b for a, b in turns):.2f} |")
 
 
 if __name__ == "__main__":
@@ -87,11 +93,12 @@ if __name__ == "__main__":
     parser.add_argument("--against", action="append", default=[], type=lambda path: Path(path).resolve())
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    both = [
-        RaftSimCluster("builtin", f"{options.work}/raftsim", options.nomad, None, options.program),
-        PlainNomad("nomad", f"{options.work}/nomad", options.nomad, None)]
+    builds = [("", options.program), *((f"-other{number}", path) for number, path in enumerate(options.against, 1))]
+    contestants = [PlainNomad("nomad", f"{options.work}/nomad", options.nomad, None)] + [
+        RaftSimCluster(engine, f"{options.work}/{engine}{suffix}", options.nomad, None, program)
+        for suffix, program in builds for engine in ("builtin", "dotnext")]
     try:
-        race(both, options)
+        race(contestants, options)
     finally:
-        for one in both:
+        for one in contestants:
             one.kill(one.servers)
