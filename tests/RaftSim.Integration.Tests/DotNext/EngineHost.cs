@@ -86,6 +86,13 @@ internal sealed class EngineHost : IAsyncDisposable
         await ((IAuditTrail<IRaftLogEntry>)log).AppendAsync(message, index, skipCommitted: true, CancellationToken.None);
     }
 
+    /// <summary>Commits the entries through an index, and waits until DotNext has applied them.</summary>
+    public static async Task CommitAsync(DotNextNode node, long index)
+    {
+        await ((IAuditTrail)node.Log).CommitAsync(index, CancellationToken.None);
+        await node.Log.WaitForApplyAsync(index).AsTask().WaitAsync(Quick.SafetyNet);
+    }
+
     public static BufferedEntry Command(long term) => new(term, new byte[] { 1 }) { CommandId = (int)EntryKind.Command };
 
     /// <summary>Returns the state of a server that has stored a step of its bootstrap, and perhaps a configuration.</summary>
@@ -100,10 +107,12 @@ internal sealed class EngineHost : IAsyncDisposable
         return node;
     }
 
-    /// <summary>Waits until a node has completed its start.</summary>
-    public async Task StartedAsync(DotNextNode node)
+    public Task StartedAsync(DotNextNode node) => WokenUntilAsync(() => node.IsStarted);
+
+    /// <summary>Checks a condition whenever the engine wakes its server, until it holds.</summary>
+    public async Task WokenUntilAsync(Func<bool> holds)
     {
-        while (!node.IsStarted)
+        while (!holds())
         {
             await _wakes.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
         }

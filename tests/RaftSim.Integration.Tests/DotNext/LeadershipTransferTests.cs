@@ -60,6 +60,37 @@ public sealed class LeadershipTransferTests
         Assert.Empty(StandbyRequests(cluster));
     }
 
+    [Fact]
+    public async Task A_leader_yields_once_and_gives_the_target_two_election_timeouts()
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(2);
+        CommittedConfiguration committed = new(EngineHost.DiskOf(1));
+        committed.Adopt(new(9), new(1), EngineHost.ConfigurationOf(voters: 2).Payload);
+        Leadership leadership = new(cluster.Leader.Node, committed, cluster.Leader.Engine.Term, cluster.Leader.Host.StartAt(0));
+        MonoTime now = cluster.Now;
+        Assert.False(leadership.TryStepDown(now));
+
+        leadership.BeginTransfer(cluster[2].Id, now);
+
+        Assert.Equal((true, false), (leadership.TryStepDown(now), leadership.TryStepDown(now)));
+        Assert.Equal(cluster[2].Id, leadership.TransferTargetAt(now + _timeout + Duration.Seconds(1)));
+        Assert.True(leadership.TransferTargetAt(now + (_timeout * 2)).IsNone);
+    }
+
+    [Fact]
+    public async Task A_follower_forgets_its_leader_in_a_later_term()
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(2);
+        Assert.Equal(cluster.Leader.Id, cluster[2].Engine.Leader);
+
+        await cluster[2].Node.ObserveTermAsync(9).WaitAsync(Quick.SafetyNet);
+        cluster[2].Step(cluster.Now);
+
+        Assert.True(cluster[2].Engine.Leader.IsNone);
+    }
+
     [Theory]
     [InlineData(2, 3)]
     [InlineData(3, 2)]

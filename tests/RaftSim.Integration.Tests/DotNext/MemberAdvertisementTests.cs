@@ -1,7 +1,5 @@
-using DotNext.IO.Log;
 using DotNext.Net.Cluster.Consensus.Raft;
 using RaftSim.DotNext;
-using RaftSim.Integration.Tests.Hosting;
 using static RaftSim.Integration.Tests.DotNext.EngineHost;
 
 namespace RaftSim.Integration.Tests.DotNext;
@@ -131,6 +129,19 @@ public sealed class MemberAdvertisementTests
         Assert.Equal(version, cluster[3].Node.Members.Version);
     }
 
+    [Fact]
+    public async Task A_leader_ignores_advertisements()
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(2);
+        long version = cluster.Leader.Node.Members.Version;
+        PeerHeartbeat heartbeat = new() { Configuration = ConfigurationOf(voters: 2), Members = new(MembersOf(2).Bytes, 99, 1) };
+
+        cluster.Leader.Engine.Receive(heartbeat.ToMessage(IdOf(2), IdOf(1)), cluster.Now);
+
+        Require(cluster.Leader.Node, version, [1, 2]);
+    }
+
     private static void Advertise(DotNextNode node, long version, long lastTerm, params int[] members) =>
         new MemberAdvertisement(MembersOf(members).Bytes, version, lastTerm).ApplyTo(node);
 
@@ -145,8 +156,7 @@ public sealed class MemberAdvertisementTests
         DotNextNode node = await host.OpenAsync(MembersOf(1, 2, 3), version);
         await ((IPersistentState)node.Log).UpdateTermAsync(OldTerm, resetLastVote: true, CancellationToken.None);
         await ReceiveAsync(node.Log, 1, 1, 1, 1, 1, term);
-        await ((IAuditTrail)node.Log).CommitAsync(Commit, CancellationToken.None);
-        await node.Log.WaitForApplyAsync(Commit).AsTask().WaitAsync(Quick.SafetyNet);
+        await CommitAsync(node, Commit);
         return node;
     }
 }

@@ -24,6 +24,23 @@ public sealed class MembershipChangesTests
     }
 
     [Fact]
+    public async Task A_leader_does_not_repeat_its_own_change_while_that_is_uncommitted()
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(2);
+        SteppedServer leader = cluster.Leader;
+        CommittedConfiguration committed = new(DiskOf(1));
+        committed.Adopt(CommittedConfiguration.FirstIndex, default, ConfigurationOf(voters: 2).Payload);
+        MembershipChanges changes = new(leader.Node, committed, leader.Engine.Term, leader.Host.Options);
+        LogIndex next = leader.Engine.LastIndex.Next;
+
+        changes.Reconcile(hasNonVoters: true);
+        changes.Reconcile(hasNonVoters: true);
+
+        Assert.Equal((next, next), (changes.LastIndex, leader.Engine.LastIndex));
+    }
+
+    [Fact]
     public async Task A_new_leader_changes_nothing_before_it_has_committed_an_entry()
     {
         await using SteppedCluster cluster = new();
@@ -96,8 +113,12 @@ public sealed class MembershipChangesTests
         ConfigurationChange? unrecorded = cluster.Leader.Engine.UnrecordedChange;
         Assert.Equal((kind, IdOf(server)), (unrecorded?.Kind, unrecorded?.Server));
         Assert.Equal(ProposeResult.ChangePending, cluster.Change(Demote, 2).Result);
-        await cluster.CommitAsync(cluster.Change(kind, server));
+        ProposeOutcome recorded = cluster.Change(kind, server);
         Assert.Null(cluster.Leader.Engine.UnrecordedChange);
+        await cluster.CommitAsync(recorded);
+        Assert.Null(cluster.Leader.Engine.UnrecordedChange);
+        Assert.True(cluster.Leader.Engine.IsOfTerm(recorded.First, recorded.Term));
+        Assert.False(cluster.Leader.Engine.IsOfTerm(recorded.First, new(1)));
         Assert.Equal((list, members.Length), (node.Members.Version, cluster.Leader.Engine.Configuration.VoterCount));
         Assert.Equal(members, NumbersOf(node.Members.List));
     }
@@ -115,6 +136,32 @@ public sealed class MembershipChangesTests
         await cluster.SettleAsync();
 
         Assert.Equal([1, 2], NumbersOf(leader.Node.Members.List));
+    }
+
+    [Fact]
+    public async Task A_leader_that_the_configuration_lacks_transfers_its_leadership_and_accepts_no_change()
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(2);
+        SteppedServer leader = cluster.Leader;
+        Configuration rest = new(leader.Engine.Configuration.Servers[1..]);
+        CommittedConfiguration committed = new(DiskOf(1));
+        committed.Adopt(new(9), new(1), NamedConfiguration.Empty.Next(rest, hasNonVoters: true).Payload);
+        Leadership leadership = new(leader.Node, committed, leader.Engine.Term, leader.Host.StartAt(0));
+        LogIndex last = leader.Engine.LastIndex;
+
+        leadership.Reconcile(hasNonVoters: true, cluster.Now);
+        Assert.True(leadership.TransferTargetAt(cluster.Now).IsNone);
+        ConfigurationChange add = new(AddNonVoter, IdOf(3), new(NameOf(3)), DiskOf(3));
+        Assert.Equal(ProposeResult.ChangePending, leadership.Membership.Propose(add, hasNonVoters: true, cluster.Now));
+
+        leadership.HasCommitted = true;
+        leadership.Reconcile(hasNonVoters: true, cluster.Now);
+        Assert.Equal(IdOf(2), leadership.TransferTargetAt(cluster.Now));
+
+        // It would record this, but the target must not fall behind.
+        leadership.Reconcile(hasNonVoters: false, cluster.Now);
+        Assert.Equal(last, leader.Engine.LastIndex);
     }
 
     [Theory]
@@ -199,5 +246,18 @@ public sealed class MembershipChangesTests
         await cluster.Leader.Node.Log.SelfElectAsync(default, CancellationToken.None);
 
         Assert.Null(cluster.Leader.Node.ProgressOf(NameOf(2)));
+    }
+
+    [Fact]
+    public void A_response_without_an_acknowledgement_keeps_the_match_index()
+    {
+        (long acked, MonoTime now) = (7, new(1));
+        MemberProgress progress = new(term: 1, () => acked, () => now);
+        progress.ReportHeartbeat();
+
+        (acked, now) = (0, new(2));
+        progress.ReportHeartbeat();
+
+        Assert.Equal((7, now), (progress.Match, progress.RespondedAt));
     }
 }

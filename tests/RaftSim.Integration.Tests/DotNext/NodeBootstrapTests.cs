@@ -1,13 +1,13 @@
-using DotNext.IO.Log;
 using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Raft;
 using RaftSim.Server;
 using static RaftSim.Integration.Tests.DotNext.EngineHost;
 
 namespace RaftSim.Integration.Tests.DotNext;
 
 /// <summary>Tests the steps from an empty data directory to a running node, on server 2.</summary>
-public sealed class NodeBootstrapTests : IAsyncLifetime
+public sealed class NodeBootstrapTests : IAsyncLifetime, IAsyncDisposable
 {
     private static readonly PeerHeartbeat _initial = new() { Configuration = ConfigurationOf(voters: 3) };
     private static readonly PeerHeartbeat _later = new() { Configuration = ConfigurationOf(voters: 3, index: 9) };
@@ -20,7 +20,9 @@ public sealed class NodeBootstrapTests : IAsyncLifetime
 
     public Task InitializeAsync() => RestartAsync(_host.StartAt(0));
 
-    public async Task DisposeAsync()
+    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
+
+    public async ValueTask DisposeAsync()
     {
         await CloseAsync();
         await _host.DisposeAsync();
@@ -145,7 +147,7 @@ public sealed class NodeBootstrapTests : IAsyncLifetime
         await JoinAsync(_initial);
         await StartAsync(mayCampaign: false);
         await ReceiveAsync(Node.Log, 1, 1, 1);
-        await ((IAuditTrail)Node.Log).CommitAsync(2, CancellationToken.None);
+        await CommitAsync(Node, 2);
         await RestartAsync(_host.StartAt(NodeBootstrap.StateHasFiles, ConfigurationOf(voters: 3)));
         await Node.ReplayTask.WaitAsync(Quick.SafetyNet);
         Assert.True(_bootstrap.TryEndReplay());
@@ -155,6 +157,45 @@ public sealed class NodeBootstrapTests : IAsyncLifetime
 
         _bootstrap.StartIfReady(Node, delivered: new(2), mayCampaign: false);
         Assert.Equal(NameOf(2), Node.Name);
+    }
+
+    [Fact]
+    public async Task A_node_restarts_when_its_server_is_added_under_another_name()
+    {
+        await JoinAsync(_later);
+        await StartAsync(mayCampaign: false);
+        Configuration again = new([new(IdOf(2), new("other:1"), DiskOf(2), Suffrage.NonVoter, new(9))]);
+        _committed.Adopt(new(9), new(1), NamedConfiguration.Empty.Next(again).Payload);
+
+        await StartAsync(mayCampaign: false);
+
+        Assert.Equal("other:1", Node.Name);
+    }
+
+    [Fact]
+    public async Task The_first_leader_leads_without_an_election_only_once()
+    {
+        await RestartAsync(_host.StartAt(NodeBootstrap.StateJoined, ConfigurationOf(voters: 2)));
+        _bootstrap.BecomeFirstLeader();
+        _bootstrap.RecordResponse(DiskOf(1));
+        _bootstrap.OpenIfReady();
+        await JoinAsync(_initial);
+
+        await StartAsync(mayCampaign: true);
+
+        Assert.Equal((1, false), (Node.Log.ElectedTerm, _bootstrap.IsFirstLeader));
+    }
+
+    // A displaced server may be a clone.
+    [Fact]
+    public async Task A_sole_member_in_standby_does_not_elect_itself()
+    {
+        await using DotNextNode node = await _host.OpenAsync(MembersOf(2), MemberFile.Initial);
+
+        node.Start(NameOf(2), StartRole.StandBy);
+        await _host.StartedAsync(node);
+
+        Assert.Equal((0, true), (node.Log.ElectedTerm, node.IsStandby));
     }
 
     // Other servers may hold entries of its last term that it has lost in a crash.
