@@ -102,6 +102,9 @@ internal sealed class SteppedCluster : IAsyncDisposable
     public async Task ReelectAsync()
     {
         DotNextNode node = Leader.Node;
+
+        // A replicator of the old term would report the new one from a non-voter's response, and the leader would step down.
+        node.ReplicateTo(Leader.Engine.Term, []);
         node.Start(Leader.Name, StartRole.FirstLeader);
         await WithoutStepsUntilAsync(() => node.IsStarted && node.Members.List.HasExactly(node.MemberNames));
     }
