@@ -252,11 +252,11 @@ public sealed class MembershipChangesTests
     public void A_response_without_an_acknowledgement_keeps_the_match_index()
     {
         (long acked, MonoTime now) = (7, new(1));
-        MemberProgress progress = new(term: 1, () => acked, () => now);
-        progress.ReportHeartbeat();
+        MemberProgress progress = new(() => now);
+        progress.RecordResponse(acked);
 
         (acked, now) = (0, new(2));
-        progress.ReportHeartbeat();
+        progress.RecordResponse(acked);
 
         Assert.Equal((7, now), (progress.Match, progress.RespondedAt));
     }
