@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -44,6 +45,9 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
             {
                 LineLoggerProvider.Configure(builder.Logging, LineLoggerProvider.LevelOf(values), terminal);
                 builder.Services.AddSingleton(Options.Create(options));
+
+                // No handler blocks, so each runs on the pool thread that has read its request, and sends the response itself.
+                builder.WebHost.UseSockets(static sockets => sockets.UnsafePreferInlineScheduling = true);
                 if (control is not null)
                 {
                     builder.Services.AddSingleton(control);

@@ -56,6 +56,9 @@ internal sealed class LineLoggerProvider(Terminal terminal) : ILoggerProvider
 
         // The command itself reports a port that is in use, in one line.
         builder.AddFilter("Microsoft.Extensions.Hosting.Internal.Host", LogLevel.None);
+
+        // While this category is enabled at any level, each request allocates an activity and a log scope.
+        builder.AddFilter("Microsoft.AspNetCore.Hosting.Diagnostics", level > LogLevel.Information ? LogLevel.None : level);
         builder.AddProvider(new LineLoggerProvider(terminal));
     }
 

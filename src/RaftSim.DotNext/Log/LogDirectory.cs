@@ -186,11 +186,19 @@ internal sealed class LogDirectory(string path)
                 using FileStream created = PrivateFiles.Open(file, new()
                 {
                     Mode = FileMode.CreateNew,
-                    Access = FileAccess.Write,
+                    Access = FileAccess.ReadWrite,
+                    Options = FileOptions.RandomAccess,
                     Share = FileShare.ReadWrite,
                     PreallocationSize = bytes,
                 });
                 created.SetLength(bytes);
+
+                // Reading it without read-ahead caches it in single pages. A fault in the mapping would cache it in folios of up
+                // to 2 MiB on Linux, and each flush would write a whole one.
+                if (bytes > Environment.SystemPageSize && OperatingSystem.IsLinux())
+                {
+                    created.CopyTo(Stream.Null);
+                }
             }
         }
 
