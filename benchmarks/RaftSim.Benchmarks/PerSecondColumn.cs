@@ -26,7 +26,7 @@ internal sealed class PerSecondColumn : IColumn
 
     public string GetValue(Summary summary, BenchmarkCase benchmarkCase) =>
         summary[benchmarkCase]?.ResultStatistics is { Median: > 0 } statistics
-            ? (1e9 / statistics.Median).ToString("N0", CultureInfo.InvariantCulture) : "-";
+            ? (1e9 / statistics.Median).ToString(statistics.Median > 1e8 ? "N2" : "N0", CultureInfo.InvariantCulture) : "-";
 
     public string GetValue(Summary summary, BenchmarkCase benchmarkCase, SummaryStyle style) =>
         GetValue(summary, benchmarkCase);

@@ -116,7 +116,7 @@ internal static class ClusterAssumptions
         yield return report.Engine switch
         {
             "" or "builtin" => "",
-            "dotnext" => "The built-in engine is simulated. With dotnext, an election takes 2 to 3 s longer.",
+            "dotnext" => "The built-in engine is simulated. With dotnext, an election takes about 1 s longer.",
             _ => $"The built-in engine is simulated, not {report.Engine}.",
         };
     }
