@@ -11,6 +11,9 @@ public sealed partial class EngineParityTests : IDisposable
 {
     private const int Writes = 60;
 
+    // The real disk, or a pause during a sync, may cause this warning in either run.
+    private const string SlowDisk = "is slow: a sync took";
+
     // The values of these depend on the timing of a run.
     private static readonly string[] _transient =
     [
@@ -81,6 +84,7 @@ public sealed partial class EngineParityTests : IDisposable
                 .Select(static one => $"{one.Name} {string.Join(' ', one.Tags.Keys.Order())}").Distinct().Order()],
             [.. all.Where(static one => one.Value > 0).Select(static one => one.Name).Except(_transient).Order()],
             [.. logger.Lines.Where(static line => line.StartsWith("Warning", StringComparison.Ordinal))
+                .Where(static line => !line.Contains(SlowDisk, StringComparison.Ordinal))
                 .Select(static line => Varying().Replace(line, "")).Distinct().Order()],
             syncs);
     }
