@@ -83,8 +83,8 @@ public sealed partial class EngineParityTests : IDisposable
             [.. all.Where(static one => one.Name is not "raftsim.messages.dropped")
                 .Select(static one => $"{one.Name} {string.Join(' ', one.Tags.Keys.Order())}").Distinct().Order()],
             [.. all.Where(static one => one.Value > 0).Select(static one => one.Name).Except(_transient).Order()],
-            [.. logger.Lines.Where(static line => line.StartsWith("Warning", StringComparison.Ordinal))
-                .Where(static line => !line.Contains(SlowDisk, StringComparison.Ordinal))
+            [.. logger.Lines.Where(static line => line.StartsWith("Warning", StringComparison.Ordinal)
+                    && !line.Contains(SlowDisk, StringComparison.Ordinal))
                 .Select(static line => Varying().Replace(line, "")).Distinct().Order()],
             syncs);
     }
