@@ -21,14 +21,14 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     // Serializes flushes, because the log's flush signal wakes only one waiter.
     private readonly SemaphoreSlim _flushLock = new(1, 1);
     private readonly AsyncLocal<MemberReplicator?> _replicator = new();
-    private readonly Lock _durableLock = new();
     private readonly CommittedEntries _entries;
     private readonly LogDirectory _directory;
     private long _electedTerm;
     private long _refusedTerm = -1;
     private long _lastTerm;
+
+    // Written only under _flushLock.
     private long _durableIndex;
-    private int _overwrites;
     private LogGuards _disabledGuards;
     private Task? _beforeSync;
     private volatile bool _commitsAsLeader;
@@ -66,7 +66,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     public Action? BeforeSync { get; init; }
 
     /// <summary>Runs the commits of a leader; <see langword="null"/> to wait for each of them.</summary>
-    public LeaderCommits? LeaderCommits { get; init; }
+    public BackgroundCommit? BackgroundCommit { get; init; }
 
     /// <summary>The disabled guards. Tests disable them to show what each one prevents.</summary>
     public LogGuards DisabledGuards
@@ -167,7 +167,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     /// <summary>Releases the resources of the log.</summary>
     protected override async ValueTask DisposeAsyncCore()
     {
-        await ((Task?)LeaderCommits?.Pending ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ((Task?)BackgroundCommit?.Pending ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await base.DisposeAsyncCore().ConfigureAwait(false);
         _appendLock.Dispose();
         _flushLock.Dispose();
@@ -178,9 +178,12 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     {
         // A campaign begins. DotNext applies a committed member list, and then uses it, on other threads.
         bool usesCommittedMembers = LastAppliedIndex >= LastCommittedEntryIndex && MayCampaign();
-        long startedAt = _directory.Syncs.Begin();
-        long term = await PrivateLogMethods.IncrementTerm(this, member, token).ConfigureAwait(false);
-        _directory.Syncs.End(startedAt);
+        long term;
+        using (_directory.Syncs.Measure())
+        {
+            term = await PrivateLogMethods.IncrementTerm(this, member, token).ConfigureAwait(false);
+        }
+
         Volatile.Write(ref _refusedTerm, usesCommittedMembers ? -1 : term);
         _directory.FlushDriveCache();
         return term;
@@ -189,17 +192,21 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     async ValueTask IPersistentState.UpdateTermAsync(long term, bool resetLastVote, CancellationToken token)
     {
         UpdatingTerm(term);
-        long startedAt = _directory.Syncs.Begin();
-        await PrivateLogMethods.UpdateTerm(this, term, resetLastVote, token).ConfigureAwait(false);
-        _directory.Syncs.End(startedAt);
+        using (_directory.Syncs.Measure())
+        {
+            await PrivateLogMethods.UpdateTerm(this, term, resetLastVote, token).ConfigureAwait(false);
+        }
+
         _directory.FlushDriveCache();
     }
 
     async ValueTask IPersistentState.UpdateVotedForAsync(ClusterMemberId member, CancellationToken token)
     {
-        long startedAt = _directory.Syncs.Begin();
-        await PrivateLogMethods.UpdateVotedFor(this, member, token).ConfigureAwait(false);
-        _directory.Syncs.End(startedAt);
+        using (_directory.Syncs.Measure())
+        {
+            await PrivateLogMethods.UpdateVotedFor(this, member, token).ConfigureAwait(false);
+        }
+
         _directory.FlushDriveCache();
     }
 
@@ -232,7 +239,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
 
         if (!DisabledGuards.HasFlag(LogGuards.Durability))
         {
-            await LockAndFlushAsync(token).ConfigureAwait(false);
+            await LockAndFlushAsync(replacedFrom: null, token).ConfigureAwait(false);
         }
     }
 
@@ -277,9 +284,9 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
             return new(0);
         }
 
-        return majority is null || LeaderCommits is null
+        return majority is null || BackgroundCommit is null
             ? FlushAndCommitAsync(endIndex, token)
-            : LeaderCommits.CommitAsync(() => FlushAndCommitAsync(endIndex, token).AsTask());
+            : BackgroundCommit.CommitAsync(() => FlushAndCommitAsync(endIndex, token).AsTask());
     }
 
     // A leader replicates to a member inside a log read, whose result is the member's response.
@@ -303,7 +310,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
 
             await CallBeforeSyncAsync(endIndex, token).ConfigureAwait(false);
             long count = await CommitAsync(endIndex, token).ConfigureAwait(false);
-            MarkDurable(endIndex, _overwrites);
+            MarkDurable(endIndex);
             _directory.RecordCommit(count > 0 ? endIndex : 0);
             return count;
         }
@@ -349,9 +356,8 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     private async ValueTask AppendNewAsync<TEntry>(NewEntries<TEntry> incoming, bool skipCommitted, CancellationToken token)
         where TEntry : IRaftLogEntry
     {
-        bool replaces = incoming.Index <= LastEntryIndex;
-        RecordOverwrite(incoming.Index);
-        if (replaces)
+        long? replacedFrom = incoming.Index <= LastEntryIndex ? incoming.Index : null;
+        if (replacedFrom is not null)
         {
             _directory.BeginReplacing(incoming.Index);
         }
@@ -364,9 +370,9 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
         finally
         {
             // Not cancellable, because a later message may acknowledge the entries that have arrived.
-            if (replaces)
+            if (replacedFrom is not null)
             {
-                await LockAndFlushAsync(CancellationToken.None).ConfigureAwait(false);
+                await LockAndFlushAsync(replacedFrom, CancellationToken.None).ConfigureAwait(false);
                 _directory.EndReplacing();
             }
         }
@@ -393,11 +399,13 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
         }
     }
 
-    private async ValueTask LockAndFlushAsync(CancellationToken token)
+    private async ValueTask LockAndFlushAsync(long? replacedFrom, CancellationToken token)
     {
         await _flushLock.WaitAsync(token).ConfigureAwait(false);
         try
         {
+            // A flush that ran during the replacement may have covered only the old entries.
+            Volatile.Write(ref _durableIndex, Math.Min(_durableIndex, replacedFrom - 1 ?? long.MaxValue));
             await FlushLockedAsync(token).ConfigureAwait(false);
         }
         finally
@@ -408,7 +416,6 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
 
     private async ValueTask FlushLockedAsync(CancellationToken token)
     {
-        int overwrites = Volatile.Read(ref _overwrites);
         long end = LastEntryIndex;
         await CallBeforeSyncAsync(end, token).ConfigureAwait(false);
         await FlushAsync(token).ConfigureAwait(false);
@@ -419,25 +426,10 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
             _directory.FlushDriveCache();
         }
 
-        MarkDurable(end, overwrites);
+        MarkDurable(end);
     }
 
-    private void MarkDurable(long index, int overwrites)
-    {
-        lock (_durableLock)
-        {
-            _durableIndex = overwrites == _overwrites ? Math.Max(_durableIndex, index) : _durableIndex;
-        }
-    }
-
-    private void RecordOverwrite(long from)
-    {
-        lock (_durableLock)
-        {
-            _overwrites += from <= _durableIndex ? 1 : 0;
-            _durableIndex = Math.Min(_durableIndex, from - 1);
-        }
-    }
+    private void MarkDurable(long index) => Volatile.Write(ref _durableIndex, Math.Max(_durableIndex, index));
 }
 
 /// <summary>The guards of a <see cref="GatedLog"/>.</summary>

@@ -212,17 +212,15 @@ internal sealed class LogDirectory(string path)
         RandomAccess.Write(file, marker.Encode(), 0);
         if (syncs)
         {
-            long startedAt = Syncs.Begin();
+            using SyncMonitor.Measurement sync = Syncs.Measure();
             FileSync.Sync(file, _replacingFile);
-            Syncs.End(startedAt);
         }
     });
 
     private void SyncDirectory(string directory)
     {
-        long startedAt = Syncs.Begin();
+        using SyncMonitor.Measurement sync = Syncs.Measure(isDirectory: true);
         SyncDir(directory);
-        Syncs.End(startedAt, isDirectory: true);
     }
 
     // Latches the first write failure. DotNext would just close the connection and continue, but the server has to stop.

@@ -124,12 +124,16 @@ internal sealed class MemberFile : IClusterConfigurationStorage<EndPoint>
 
     private void Write(MemberList list, long version)
     {
-        long startedAt = Syncs.Begin();
-        AtomicFile.Replace(_file, MemberFileFormat.Encode(list, version));
-        Syncs.End(startedAt);
-        startedAt = Syncs.Begin();
-        FileSync.SyncDirectory(Path.GetDirectoryName(_file)!);
-        Syncs.End(startedAt, isDirectory: true);
+        using (Syncs.Measure())
+        {
+            AtomicFile.Replace(_file, MemberFileFormat.Encode(list, version));
+        }
+
+        using (Syncs.Measure(isDirectory: true))
+        {
+            FileSync.SyncDirectory(Path.GetDirectoryName(_file)!);
+        }
+
         _stored = new(list, version);
         _lacksChecksum = false;
         PublishStored();

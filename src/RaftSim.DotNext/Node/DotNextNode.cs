@@ -295,7 +295,7 @@ internal sealed class DotNextNode : IAsyncDisposable
         // The StandbyController then makes it a follower again.
         ElectionRefused = () => _ = SetStandByAsync(true),
         Majority = () => Log.CommitsAsLeader ? Replicators.MajorityIndex : null,
-        LeaderCommits = new(_options, _services.Clock, elapsed =>
+        BackgroundCommit = new(_options, _services.Clock, elapsed =>
             EngineLog.DiskHangs(EngineLog.LoggerOf(_services), _services.Name, elapsed.Rounded())),
     };
 

@@ -249,7 +249,7 @@ public sealed class FileDisk : IDisk, IDisposable
 
     private void Sync(in DiskOp op)
     {
-        long startedAt = Syncs.Begin();
+        using SyncMonitor.Measurement sync = Syncs.Measure(isDirectory: op.Kind == DiskOpKind.SyncDirectory);
         BeforeSync?.Invoke();
         if (op.Kind == DiskOpKind.Sync)
         {
@@ -259,8 +259,6 @@ public sealed class FileDisk : IDisk, IDisposable
         {
             FileSync.SyncDirectory(_directory);
         }
-
-        Syncs.End(startedAt, isDirectory: op.Kind == DiskOpKind.SyncDirectory);
     }
 
     private string PathOf(FileId file) => Path.Combine(_directory, file.Name);

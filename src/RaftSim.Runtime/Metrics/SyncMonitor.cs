@@ -21,11 +21,8 @@ internal sealed class SyncMonitor(
     /// <summary>A monitor for offline tools, which reports nothing.</summary>
     public static SyncMonitor None { get; } = new(TimeProvider.System, TimeSpan.Zero, static (_, _) => { }, static _ => { });
 
-    /// <summary>Returns the argument for <see cref="End"/>.</summary>
-    public long Begin() => time.GetTimestamp();
-
-    /// <summary>Records a sync that has just ended.</summary>
-    public void End(long startedAt, bool isDirectory = false) => Record(time.GetElapsedTime(startedAt), isDirectory);
+    /// <summary>Measures a sync until the result is disposed.</summary>
+    public Measurement Measure(bool isDirectory = false) => new(this, time, isDirectory);
 
     /// <summary>Records a sync whose duration is known.</summary>
     public void Record(TimeSpan duration, bool isDirectory = false)
@@ -43,5 +40,13 @@ internal sealed class SyncMonitor(
         }
 
         diskIsSlow(duration);
+    }
+
+    /// <summary>A sync in progress.</summary>
+    internal readonly struct Measurement(SyncMonitor monitor, TimeProvider time, bool isDirectory) : IDisposable
+    {
+        private readonly long _startedAt = time.GetTimestamp();
+
+        public void Dispose() => monitor.Record(time.GetElapsedTime(_startedAt), isDirectory);
     }
 }

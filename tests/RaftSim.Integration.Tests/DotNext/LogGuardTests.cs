@@ -76,6 +76,23 @@ public sealed class LogGuardTests : IDisposable
         Assert.Equal(0, ReplacementMarker.Read(LogPath)?.From);
     }
 
+    [Fact]
+    public async Task A_flush_of_entries_that_are_replaced_meanwhile_does_not_count_for_the_new_ones()
+    {
+        HookGate syncs = new();
+        await using GatedLog log = new(new(LogPath), Entries()) { BeforeSync = syncs.Pass };
+        syncs.Close();
+        Task first = ReceiveAsync(log, 1, 1, 1, 1);
+        Assert.True(SpinWait.SpinUntil(() => syncs.IsBlocking, Quick.SafetyNet));
+        Task replacement = ReceiveAsync(log, 2, 2);
+        Assert.True(SpinWait.SpinUntil(() => log.LastTerm == 2, Quick.SafetyNet));
+
+        syncs.Open();
+        await Task.WhenAll(first, replacement);
+
+        Assert.Equal((2, 2), (syncs.Passed, log.DurableIndex));
+    }
+
     [Theory]
     [InlineData(true, 1, 1, true)]
     [InlineData(true, 1, 2, false)]

@@ -185,7 +185,7 @@ public sealed class MemberReplicationTests
     {
         await using EngineHost host = new(1);
         (MonoTime now, TaskCompletionSource<long> flush, TaskCompletionSource<Duration> hang) = (default, new(), new());
-        LeaderCommits commits = new(host.Options, () => now, hang.SetResult);
+        BackgroundCommit commits = new(host.Options, () => now, hang.SetResult);
         Assert.Equal(0, await commits.CommitAsync(() => flush.Task));
         now += (EngineHost.ElectionTimeout * 2) - new Duration(1);
         Assert.Equal(0, await commits.CommitAsync(static () => throw new InvalidOperationException("a commit is pending")));

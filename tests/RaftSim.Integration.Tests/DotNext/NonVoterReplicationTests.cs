@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Hosting;
@@ -48,6 +49,29 @@ public sealed class NonVoterReplicationTests
         Assert.Equal(snapshot.Last.Index.Next, cluster[2].Delivered[0].Index);
         Assert.Equal([1], EngineHost.NumbersOf(cluster[2].Node.Members.List));
         Assert.Equal(cluster.Leader.Node.Members.Version, cluster[2].Node.Members.Version);
+    }
+
+    [Fact]
+    public async Task After_a_failure_a_non_voter_gets_an_empty_request_first()
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(1);
+        SteppedServer replica = await cluster.AddNonVoterAsync();
+        await cluster.BlockRequestsAsync(2);
+        await cluster.CommitAsync(cluster.Propose());
+        (GatedLog log, long last) = (replica.Node.Log, cluster.Leader.Node.Log.LastEntryIndex);
+        ConcurrentQueue<long> lastIndexes = [];
+        log.OnLeaderContact += () =>
+        {
+            lastIndexes.Enqueue(log.LastEntryIndex);
+            _ = lastIndexes.Count > 1 ? 0 : throw new IOException("closes the connection");
+        };
+
+        cluster.OpenGates();
+        await cluster.SettleAsync();
+
+        // The request that fails, the empty one, and the one with the entry.
+        Assert.Equal(3, lastIndexes.Count(index => index < last));
     }
 
     [Fact]

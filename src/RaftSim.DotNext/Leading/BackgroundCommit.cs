@@ -9,7 +9,7 @@ namespace RaftSim.DotNext;
 /// <param name="options">The settings.</param>
 /// <param name="clock">The server's clock.</param>
 /// <param name="diskHangs">Called with the time that a commit has taken so far, when the heartbeats stop for it.</param>
-internal sealed class LeaderCommits(ServerOptions options, Func<MonoTime> clock, Action<Duration> diskHangs)
+internal sealed class BackgroundCommit(ServerOptions options, Func<MonoTime> clock, Action<Duration> diskHangs)
 {
     // In election timeouts. A commit may wait for two flushes, of three syncs each.
     private const int HangTimeouts = 2;
