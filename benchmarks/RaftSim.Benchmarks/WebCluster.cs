@@ -73,7 +73,7 @@ internal sealed class WebCluster : IAsyncDisposable
             return builder.Build();
         }
 
-        builder.Services.AddRaftWebSockets(static options => options.Secret = "only for this benchmark");
+        builder.Services.AddRaftWebSockets(static options => options.Secrets.Add("only for this benchmark"));
         WebApplication app = builder.Build();
         app.MapRaftWebSockets();
         return app;

@@ -20,7 +20,7 @@ WebApplication CreateNode(int number)
     WebApplicationBuilder builder = WebApplication.CreateBuilder();
     builder.Logging.SetMinimumLevel(LogLevel.Error);
     builder.WebHost.UseUrls($"http://127.0.0.1:{5100 + number}");
-    builder.Services.AddRaftWebSockets(options => options.Secret = secret);
+    builder.Services.AddRaftWebSockets(options => options.Secrets.Add(secret));
     builder.Services.AddRaftServer(options =>
     {
         options.Name = $"s{number}";

@@ -1,8 +1,8 @@
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
-using Microsoft.Extensions.Options;
 using RaftSim.Runtime;
 
 namespace RaftSim.Http;
@@ -19,7 +19,14 @@ public static class RaftWebSocketExtensions
         ArgumentNullException.ThrowIfNull(services);
         ArgumentNullException.ThrowIfNull(configure);
         services.AddOptions<RaftWebSocketOptions>().Configure(configure);
+        services.TryAddSingleton<WebSocketSettings>();
+        services.TryAddSingleton<WebServerState>();
         services.TryAddSingleton<WebSocketEndpoint>();
+        services.TryAddSingleton<RequestDrain>();
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartupFilter, RequestDrain>(
+            static provider => provider.GetRequiredService<RequestDrain>()));
+        services.AddHostedService<WebSocketLifecycle>();
+        SharedWebServer.Register(services);
         services.AddOptions<RaftServerOptions>()
             .PostConfigure<WebSocketEndpoint>(static (options, endpoint) => endpoint.Configure(options));
         return services;
@@ -34,9 +41,11 @@ public static class RaftWebSocketExtensions
         ArgumentNullException.ThrowIfNull(endpoints);
         WebSocketEndpoint endpoint = endpoints.ServiceProvider.GetService<WebSocketEndpoint>()
             ?? throw new InvalidOperationException($"{nameof(MapRaftWebSockets)} needs services.{nameof(AddRaftWebSockets)}");
-        string path = endpoints.ServiceProvider.GetRequiredService<IOptions<RaftWebSocketOptions>>().Value.Path;
+        string path = endpoints.ServiceProvider.GetRequiredService<WebSocketSettings>().Path;
         IApplicationBuilder pipeline = endpoints.CreateApplicationBuilder().UseWebSockets();
         pipeline.Run(endpoint.AcceptAsync);
-        return endpoints.Map(path, pipeline.Build()).AllowAnonymous().DisableRequestTimeout().WithDisplayName("Raft");
+        endpoint.Pipeline = pipeline.Build();
+        return endpoints.Map(path, endpoint.Pipeline)
+            .AllowAnonymous().DisableRequestTimeout().WithDisplayName("Raft").WithMetadata(endpoint);
     }
 }

@@ -3,17 +3,33 @@ using System.Security.Cryptography.X509Certificates;
 namespace RaftSim.Http;
 
 /// <summary>
-/// Settings of the WebSocket transport. All servers need the same kind of authentication: <see cref="Secret"/>,
-/// <see cref="ClientCertificate"/>, or both. The limits are those of <see cref="Runtime.RaftServerOptions.Tcp"/>.
+/// Settings of the WebSocket transport. All servers need the same kind of authentication: a secret,
+/// <see cref="ClientCertificate"/>, or both. The limits are those of <see cref="Runtime.RaftServerOptions.Tcp"/>. When
+/// the options reload, as those bound to a configuration section do, all but <see cref="Path"/> take effect.
 /// </summary>
 public sealed class RaftWebSocketOptions
 {
     private const int SecretLengthMin = 16;
 
-    /// <summary>The path of the endpoint, the same on all servers. Default: <c>/raft</c>.</summary>
+    /// <summary>The path at which the endpoint is mapped, the same on all servers. Default: <c>/raft</c>.</summary>
     public string Path { get; set; } = "/raft";
 
-    /// <summary>A shared secret of at least 16 characters. Without TLS, it is exposed to eavesdroppers.</summary>
+    /// <summary>
+    /// The path at which the other servers are reached, if a proxy or a path base changes it. Default: <see cref="Path"/>, after
+    /// the prefix of its route group.
+    /// </summary>
+    public string? PeerPath { get; set; }
+
+    /// <summary>
+    /// Shared secrets, each random and of at least 16 characters. Two servers connect if they have one in common. To rotate a
+    /// secret, add the new one on all servers, then remove the old one.
+    /// </summary>
+    public IList<string> Secrets { get; } = [];
+
+    /// <summary>
+    /// A shared secret like those in <see cref="Secrets"/>, which also connects to servers of version 0.4.0 until all members are
+    /// upgraded.
+    /// </summary>
     public string? Secret { get; set; }
 
     /// <summary>
@@ -22,11 +38,17 @@ public sealed class RaftWebSocketOptions
     /// </summary>
     public X509Certificate2? ClientCertificate { get; set; }
 
+    /// <summary>The intermediate CAs between <see cref="ClientCertificate"/> and its root, which are presented with it.</summary>
+    public X509Certificate2Collection IntermediateCertificates { get; } = [];
+
     /// <summary>
     /// The CA of the other servers' HTTPS and client certificates, used instead of the system trust store. Anyone with a client
     /// certificate from this CA is trusted as a server.
     /// </summary>
     public X509Certificate2? CertificateAuthority { get; set; }
+
+    /// <summary>CAs that are trusted like <see cref="CertificateAuthority"/>, for example while it is rotated.</summary>
+    public X509Certificate2Collection AdditionalCertificateAuthorities { get; } = [];
 
     /// <summary>Whether to run without authentication, on a network that only the servers can reach. Default: no.</summary>
     public bool AllowAnonymous { get; set; }
@@ -41,11 +63,16 @@ public sealed class RaftWebSocketOptions
     internal string? Validate() => this switch
     {
         { Path: not ['/', ..] } => $"Path \"{Path}\": must begin with a slash",
+        { PeerPath: not (null or ['/', ..]) } => $"PeerPath \"{PeerPath}\": must begin with a slash",
         { Secret.Length: < SecretLengthMin } => $"Secret: must have at least {SecretLengthMin} characters, not {Secret.Length}",
-        { Secret: null, ClientCertificate: null, AllowAnonymous: false } =>
-            "Secret: must be set, unless ClientCertificate or AllowAnonymous is, because any client could control the cluster",
+        _ when Secrets.Select(static secret => secret?.Length ?? 0).DefaultIfEmpty(SecretLengthMin).Min() is
+            < SecretLengthMin and var length => $"Secrets: each must have at least {SecretLengthMin} characters, not {length}",
+        { Secret: null, Secrets.Count: 0, ClientCertificate: null, AllowAnonymous: false } =>
+            "Secret: must be set, unless ClientCertificate or AllowAnonymous is, or Secrets has one, because any client could "
+            + "control the cluster",
         { ClientCertificate.HasPrivateKey: false } => $"ClientCertificate \"{ClientCertificate.Subject}\": must have its key",
-        { ClientCertificate: not null, CertificateAuthority: null } => "CertificateAuthority: must be set with ClientCertificate",
+        { ClientCertificate: not null, CertificateAuthority: null, AdditionalCertificateAuthorities.Count: 0 } =>
+            "CertificateAuthority: must be set with ClientCertificate",
         { ClientCertificate: not null, UseTls: false } => "UseTls false: must not be set with ClientCertificate",
         _ => null,
     };

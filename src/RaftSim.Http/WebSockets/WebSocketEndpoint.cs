@@ -1,108 +1,85 @@
-using System.Net;
-using System.Net.Sockets;
-using System.Net.WebSockets;
-using Microsoft.AspNetCore.Connections.Features;
-using Microsoft.AspNetCore.Hosting.Server;
-using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
 namespace RaftSim.Http;
 
 /// <summary>
-/// Connects the web server to a <see cref="TcpTransport"/> whose connections are WebSockets. Framing, queues, limits and
-/// reconnection are those of TCP.
+/// Connects the web server to a <see cref="TcpTransport"/> whose connections are WebSockets. Framing, queues, limits, keepalives
+/// and reconnection are those of TCP.
 /// </summary>
 internal sealed class WebSocketEndpoint(
-    IOptions<RaftWebSocketOptions> options, IServiceProvider services, IHostApplicationLifetime lifetime, ILoggerFactory loggers)
+    WebSocketSettings settings, WebServerState webServer, IServiceProvider services, ILoggerFactory loggers)
 {
-    private readonly RaftWebSocketOptions _options = options.Value;
-    private readonly WebSocketAuthenticator _authenticator = new(options.Value, TimeProvider.System);
-    private volatile TcpTransport? _transport;
+    /// <summary>The value of <see cref="WebSocketHeaders.Version"/>.</summary>
+    public const string Version = "2";
+
+    private volatile WebSocketAcceptor? _acceptor;
+
+    /// <summary>Serves the endpoint outside the application's pipeline; <see langword="null"/> until it is mapped.</summary>
+    public RequestDelegate? Pipeline { get; set; }
 
     /// <summary>Configures a server to use this transport.</summary>
     public void Configure(RaftServerOptions server)
     {
-        if (_options.Validate() is { } problem)
-        {
-            throw new OptionsValidationException(Options.DefaultName, typeof(RaftServerOptions), [$"WebSockets: {problem}"]);
-        }
-
+        settings.Load();
         server.SharesHttpPort = true;
         server.Address = ServerEndpoints.Of(server).Address;
         server.Transport = received => Open(server, received);
     }
 
+    /// <summary>Whether a request is meant for this endpoint. It is decided before routing, so any prefix matches.</summary>
+    public bool IsPeerRequest(HttpRequest request) => request.Headers.Upgrade.Count > 0
+        && request.Path.Value?.EndsWith(settings.Path, StringComparison.OrdinalIgnoreCase) == true;
+
     /// <summary>Serves the request of another server until its connection ends.</summary>
-    public async Task AcceptAsync(HttpContext context)
+    public Task AcceptAsync(HttpContext context)
     {
-        string remote = context.Connection.RemoteIpAddress is { } ip
-            ? new IPEndPoint(ip, context.Connection.RemotePort).ToString()
-            : context.Connection.Id;
-        TcpTransport? transport = _transport;
-        if (_authenticator.FindRejectionReason(context) is { } rejection)
+        context.Response.Headers[WebSocketHeaders.Version] = Version;
+        if (_acceptor is { } acceptor)
         {
-            transport?.Rejections.Add(TcpRejection.Certificate, remote, rejection);
-            context.Response.StatusCode = StatusCodes.Status403Forbidden;
-            return;
+            return acceptor.AcceptAsync(context, settings.Current);
         }
 
-        if (!context.WebSockets.IsWebSocketRequest || transport is not { Closing.IsCancellationRequested: false })
-        {
-            context.Response.StatusCode =
-                context.WebSockets.IsWebSocketRequest ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status400BadRequest;
-            return;
-        }
-
-        if (context.Features.Get<IConnectionSocketFeature>()?.Socket is { ProtocolType: ProtocolType.Tcp } tcp)
-        {
-            TcpSockets.Configure(tcp, transport.Options.WriteTimeout);
-        }
-
-        WebSocket socket = await context.WebSockets
-            .AcceptWebSocketAsync(new WebSocketAcceptContext { KeepAliveInterval = TimeSpan.Zero }).ConfigureAwait(false);
-        await transport.ServeAsync(socket, remote).ConfigureAwait(false);
+        context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
+        return Task.CompletedTask;
     }
 
-    private TcpTransport Open(RaftServerOptions server, Action<Envelope> received)
+    private TcpTransport Open(RaftServerOptions options, Action<Envelope> received)
     {
+        ILogger logger = WebSocketLog.LoggerOf(loggers);
+        ServerHost? server = services.GetService<ServerHost>();
+        LegacySecretPolicy? legacy =
+            settings.Current.LegacySecret is null ? null : new(options, () => server?.Status ?? ServerStatus.Unknown, logger);
+        WebSocketDialer dialer = new(options.Address, new(options.Address, settings.Path, webServer), legacy);
         TcpTransport transport = new(
-            server.ToTcpOptions() with
+            options.ToTcpOptions() with
             {
                 Certificates = null,
-                UpgradeToWebSocket = (connection, peer, cancellation) =>
-                    UpgradeAsync(connection, server.Address, peer, cancellation),
+                UpgradeToWebSocket = (connection, peer, token) => dialer.ConnectAsync(connection, peer, settings.Current, token),
             },
-            received,
-            logger: QueuedLoggerFactory.Of(loggers).CreateLogger<TcpTransport>());
+            legacy is null ? received : RecordLeaderAndReceive,
+            logger: logger);
         transport.StartWithoutListener();
-        return _transport = transport;
-    }
-
-    private async Task<WebSocket> UpgradeAsync(
-        Stream connection, ServerAddress localAddress, ServerAddress peer, CancellationToken cancellation)
-    {
-        bool usesTls = _options.UseTls ?? !await ServesPlainHttpAsync(localAddress, cancellation).ConfigureAwait(false);
-        Uri endpoint = new($"{(usesTls ? "wss" : "ws")}://{peer}{_options.Path}");
-        return await _authenticator.ConnectAsync(connection, endpoint, cancellation).ConfigureAwait(false);
-    }
-
-    // The Raft server starts before the web server, whose addresses are known only then.
-    private async Task<bool> ServesPlainHttpAsync(ServerAddress localAddress, CancellationToken cancellation)
-    {
-        TaskCompletionSource started = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using (lifetime.ApplicationStarted.Register(started.SetResult).ConfigureAwait(false))
+        _acceptor = new(transport, options.Address, legacy);
+        transport.Closing.Register(() => _acceptor = null);
+        if (legacy is not null && server is not null)
         {
-            await started.Task.WaitAsync(cancellation).ConfigureAwait(false);
+            _ = legacy.RetireWhenUpgradedAsync(server, transport);
         }
 
-        return (services.GetService<IServer>()?.Features.Get<IServerAddressesFeature>()?.Addresses ?? [])
-            .Select(BindingAddress.Parse)
-                .Any(bound => bound.Scheme is "http" && bound.Port == TcpAddress.Parse(localAddress)?.Port);
+        return transport;
+
+        void RecordLeaderAndReceive(Envelope envelope)
+        {
+            if (envelope.Message.Body is Announcement { LeaderAt: { IsNone: false } leader })
+            {
+                legacy.RecordLeader(leader);
+            }
+
+            received(envelope);
+        }
     }
 }

@@ -50,12 +50,6 @@ internal sealed class RaftServerService(
             await transfer.WaitAsync(options.Value.ElectionTimeout.ToTimerDelay(), options.Value.SystemTime, cancellationToken)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
-
-        // The web server stops first, and would wait for the connections of the other servers until its shutdown timeout.
-        if (options.Value.SharesHttpPort)
-        {
-            await server.StopAsync(CancellationToken.None).ConfigureAwait(false);
-        }
     }
 
     // The stop has its own timeouts. Other services may have used up the host's shutdown timeout, which is not a server failure.

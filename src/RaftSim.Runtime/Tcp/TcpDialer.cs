@@ -15,6 +15,9 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
 
     private bool _isPlaintext;
 
+    // Set when a redial was cancelled: on a distant link, the caller may not have the time for two handshakes.
+    private bool _startsAtVersion1;
+
     /// <summary>
     /// Tries each resolved address until one completes the handshake. The remaining timeout is divided among them, so that
     /// an unresponsive address leaves time for the next. Throws <see cref="IOException"/> with the reasons if all fail. Its
@@ -24,11 +27,32 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
     /// <param name="closing">Cancels the attempt.</param>
     public async Task<TransportChannel> ConnectAsync(string purpose, CancellationToken closing)
     {
+        try
+        {
+            Request request = new(purpose, IsVersion1: Interlocked.Exchange(ref _startsAtVersion1, false));
+            return await AttemptAsync(request, closing).ConfigureAwait(false);
+        }
+        catch (RedialException redial)
+        {
+            TcpDialer dialer = redial.Address.IsNone ? this : owner.DialerOf(redial.Address);
+            try
+            {
+                return await dialer.AttemptAsync(new(purpose, redial.IsVersion1), closing).ConfigureAwait(false);
+            }
+            finally
+            {
+                Volatile.Write(ref _startsAtVersion1, redial.IsVersion1 && closing.IsCancellationRequested);
+            }
+        }
+    }
+
+    private async Task<TransportChannel> AttemptAsync(Request request, CancellationToken closing)
+    {
         using CancellationTokenSource timeout = new(owner.Options.ConnectTimeout, owner.Time);
         using CancellationTokenSource linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, closing);
         try
         {
-            return await TryAllAsync(purpose, linked.Token).ConfigureAwait(false);
+            return await TryAllAsync(request, linked.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException e) when (!closing.IsCancellationRequested)
         {
@@ -36,7 +60,7 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
         }
     }
 
-    private async Task<TransportChannel> TryAllAsync(string purpose, CancellationToken cancellation)
+    private async Task<TransportChannel> TryAllAsync(Request request, CancellationToken cancellation)
     {
         long start = owner.Time.GetTimestamp();
         TimeSpan minBudget = owner.Options.ConnectTimeout / AddressesPerAttempt;
@@ -58,9 +82,14 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
             TimeSpan budget = evenBudget > minBudget ? evenBudget : minBudget;
             try
             {
-                TransportChannel channel = await ConnectAsync(candidate, purpose, budget, cancellation).ConfigureAwait(false);
+                TransportChannel channel = await ConnectAsync(candidate, request, budget, cancellation).ConfigureAwait(false);
                 routes.Prefer(candidate);
                 return channel;
+            }
+            catch (RedialException)
+            {
+                routes.Prefer(candidate);
+                throw;
             }
             catch (Exception e)
             {
@@ -84,28 +113,28 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
     }
 
     private async Task<TransportChannel> ConnectAsync(
-        IPEndPoint candidate, string purpose, TimeSpan budget, CancellationToken cancellation)
+        IPEndPoint candidate, Request request, TimeSpan budget, CancellationToken cancellation)
     {
         using CancellationTokenSource timeout = new(budget, owner.Time);
         using CancellationTokenSource linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
         try
         {
             TransportChannel channel =
-                await OpenAsync(candidate, purpose, owner.Certificates, linked.Token).ConfigureAwait(false);
+                await OpenAsync(candidate, request, owner.Certificates, linked.Token).ConfigureAwait(false);
             RecordTlsUse(candidate, isPlaintext: false);
             return channel;
         }
         catch (TcpHandshakeException e) when (e.IsPlaintextPeer && owner.Certificates is { Options.RpcUpgradeMode: true })
         {
             TransportChannel channel =
-                await OpenAsync(candidate, purpose, certificates: null, linked.Token).ConfigureAwait(false);
+                await OpenAsync(candidate, request, certificates: null, linked.Token).ConfigureAwait(false);
             RecordTlsUse(candidate, isPlaintext: true);
             return channel;
         }
     }
 
     private async Task<TransportChannel> OpenAsync(
-        IPEndPoint candidate, string purpose, TlsCertificates? certificates, CancellationToken cancellation)
+        IPEndPoint candidate, Request request, TlsCertificates? certificates, CancellationToken cancellation)
     {
         Socket socket = new(candidate.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         TcpChannel tcp = new(socket) { DialedAddress = candidate.Address };
@@ -118,17 +147,21 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
             if (owner.Options.UpgradeToWebSocket is { } upgrade)
             {
                 NetworkStream stream = new(socket, ownsSocket: true);
-                channel = new WebSocketChannel(new(await upgrade(stream, name, cancellation).ConfigureAwait(false)))
-                {
-                    DialedAddress = candidate.Address,
-                };
+                WebSocketConnection webSocket = await upgrade(stream, name, cancellation).ConfigureAwait(false);
+                channel = new WebSocketChannel(webSocket) { DialedAddress = candidate.Address };
+                request = request with { IsVersion1 = request.IsVersion1 || webSocket.IsVersion1 };
             }
             else if (certificates is not null)
             {
                 await tcp.ConnectTlsAsync(certificates, cancellation).ConfigureAwait(false);
             }
 
-            await TcpHandshake.InitiateAsync(channel, purpose, cancellation).ConfigureAwait(false);
+            await TcpHandshake.InitiateAsync(channel, request.Purpose, request.IsVersion1, cancellation).ConfigureAwait(false);
+            if (channel.HasKeepAlives)
+            {
+                TcpSockets.DisableUserTimeout(socket);
+            }
+
             return channel;
         }
         catch
@@ -148,4 +181,6 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
     }
 
     private static Duration Rounded(TimeSpan time) => Duration.Microseconds((long)time.TotalMicroseconds).Rounded();
+
+    private readonly record struct Request(string Purpose, bool IsVersion1);
 }

@@ -23,7 +23,7 @@ internal sealed class TcpFrameBuffer : IBufferWriter<byte>
     /// <summary>The number of bytes in the buffer.</summary>
     public int Length => _length;
 
-    /// <summary>The number of frames in the buffer.</summary>
+    /// <summary>The number of frames in the buffer, without keepalives.</summary>
     public int Frames { get; private set; }
 
     /// <summary>The content of the buffer.</summary>
@@ -49,6 +49,13 @@ internal sealed class TcpFrameBuffer : IBufferWriter<byte>
 
         BinaryPrimitives.WriteInt32LittleEndian(_bytes.AsSpan(start), _length - start - HeaderBytes);
         Frames++;
+    }
+
+    /// <summary>Adds a keepalive, which is a frame with an empty body.</summary>
+    public void AppendKeepAlive()
+    {
+        GetSpan(HeaderBytes)[..HeaderBytes].Clear();
+        _length += HeaderBytes;
     }
 
     /// <summary>

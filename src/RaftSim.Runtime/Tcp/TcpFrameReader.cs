@@ -36,6 +36,9 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Account memory)
     /// <summary>The error in the stream. After an error nothing can be read from it.</summary>
     public string? Error { get; private set; }
 
+    /// <summary>Whether a frame may be a keepalive, which has an empty body.</summary>
+    public bool AcceptsKeepAlives { get; set; }
+
     /// <summary>Whether a frame is partially received.</summary>
     public bool IsInFrame => _length > 0 || _end > _start;
 
@@ -95,7 +98,7 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Account memory)
         }
 
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(_buffer.AsSpan(_start));
-        if (length is 0 or > Limits.MessageBytesMax)
+        if (length > Limits.MessageBytesMax || (length == 0 && !AcceptsKeepAlives))
         {
             Error = $"a frame of {length} bytes";
             return false;

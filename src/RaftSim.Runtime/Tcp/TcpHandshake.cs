@@ -6,13 +6,16 @@ namespace RaftSim.Runtime;
 
 /// <summary>
 /// The one-line handshake that each side of a new connection sends, so that neither mistakes an unrelated program for a server:
-/// request <c>RaftSim 1 control</c>, response <c>RaftSim 1 ok</c>. The number is the framing version. A server that does not
-/// support it responds with its own version and closes the connection.
+/// request <c>RaftSim 2 control</c>, response <c>RaftSim 2 ok</c>. The number is the framing version. A server that does not
+/// support it responds with its latest version and closes the connection.
 /// </summary>
 internal static class TcpHandshake
 {
     private const string Magic = "RaftSim";
-    private const string Version = "1";
+    private const string Version1 = "1";
+
+    // Adds keepalives.
+    private const string Version2 = "2";
 
     // Sent instead of a version to a peer that connects without TLS.
     private const string NeedsTls = "TLS";
@@ -27,14 +30,17 @@ internal static class TcpHandshake
     public static string NameOf(Lane lane) => LaneNames[(int)lane];
 
     /// <summary>
-    /// Performs the handshake on an outbound connection. Throws <see cref="TcpHandshakeException"/> if the peer rejects it.
+    /// Performs the handshake on an outbound connection. Throws <see cref="TcpHandshakeException"/> if the peer rejects it, and
+    /// <see cref="RedialException"/> if the peer needs version 1.
     /// </summary>
-    public static async Task InitiateAsync(TransportChannel channel, string purpose, CancellationToken cancellation)
+    public static async Task InitiateAsync(
+        TransportChannel channel, string purpose, bool isVersion1, CancellationToken cancellation)
     {
+        string requested = isVersion1 ? Version1 : Version2;
         string[]? tokens;
         try
         {
-            await SendLineAsync(channel, purpose, cancellation).ConfigureAwait(false);
+            await SendLineAsync(channel, requested, purpose, cancellation).ConfigureAwait(false);
             tokens = await ReadLineAsync(channel, cancellation).ConfigureAwait(false);
         }
         catch (SocketException) when (channel.IsSecure)
@@ -60,12 +66,16 @@ internal static class TcpHandshake
             throw new TcpHandshakeException("it accepts only connections with TLS");
         }
 
-        if (!string.Equals(status, "ok", StringComparison.Ordinal))
+        if (status is not "ok")
         {
-            throw new TcpHandshakeException(IsSupported(version)
-                ? $"it does not accept connections for {purpose}"
-                : $"it uses transport version {version}, but this server uses {Version}");
+            throw version is Version1 && !isVersion1
+                ? new RedialException("it uses transport version 1") { IsVersion1 = true }
+                : new TcpHandshakeException(IsSupported(version)
+                    ? $"it does not accept connections for {purpose}"
+                    : $"it uses transport version {version}, but this server uses {Version2}");
         }
+
+        channel.HasKeepAlives = !isVersion1 && version is Version2;
     }
 
     /// <summary>
@@ -89,7 +99,7 @@ internal static class TcpHandshake
         if (needsTls && !channel.IsSecure)
         {
             // A server of an older release logs this as a version that it does not support.
-            await SendLineAsync(channel, "refused", cancellation, NeedsTls).ConfigureAwait(false);
+            await SendLineAsync(channel, NeedsTls, "refused", cancellation).ConfigureAwait(false);
             throw new TcpHandshakeException("the other side does not use TLS, which this server requires")
             {
                 Cause = TcpRejection.Certificate,
@@ -100,24 +110,26 @@ internal static class TcpHandshake
         bool isStream = acceptsStreams && string.Equals(laneName, Stream, StringComparison.Ordinal);
         if (!IsSupported(version) || (lane < 0 && !isStream))
         {
-            await SendLineAsync(channel, "refused", cancellation).ConfigureAwait(false);
+            await SendLineAsync(channel, IsSupported(version) ? version : Version2, "refused", cancellation)
+                .ConfigureAwait(false);
             throw new TcpHandshakeException(IsSupported(version)
                 ? $"the other side asks for {laneName}, which this server does not accept"
-                : $"the other side uses transport version {version}, but this server uses {Version}")
+                : $"the other side uses transport version {version}, but this server uses {Version2}")
             {
                 Cause = TcpRejection.Version,
                 IsPrematureStream = IsSupported(version) && string.Equals(laneName, Stream, StringComparison.Ordinal),
             };
         }
 
-        await SendLineAsync(channel, "ok", cancellation).ConfigureAwait(false);
+        channel.HasKeepAlives = version is Version2;
+        await SendLineAsync(channel, version, "ok", cancellation).ConfigureAwait(false);
         return isStream ? null : (Lane)lane;
     }
 
-    private static bool IsSupported(string version) => string.Equals(version, Version, StringComparison.Ordinal);
+    private static bool IsSupported(string version) => version is Version1 or Version2;
 
     private static ValueTask SendLineAsync(
-        TransportChannel channel, string token, CancellationToken cancellation, string version = Version) =>
+        TransportChannel channel, string version, string token, CancellationToken cancellation) =>
         channel.SendAsync(Encoding.ASCII.GetBytes($"{Magic} {version} {token}\n"), cancellation);
 
     // Neither side sends more than one line before its peer has responded. Returns null if the peer closed the connection

@@ -17,7 +17,9 @@ internal sealed class TcpIncomingConnection
     private readonly TcpFrameReader _reader;
     private readonly TcpReadProgress _progress;
     private readonly WireDecoder _decoder = new();
-    private bool _hasDelivered;
+    private volatile KeepAliveResponder? _keepAlives;
+    private Lane _lane;
+    private volatile string? _senderAddress;
     private bool _hasLoggedUnknown;
     private int _isRejected;
     private volatile bool _isStream;
@@ -29,7 +31,8 @@ internal sealed class TcpIncomingConnection
         _memory = owner.FrameMemory.NewAccount(
             () => Reject(TcpRejection.Memory, "the buffer of its incomplete frame was needed for other connections"));
         _reader = new(_memory);
-        _progress = new(owner.Time.GetTimestamp());
+        AcceptedAt = owner.Time.GetTimestamp();
+        _progress = new(AcceptedAt);
         Number = number;
         Remote = remote;
     }
@@ -40,10 +43,16 @@ internal sealed class TcpIncomingConnection
     /// <summary>The number of the connection, in the order in which the transport accepted them.</summary>
     public long Number { get; }
 
+    /// <summary>The time when the connection was accepted, as a timestamp of the transport's clock.</summary>
+    public long AcceptedAt { get; }
+
+    /// <summary>The sender and the lane of this connection; <see langword="null"/> before the first message.</summary>
+    public (ServerAddress Address, Lane Lane)? Sender => _senderAddress is { } address ? (new(address), _lane) : null;
+
     /// <summary>
     /// Whether the connection has delivered a complete frame, which proves that it belongs to a server.
     /// </summary>
-    public bool IsEstablished => _isStream || _progress.Frames > 0;
+    public bool IsEstablished => _isStream || _progress.HasFrame;
 
     /// <summary>
     /// The time when a frame was last observed, as a timestamp of the transport's clock. The traffic of streams is not visible
@@ -132,12 +141,22 @@ internal sealed class TcpIncomingConnection
         }
     }
 
+    /// <summary>Closes the connection if it is dead. Called every <see cref="KeepAliveTimeout.Interval"/>.</summary>
+    public void CheckKeepAlive()
+    {
+        if (_keepAlives?.Timeout is { } timeout && timeout.Tick())
+        {
+            TcpTransport.Log.Gone(_owner.Logger, Remote, timeout.Reason);
+            Close();
+        }
+    }
+
     // The connection counts toward the connection limit until the new owner disposes the stream.
     private async Task ServeStreamAsync()
     {
         _isStream = true;
         TaskCompletionSource disposed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        if (_owner.TryDeliverStream(_channel.ToStream(() => disposed.TrySetResult())))
+        if (_owner.TryDeliverStream(_owner.ToStream(_channel, () => disposed.TrySetResult())))
         {
             await disposed.Task.WaitAsync(_owner.Closing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -154,6 +173,12 @@ internal sealed class TcpIncomingConnection
         }
 
         Lane? lane = await HandshakeAsync().ConfigureAwait(false);
+        _lane = lane ?? default;
+        if (_channel.HasKeepAlives)
+        {
+            EnableKeepAlives(isStream: lane is null);
+        }
+
         while (lane is not null && !IsEstablished)
         {
             _progress.OnWaiting(_reader.IsInFrame);
@@ -176,6 +201,16 @@ internal sealed class TcpIncomingConnection
         return lane;
     }
 
+    private void EnableKeepAlives(bool isStream)
+    {
+        _reader.AcceptsKeepAlives = true;
+        _keepAlives = isStream ? null : new(_channel, _owner.Options);
+        if (_channel is TcpChannel tcp)
+        {
+            TcpSockets.DisableUserTimeout(tcp.Socket);
+        }
+    }
+
     private async Task<Lane?> HandshakeAsync()
     {
         using CancellationTokenSource timeout = new(_owner.Options.ConnectTimeout, _owner.Time);
@@ -188,6 +223,11 @@ internal sealed class TcpIncomingConnection
                 certificates ?? throw new TcpHandshakeException(
                     "the other side is not a RaftSim server, or uses TLS, for which this server has no certificate"),
                 linked.Token).ConfigureAwait(false);
+        }
+
+        if (_channel is WebSocketChannel webSocket)
+        {
+            await webSocket.AuthenticateAsync(linked.Token).ConfigureAwait(false);
         }
 
         bool needsTls = certificates is { Options.RpcUpgradeMode: false };
@@ -251,6 +291,7 @@ internal sealed class TcpIncomingConnection
         _reader.Advance(count);
         bool isIntact = TryDeliver();
         _owner.Delivered?.Invoke();
+        _keepAlives?.OnBytesReceived();
         return isIntact;
     }
 
@@ -263,13 +304,20 @@ internal sealed class TcpIncomingConnection
                 return false;
             }
 
-            _progress.OnFrameReceived();
             _memory.IsEstablished = true;
+            if (body.Length == 0)
+            {
+                _progress.OnKeepAliveReceived();
+                continue;
+            }
+
+            _progress.OnFrameReceived();
             if (_decoder.TryDecode(body, out Envelope envelope, out string error))
             {
-                if (!_hasDelivered)
+                if (_senderAddress is null)
                 {
-                    _hasDelivered = true;
+                    _senderAddress = envelope.FromAddress.ToString();
+                    (_channel as WebSocketChannel)?.OnSenderIdentified(envelope.FromAddress);
                     _owner.EndBackoff(envelope.FromAddress);
                 }
 

@@ -5,6 +5,8 @@ namespace RaftSim.Runtime;
 /// <summary>Opens connections and detects when they close.</summary>
 internal sealed partial class TcpPeerLane
 {
+    private const int ReceiveBytes = 16;
+
     private async Task ConnectAsync()
     {
         try
@@ -38,6 +40,7 @@ internal sealed partial class TcpPeerLane
 
             _channel = channel;
             _hasSent = false;
+            _keepAliveTimeout.Reset();
             _connectedAt = _owner.Time.GetTimestamp();
             _watching = WatchAsync(channel);
             if (!_isScheduled)
@@ -66,16 +69,22 @@ internal sealed partial class TcpPeerLane
         _peer.OnConnectFailed(reason);
     }
 
-    // The peer sends nothing after the handshake, so any result of this read means that the connection has ended. Detecting
-    // that immediately avoids losing the next message.
+    // The peer sends only acknowledgements. Detecting the end of the connection immediately avoids losing the next message.
     private async Task WatchAsync(TransportChannel channel)
     {
         string reason = "the other side closed it";
         try
         {
-            if (await channel.ReceiveAsync(new byte[1]).ConfigureAwait(false) > 0)
+            byte[] received = new byte[ReceiveBytes];
+            for (int count; (count = await channel.ReceiveAsync(received).ConfigureAwait(false)) > 0;)
             {
-                reason = "the other side sent something unexpected";
+                if (!channel.HasKeepAlives || received.AsSpan(0, count).ContainsAnyExcept(KeepAliveResponder.Ack))
+                {
+                    reason = "the other side sent something unexpected";
+                    break;
+                }
+
+                _keepAliveTimeout.Reset();
             }
         }
         catch (Exception fault) when (fault is SocketException or ObjectDisposedException or OperationCanceledException)

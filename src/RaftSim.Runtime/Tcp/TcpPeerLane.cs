@@ -43,6 +43,7 @@ internal sealed partial class TcpPeerLane
         _owner = owner;
         _peer = peer;
         _lane = lane;
+        _keepAliveTimeout = new(owner.Options.WriteTimeout);
         _prng = owner.NewPrng();
         _closing = CancellationTokenSource.CreateLinkedTokenSource(owner.Closing);
         _usedAt = owner.Time.GetTimestamp();
@@ -137,7 +138,10 @@ internal sealed partial class TcpPeerLane
         }
 
         _sending.WriteChecksums();
-        ValueTask write = channel.WriteFramesAsync(_sending.Written, _owner.Options.WriteTimeout, _owner.Time);
+
+        // Behind a proxy, a slow link can block a write for longer than the timeout, although it makes progress.
+        TimeSpan timeout = channel.HasKeepAlives ? Timeout.InfiniteTimeSpan : _owner.Options.WriteTimeout;
+        ValueTask write = channel.WriteFramesAsync(_sending.Written, timeout, _owner.Time);
         if (write.IsCompletedSuccessfully)
         {
             OnSent();
@@ -210,13 +214,13 @@ internal sealed partial class TcpPeerLane
     {
         lock (_gate)
         {
-            if (_channel is null || _pending.Frames == 0)
+            if (_channel is null || _pending.Length == 0)
             {
                 _isScheduled = false;
                 return null;
             }
 
-            _hasSent = true;
+            _hasSent |= _pending.Frames > 0;
             (_pending, _sending) = (_sending, _pending);
             return _channel;
         }
@@ -245,7 +249,7 @@ internal sealed partial class TcpPeerLane
         _sending.Clear();
         lock (_gate)
         {
-            if (_channel is null || _pending.Frames == 0)
+            if (_channel is null || _pending.Length == 0)
             {
                 _isScheduled = false;
                 return;

@@ -11,6 +11,7 @@ internal sealed class TcpReadProgress(long startedAt)
     private const long MinProgressBytes = 64 << 10;
 
     private bool _isExpecting;
+    private bool _hasKeepAlive;
     private long _frames;
     private long _bytes;
 
@@ -20,15 +21,15 @@ internal sealed class TcpReadProgress(long startedAt)
     private long _seenBytes;
     private long _expectingSince;
 
-    /// <summary>The number of complete frames that have arrived.</summary>
-    public long Frames => Volatile.Read(ref _frames);
+    /// <summary>Whether a message or a keepalive has arrived.</summary>
+    public bool HasFrame => Volatile.Read(ref _frames) > 0 || Volatile.Read(ref _hasKeepAlive);
 
     /// <summary>The time when a frame was last observed, as a timestamp of the transport's clock.</summary>
     public long LastActive { get; private set; } = startedAt;
 
     /// <summary>Reports that the reader begins to wait for bytes.</summary>
     /// <param name="isInFrame">Whether a frame is partially received.</param>
-    public void OnWaiting(bool isInFrame) => Volatile.Write(ref _isExpecting, isInFrame || _frames == 0);
+    public void OnWaiting(bool isInFrame) => Volatile.Write(ref _isExpecting, isInFrame || !HasFrame);
 
     /// <summary>
     /// Reports that the reader has received bytes. Until it waits again, any delay is not attributed to the peer.
@@ -42,11 +43,15 @@ internal sealed class TcpReadProgress(long startedAt)
     /// <summary>Reports that the reader has received a complete frame.</summary>
     public void OnFrameReceived() => Volatile.Write(ref _frames, _frames + 1);
 
+    /// <summary>Reports a keepalive, after which the connection still counts as idle.</summary>
+    public void OnKeepAliveReceived() => Volatile.Write(ref _hasKeepAlive, true);
+
     /// <summary>Whether expected data has not arrived within the timeout. Called periodically, never concurrently.</summary>
     public bool HasTimedOut(TimeProvider time, TimeSpan timeout)
     {
         long now = time.GetTimestamp();
-        (bool isExpecting, long frames, long bytes) = (Volatile.Read(ref _isExpecting), Frames, Volatile.Read(ref _bytes));
+        (bool isExpecting, long frames, long bytes) =
+            (Volatile.Read(ref _isExpecting), Volatile.Read(ref _frames), Volatile.Read(ref _bytes));
         bool hasNewFrame = frames != _seenFrames;
         if (hasNewFrame)
         {

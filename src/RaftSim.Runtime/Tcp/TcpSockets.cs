@@ -42,6 +42,18 @@ internal static class TcpSockets
     }
 
     /// <summary>
+    /// Leaves the detection of a dead peer to the transport's keepalives. TCP_USER_TIMEOUT would also end a connection to a proxy
+    /// whose buffers drain slowly.
+    /// </summary>
+    public static void DisableUserTimeout(Socket socket)
+    {
+        if (OperatingSystem.IsLinux())
+        {
+            TrySet(() => socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, TcpUserTimeout, BitConverter.GetBytes(0)));
+        }
+    }
+
+    /// <summary>
     /// Makes a refused connect fail immediately, which reveals a dead leader; Windows would otherwise retry for 2 s. A lost SYN
     /// is then not retransmitted either, but every caller retries.
     /// </summary>

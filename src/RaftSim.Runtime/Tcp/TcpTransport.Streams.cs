@@ -14,10 +14,10 @@ public sealed partial class TcpTransport
     /// <inheritdoc/>
     public async Task<Stream> OpenStreamAsync(ServerAddress address, CancellationToken cancellationToken = default)
     {
-        TcpPeer peer = PeerAt(address) ?? throw new IOException($"{address} cannot be reached by this transport");
+        TcpDialer dialer = DialerOf(address);
         using CancellationTokenSource linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Closing);
-        TransportChannel channel = await peer.Dialer.ConnectAsync(TcpHandshake.Stream, linked.Token).ConfigureAwait(false);
-        return channel.ToStream();
+        TransportChannel channel = await dialer.ConnectAsync(TcpHandshake.Stream, linked.Token).ConfigureAwait(false);
+        return ToStream(channel);
     }
 
     /// <summary>Passes an incoming connection on as a stream; false when streams are no longer accepted.</summary>

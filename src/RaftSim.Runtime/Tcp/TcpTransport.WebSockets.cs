@@ -1,4 +1,4 @@
-using System.Net.WebSockets;
+using RaftSim.Server;
 
 namespace RaftSim.Runtime;
 
@@ -17,10 +17,26 @@ public sealed partial class TcpTransport
         }
     }
 
-    /// <summary>Serves a WebSocket from an authenticated server. The task ends with the connection.</summary>
-    internal Task ServeAsync(WebSocket socket, string remote)
+    /// <summary>Connects to a server, and disconnects. Returns whether it was reached and supports keepalives.</summary>
+    internal async Task<bool> ProbeAsync(ServerAddress address)
     {
-        WebSocketChannel channel = new(new WebSocketByteStream(socket));
+        try
+        {
+            TransportChannel channel =
+                await DialerOf(address).ConnectAsync(TcpHandshake.NameOf(Lane.Datagram), Closing).ConfigureAwait(false);
+            channel.Close();
+            return channel.HasKeepAlives;
+        }
+        catch (Exception fault) when (fault is IOException or OperationCanceledException or ObjectDisposedException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Serves a WebSocket from another server. The task ends with the connection.</summary>
+    internal Task ServeAsync(WebSocketConnection webSocket, string remote)
+    {
+        WebSocketChannel channel = new(webSocket);
         lock (_gate)
         {
             if (!_isClosed)

@@ -149,7 +149,7 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
 
         await _closing.CancelAsync().ConfigureAwait(false);
         _acceptor?.Dispose();
-        foreach (ITimer? timer in (ITimer?[])[_sweepTimer, _checkTimer])
+        foreach (ITimer? timer in (ITimer?[])[_sweepTimer, _checkTimer, _keepAliveTimer])
         {
             if (timer is not null)
             {
@@ -161,6 +161,7 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
         _urgentSender?.Close();
         _bulkSender?.Close();
         await Task.WhenAll(_peers.Values.Select(peer => peer.CloseAsync())).ConfigureAwait(false);
+        CloseStreams();
         await CloseIncomingAsync().ConfigureAwait(false);
         OwnedCertificates?.Dispose();
         _closing.Dispose();
@@ -227,6 +228,10 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
         }
     }
 
+    /// <summary>Returns the dialer for an address. Throws <see cref="IOException"/> if there can be none.</summary>
+    internal TcpDialer DialerOf(ServerAddress address) =>
+        PeerAt(address)?.Dialer ?? throw new IOException($"{address} cannot be reached by this transport");
+
     internal TcpTransportSender SenderOf(Lane lane) => lane == Lane.Bulk ? _bulkSender! : _urgentSender!;
 
     /// <summary>Certificates that are disposed with the transport.</summary>
@@ -268,6 +273,7 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
         _sweepTimer = Time.CreateTimer(_ => Sweep(), null, Options.IdleTimeout, Options.IdleTimeout);
         TimeSpan interval = Options.FrameTimeout / 4;
         _checkTimer = Time.CreateTimer(_ => CheckIncoming(), null, interval, interval);
+        StartKeepAlives();
     }
 
     private TcpPeer? PeerAt(ServerAddress name)

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.WebSockets;
 
 namespace RaftSim.Runtime;
 
@@ -28,8 +27,8 @@ public sealed record TcpTransportOptions
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// How long the peer may leave sent bytes unacknowledged, or accept no data at all, before the connection counts as broken.
-    /// The OS detects missing acknowledgements after 4 s at the earliest. At least 1 ms; default 5 s.
+    /// How long the peer may acknowledge neither data nor keepalives before the connection counts as broken. That takes 4 s at
+    /// the least. At least 1 ms; default 5 s.
     /// </summary>
     public TimeSpan WriteTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
@@ -98,7 +97,7 @@ public sealed record TcpTransportOptions
     /// <summary>
     /// Performs the HTTP upgrade on a new connection to an address; <see langword="null"/> for a transport without WebSockets.
     /// </summary>
-    internal Func<Stream, ServerAddress, CancellationToken, Task<WebSocket>>? UpgradeToWebSocket { get; init; }
+    internal Func<Stream, ServerAddress, CancellationToken, Task<WebSocketConnection>>? UpgradeToWebSocket { get; init; }
 
     /// <summary>
     /// Throws <see cref="ArgumentException"/> with the value and the rule when a setting is out of range.

@@ -15,6 +15,9 @@ internal abstract class TransportChannel
     /// <summary>The address to which this side has connected; <see langword="null"/> for an incoming connection.</summary>
     public IPAddress? DialedAddress { get; init; }
 
+    /// <summary>Whether both sides use version 2 of the framing. The handshake sets it.</summary>
+    public bool HasKeepAlives { get; set; }
+
     /// <summary>Whether the transport's own TLS protects the connection.</summary>
     public virtual bool IsSecure => false;
 

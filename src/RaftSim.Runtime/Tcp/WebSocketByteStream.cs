@@ -6,26 +6,15 @@ namespace RaftSim.Runtime;
 /// A WebSocket as a stream of bytes. Unlike <see cref="WebSocketStream"/>, it throws <see cref="IOException"/> as other streams
 /// do, and disposing it does not wait for a close handshake with a peer that may be dead.
 /// </summary>
-internal sealed class WebSocketByteStream(WebSocket socket) : Stream
+/// <param name="socket">The WebSocket.</param>
+/// <param name="revoked">Aborts the WebSocket.</param>
+internal sealed class WebSocketByteStream(WebSocket socket, CancellationToken revoked) : AsyncByteStream
 {
+    private readonly CancellationTokenRegistration _revocation = revoked.Register(socket.Abort);
     private int _isDisposed;
 
     /// <summary>Called once, when the stream is disposed.</summary>
     public Action? Disposed { private get; set; }
-
-    public override bool CanRead => true;
-
-    public override bool CanWrite => true;
-
-    public override bool CanSeek => false;
-
-    public override long Length => throw NotSeekable();
-
-    public override long Position
-    {
-        get => throw NotSeekable();
-        set => throw NotSeekable();
-    }
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
@@ -59,33 +48,11 @@ internal sealed class WebSocketByteStream(WebSocket socket) : Stream
         }
     }
 
-    public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
-        ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
-
-    public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
-        WriteAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
-
-    public override int Read(byte[] buffer, int offset, int count) =>
-        ReadAsync(buffer, offset, count, CancellationToken.None).GetAwaiter().GetResult();
-
-    public override void Write(byte[] buffer, int offset, int count) =>
-        WriteAsync(buffer, offset, count, CancellationToken.None).GetAwaiter().GetResult();
-
-    public override void Flush()
-    {
-        // Every write is a complete message.
-    }
-
-    public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public override long Seek(long offset, SeekOrigin origin) => throw NotSeekable();
-
-    public override void SetLength(long value) => throw NotSeekable();
-
     protected override void Dispose(bool disposing)
     {
         if (disposing && Interlocked.Exchange(ref _isDisposed, 1) == 0)
         {
+            _revocation.Unregister();
             socket.Abort();
             socket.Dispose();
             Disposed?.Invoke();
@@ -98,6 +65,4 @@ internal sealed class WebSocketByteStream(WebSocket socket) : Stream
     private static bool IsDisconnect(Exception fault, CancellationToken cancellation) =>
         fault is WebSocketException or ObjectDisposedException or OperationCanceledException
         && !cancellation.IsCancellationRequested;
-
-    private static NotSupportedException NotSeekable() => new("a WebSocket cannot seek");
 }

@@ -3,8 +3,26 @@ namespace RaftSim.Runtime;
 /// <summary>
 /// A connection inside a WebSocket. It carries the same bytes as one over TCP; message boundaries mean nothing.
 /// </summary>
-internal sealed class WebSocketChannel(WebSocketByteStream stream) : TransportChannel
+internal sealed class WebSocketChannel(WebSocketConnection connection, WebSocketByteStream stream) : TransportChannel
 {
+    public WebSocketChannel(WebSocketConnection connection) : this(connection, new(connection.Socket, connection.Revoked)) { }
+
+    /// <inheritdoc cref="WebSocketConnection.Authenticate"/>
+    public async Task AuthenticateAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            await (connection.Authenticate?.Invoke(stream, cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
+        }
+        catch (IOException fault)
+        {
+            throw ToSocketException(fault);
+        }
+    }
+
+    /// <inheritdoc cref="WebSocketConnection.SenderIdentified"/>
+    public void OnSenderIdentified(ServerAddress sender) => connection.SenderIdentified?.Invoke(sender);
+
     public override async ValueTask<int> ReceiveAsync(Memory<byte> buffer, CancellationToken cancellation = default)
     {
         try

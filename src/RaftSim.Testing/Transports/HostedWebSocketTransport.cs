@@ -24,7 +24,7 @@ internal sealed class HostedWebSocketTransport : IStreamTransport, IAsyncDisposa
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPEndPoint.Parse(address.Value)));
         builder.Services.AddRoutingCore().AddSingleton<IHostLifetime, SignalFreeLifetime>()
-            .AddRaftWebSockets(static options => options.Secret = _secret)
+            .AddRaftWebSockets(static options => options.Secrets.Add(_secret))
             .Configure<RaftServerOptions>(options => (options.Address, options.Tcp) = (address, TestTransports.WithShortBackoff));
         _app = builder.Build();
         _app.MapRaftWebSockets();

@@ -38,7 +38,7 @@ internal sealed class RawPeer(Socket socket) : IDisposable
     }
 
     /// <summary>Returns a valid message.</summary>
-    public static byte[] Body(ServerAddress to, ulong round, Lane lane = Lane.Control)
+    public static byte[] Body(ServerAddress to, ulong round, Lane lane = Lane.Control, ServerAddress? from = null)
     {
         ArrayBufferWriter<byte> output = new();
         WireCodec.Encode(
@@ -46,7 +46,7 @@ internal sealed class RawPeer(Socket socket) : IDisposable
             {
                 From = new("raw"),
                 FromDisk = default,
-                FromAddress = new("127.0.0.1:1"),
+                FromAddress = from ?? new("127.0.0.1:1"),
                 ToAddress = to,
                 Lane = lane,
                 Message = ServerMessage.Of(new StatsRequest(round)),

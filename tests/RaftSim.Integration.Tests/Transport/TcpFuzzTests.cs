@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using RaftSim.Http;
 using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Transport;
@@ -31,9 +32,35 @@ public sealed class TcpFuzzTests
             return reader.Error;
         });
 
+    [Fact]
+    public void Any_bytes_of_a_stream_give_data_or_end_it() =>
+        new Fuzz(BytesPerByte: 8, FixedBytes: 256 << 10) { Count = 2_000 }.Bytes(
+        [[0, 0, 0, 0, 3, 0, 0, 0, 1, 2, 3, 0, 0, 0, 0, 1, 0, 0, 0, 4, 255, 255, 255, 255]],
+        static bytes =>
+        {
+            using KeepAliveStream stream = new(new MemoryStream([.. bytes]), new(TimeSpan.Zero), static _ => { });
+            byte[] data = new byte[bytes.Length + 1];
+            return stream.ReadAtLeast(data, data.Length, throwOnEndOfStream: false) > 0 ? null : "it ends without data";
+        });
+
+    [Fact]
+    public void No_changed_hello_is_verified()
+    {
+        byte[][] keys = [HandshakeMessage.KeyOf(WebHosts.Secret)];
+        string hello = new HandshakeMessage(new("a:1"), new("[::1]:2"), refusesLegacySecret: false).ToHeader(keys, null);
+        new Fuzz(BytesPerByte: 64, FixedBytes: 64 << 10) { Count = 2_000 }.Texts([hello], text =>
+        {
+            HandshakeMessage? verified = HandshakeMessage.Verify(text, keys, null)?.Message;
+            Assert.Equal(hello, verified?.ToHeader(keys, null) ?? hello);
+            return verified is null ? "refused" : null;
+        });
+    }
+
     [Theory]
     [InlineData(true, "RaftSim 1 control\n")]
+    [InlineData(true, "RaftSim 2 control\n")]
     [InlineData(false, "RaftSim 1 ok\n")]
+    [InlineData(false, "RaftSim 2 ok\n")]
     public void Any_introduction_is_accepted_or_refused(bool isIncoming, string sample)
     {
         using TcpListener listener = new(IPAddress.Loopback, 0);
@@ -50,11 +77,11 @@ public sealed class TcpFuzzTests
                 TcpChannel channel = new(own);
                 Task handshake = isIncoming
                     ? TcpHandshake.AcceptAsync(channel, acceptsStreams: true, needsTls: false, CancellationToken.None)
-                    : TcpHandshake.InitiateAsync(channel, "control", CancellationToken.None);
+                    : TcpHandshake.InitiateAsync(channel, "control", isVersion1: false, CancellationToken.None);
                 handshake.GetAwaiter().GetResult();
                 return null;
             }
-            catch (TcpHandshakeException e)
+            catch (Exception e) when (e is TcpHandshakeException or RedialException)
             {
                 return e.Message;
             }

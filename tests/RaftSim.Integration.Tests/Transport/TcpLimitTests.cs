@@ -154,9 +154,9 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
         }
 
         RawPeer newer = await ConnectAsync(server);
-        await newer.SayAsync("RaftSim 2 control\n");
-        Assert.Equal("RaftSim 1 refused\n", await newer.HearAsync());
-        Assert.Contains("uses transport version 2", await _logger.LineWithAsync("uses transport version"));
+        await newer.SayAsync("RaftSim 3 control\n");
+        Assert.Equal("RaftSim 2 refused\n", await newer.HearAsync());
+        Assert.Contains("uses transport version 3", await _logger.LineWithAsync("uses transport version"));
         _time.Advance(TimeSpan.FromMinutes(2));
         Assert.Contains("Closed 39 more connections", await _logger.LineWithAsync("more connections"));
         Assert.Equal(3, _logger.Lines.Count);

@@ -37,7 +37,7 @@ public sealed class TcpNameTests : IAsyncLifetime, IAsyncDisposable
         ServerAddress name = new($"server.example:{good.Port}");
         Assert.True(sender.TrySend(Message(name, Lane.Control)));
         using RawPeer stranger = await stale.AcceptAsync();
-        Assert.Equal("RaftSim 1 control\n", await stranger.HearAsync());
+        Assert.Equal("RaftSim 2 control\n", await stranger.HearAsync());
         await stranger.SayAsync(answer);
         if (answer.Length == 0)
         {
@@ -62,7 +62,7 @@ public sealed class TcpNameTests : IAsyncLifetime, IAsyncDisposable
             () => Task.FromResult<IPAddress[]>([IPAddress.Loopback, IPAddress.Parse("127.0.0.2")]));
         Assert.True(sender.TrySend(Message(new($"server.example:{port}"), Lane.Control)));
         using RawPeer stranger = await mute.AcceptAsync();
-        Assert.Equal("RaftSim 1 control\n", await stranger.HearAsync());
+        Assert.Equal("RaftSim 2 control\n", await stranger.HearAsync());
         _time.Advance(ConnectTimeout / 2);
         string line = await _logger.LineWithAsync("Cannot reach");
         Assert.Contains("127.0.0.1: no response within 1s; 127.0.0.2: ", line);

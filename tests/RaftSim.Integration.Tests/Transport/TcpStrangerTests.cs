@@ -53,13 +53,13 @@ public sealed class TcpStrangerTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Theory]
-    [InlineData("RaftSim 2 control\n", "uses transport version 2")]
-    [InlineData("RaftSim 1 express\n", "asks for express, which this server does not accept")]
+    [InlineData("RaftSim 3 control\n", "uses transport version 3")]
+    [InlineData("RaftSim 2 express\n", "asks for express, which this server does not accept")]
     public async Task Other_version_is_refused_with_an_answer(string hello, string reason)
     {
         using RawPeer newer = await RawPeer.ConnectAsync(Transport.BoundEndPoint);
         await newer.SayAsync(hello);
-        Assert.Equal("RaftSim 1 refused\n", await newer.HearAsync());
+        Assert.Equal("RaftSim 2 refused\n", await newer.HearAsync());
         Assert.Equal("", await newer.HearAsync());
         Assert.Contains(reason, await _logger.LineWithAsync("Closed a connection"));
         await StillServesAsync();

@@ -116,7 +116,7 @@ public sealed class TcpTransportTests
         Assert.True(a.Send(listener.Address, default, Lane.Control, ServerMessage.Of(new StatsRequest(1))));
         using (RawPeer first = await listener.AcceptAsync())
         {
-            Assert.Equal("RaftSim 1 control\n", await first.HearAsync());
+            Assert.Equal("RaftSim 2 control\n", await first.HearAsync());
         }
 
         ulong round = 1;
@@ -151,7 +151,7 @@ public sealed class TcpTransportTests
 
     [Theory]
     [InlineData("HTTP/1.1 400 Bad Request\r\n\r\n", "the program at that address is not a RaftSim server")]
-    [InlineData("RaftSim 2 refused\n", "it uses transport version 2, but this server uses 1")]
+    [InlineData("RaftSim 3 refused\n", "it uses transport version 3, but this server uses 2")]
     public async Task A_program_that_is_not_a_server_is_reported(string answer, string reason)
     {
         ListeningLogger logger = new();
@@ -160,7 +160,7 @@ public sealed class TcpTransportTests
         TransportEndpoint a = await world.StartAsync();
         Assert.True(a.Send(listener.Address, default, Lane.Bulk, ServerMessage.Of(new StatsRequest(1))));
         using RawPeer stranger = await listener.AcceptAsync();
-        Assert.Equal("RaftSim 1 bulk\n", await stranger.HearAsync());
+        Assert.Equal("RaftSim 2 bulk\n", await stranger.HearAsync());
         await stranger.SayAsync(answer);
         Assert.Equal($"Warning: Cannot reach {listener.Address}: {reason}", await logger.LineWithAsync("Cannot reach"));
     }
@@ -191,12 +191,12 @@ public sealed class TcpTransportTests
     {
         await using TcpHarness world = new();
         (TransportEndpoint a, TransportEndpoint b) = (await world.StartAsync(), await world.StartAsync());
-        using DamagingRelay relay = new(IPEndPoint.Parse(b.Address.Value), damagedByte: 100);
+        using TcpProxy relay = new(b.Address) { DamagedByte = 100 };
         ulong round = 0;
         Assert.True(await world.RunUntilAsync(
             () => b.Count >= 5,
             () => a.Send(relay.Address, b.Id, Lane.Control, ServerMessage.Of(new StatsRequest(++round)))));
-        Assert.Equal(1, relay.Damaged);
+        Assert.InRange(relay.Connections, 2, int.MaxValue);
         ulong[] rounds = [.. b.Arrived.Select(envelope => ((StatsRequest)envelope.Message.Body!).Round)];
         Assert.Equal(rounds.Order().Distinct(), rounds);
         Assert.All(b.Arrived, envelope => Assert.Equal(a.Id, envelope.From));

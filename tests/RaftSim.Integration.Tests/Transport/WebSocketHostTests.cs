@@ -1,206 +1,239 @@
 using System.Net;
 using System.Net.WebSockets;
-using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
-using Microsoft.AspNetCore.Server.Kestrel.Https;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
 using RaftSim.Http;
-using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
-using RaftSim.Integration.Tests.Tls;
 using RaftSim.Raft;
 using RaftSim.Runtime;
-using RaftSim.Server;
-using RaftSim.Testing;
 
 namespace RaftSim.Integration.Tests.Transport;
 
-/// <summary>Tests the WebSocket transport in web applications: authentication, TLS, limits and stopping.</summary>
-public sealed class WebSocketHostTests : IAsyncLifetime, IDisposable
+/// <summary>Tests the WebSocket transport in web applications: start, stop, paths, and the causes of failures.</summary>
+public sealed class WebSocketHostTests
 {
-    private const string Secret = "a secret of some length";
-
-    private readonly int[] _ports = ChildServer.FreePorts(3);
-    private readonly List<WebApplication> _apps = [];
-    private readonly ListeningLogger _log = new();
-
-    // Created on first use, so that the tests without TLS also run under Wine.
-    private TestAuthority? _authority;
-
-    private TestAuthority Authority => _authority ??= new();
-
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public Task DisposeAsync() => Task.WhenAll(_apps.Select(static async app =>
-    {
-        await (app.Lifetime.ApplicationStarted.IsCancellationRequested ? app.StopAsync() : Task.CompletedTask);
-        await app.DisposeAsync();
-    }));
-
-    public void Dispose() => _authority?.Dispose();
+    private static readonly WebHostSetup _anonymous = new() { WebSockets = static options => options.AllowAnonymous = true };
 
     [Theory]
     [InlineData(Engines.Builtin)]
     [InlineData(Engines.DotNext)]
     [Vetted]
-    public Task A_stopping_leader_hands_over_and_its_web_server_ends(string engine) =>
-        StopLeaderAsync(WithSecret, isHttps: false, engine);
+    public async Task A_stopping_leader_hands_over_and_its_web_server_ends(string engine)
+    {
+        await using WebHosts hosts = new(engine: engine);
+        await hosts.StartAllAsync();
+        int leader = await hosts.FindLeaderAsync();
+        ServerHost server = hosts.ServerOf(leader);
+
+        await hosts.StopAsync(leader);
+
+        Assert.NotEqual(RaftRole.Leader, server.Status.Role);
+        await Quick.AddAsync(hosts.ServerOf((leader + 1) % 3), 1);
+        Assert.DoesNotContain(hosts.Log.Lines, static line => line.Contains("unhandled", StringComparison.OrdinalIgnoreCase));
+    }
+
+    [Theory]
+    [InlineData(Engines.Builtin, true)]
+    [InlineData(Engines.DotNext, true)]
+    [InlineData(Engines.Builtin, false)]
+    public async Task A_request_in_flight_uses_Raft_while_its_host_stops(string engine, bool isDecorated)
+    {
+        await using WebHosts hosts = new(engine: engine);
+        (TaskCompletionSource arrived, TaskCompletionSource released) = (new(), new());
+        await hosts.StartAllAsync(new()
+        {
+            Builder = builder => _ = isDecorated ? null : builder.WebHost.UseKestrelCore(),
+            Map = app =>
+            {
+                app.MapRaftWebSockets();
+                app.MapGet("/", async context =>
+                {
+                    await (arrived.TrySetResult() ? released.Task : Task.CompletedTask);
+                    await Quick.AddAsync(context.RequestServices.GetRequiredService<ServerHost>(), 1);
+                });
+            },
+        });
+        int leader = await hosts.FindLeaderAsync();
+        using HttpClient http = new(new SocketsHttpHandler { UseProxy = false });
+        Uri url = new($"http://{hosts.AddressOf(leader)}/");
+        Task<HttpResponseMessage> inFlight = http.GetAsync(url);
+        await arrived.Task.WaitAsync(Quick.SafetyNet);
+
+        Task stopping = hosts.StopAsync(leader);
+        using HttpResponseMessage later = await Quick.RetryAsync(() => http.GetAsync(url), static one => one.IsSuccessStatusCode);
+        released.SetResult();
+
+        Assert.Equal((HttpStatusCode.OK, HttpStatusCode.ServiceUnavailable), ((await inFlight).StatusCode, later.StatusCode));
+        await stopping;
+    }
 
     [Theory]
     [InlineData(Engines.Builtin)]
     [InlineData(Engines.DotNext)]
-    public Task With_HTTPS_a_stopping_leader_hands_over_and_its_web_server_ends(string engine) =>
-        StopLeaderAsync(WithCertificate(Authority), isHttps: true, engine);
+    public async Task A_hosted_service_uses_Raft_while_it_starts_and_stops(string engine)
+    {
+        await using WebHosts hosts = new(engine: engine);
+        await hosts.StartAllAsync(new()
+        {
+            Builder = static builder => builder.Services.AddHostedService<WritingService>(),
+            Map = static app =>
+            {
+                app.MapRaftWebSockets();
+                app.MapGet("/", static context => context.Response.WriteAsync("served"));
+            },
+        });
+        using HttpClient http = new(new SocketsHttpHandler { UseProxy = false });
+        Assert.Equal("served", await http.GetStringAsync(new Uri($"http://{hosts.AddressOf(0)}/")));
+        WritingService service = hosts[0].Services.GetServices<IHostedService>().OfType<WritingService>().Single();
+        service.WritesAtStop = true;
+
+        await hosts.StopAsync(0);
+
+        Assert.Equal(2, service.Writes);
+    }
 
     [Theory]
-    [InlineData(null, null)]
-    [InlineData("X-RaftSim-Secret", "wrong")]
-    [InlineData("X-RaftSim-Secret", Secret)]
-    public async Task A_client_without_the_credentials_is_refused(string? header, string? value)
+    [InlineData(true, "set Secrets instead of AllowAnonymous")]
+    [InlineData(false, "call AddRaftWebSockets after UseKestrel")]
+    public async Task A_start_that_cannot_be_unblocked_is_explained(bool isAnonymous, string advice)
     {
-        await StartAsync(0, WithSecret);
+        await using WebHosts hosts = new();
+        Task explained = hosts.Log.LineWithAsync($"make it a BackgroundService, or {advice}");
 
-        Assert.Equal(HttpStatusCode.Forbidden, await StatusOfAsync(header, value));
-        await _log.LineWithAsync("it does not have the shared secret");
+        await hosts.StartAsync(0, (isAnonymous ? _anonymous : new()) with
+        {
+            Builder = builder =>
+            {
+                _ = isAnonymous ? null : builder.WebHost.UseKestrelCore();
+                builder.Services.AddHostedService(_ => new WaitingService(explained));
+            },
+        });
+
+        Assert.True(explained.IsCompletedSuccessfully);
+    }
+
+    [Theory]
+    [InlineData("group")]
+    [InlineData("group that a proxy adds")]
+    [InlineData("prefix that a proxy strips")]
+    public async Task Servers_find_each_other_under_a_prefix(string prefix)
+    {
+        await using WebHosts hosts = new(servers: 2);
+        bool isStripped = prefix is "prefix that a proxy strips";
+
+        await hosts.StartAllAsync(new()
+        {
+            WebSockets = options => (options.Secret, options.PeerPath) = (WebHosts.Secret, isStripped ? "/app/raft" : null),
+            Map = app =>
+            {
+                app.Use((context, next) =>
+                {
+                    string path = context.Request.Path;
+                    string added = prefix is "group" ? "" : "/internal";
+                    context.Request.Path = isStripped ? path["/app".Length..] : added + path;
+                    return next(context);
+                });
+                app.UseRouting();
+                app.MapGroup(isStripped ? "" : "/internal").MapRaftWebSockets();
+            },
+        });
+    }
+
+    [Theory]
+    [InlineData("mapped port", "set UseTls to false")]
+    [InlineData("not mapped", "must call MapRaftWebSockets; if a proxy or a path base changes the path, set PeerPath")]
+    [InlineData("host filter", "add 127.0.0.1 to its AllowedHosts")]
+    [InlineData("redirection", "it redirects to https://127.0.0.1:444/raft; use the HTTPS ports")]
+    [InlineData("no upgrade", "pass the headers Upgrade and Connection")]
+    [InlineData("HTTP/2", "must allow HTTP/1.1 (Kestrel's Protocols)")]
+    public async Task A_failure_to_connect_names_its_cause_and_the_setting(string cause, string advice)
+    {
+        await using WebHosts hosts = new(servers: 2);
+        _ = cause is "mapped port" ? hosts.AddProxies() : null;
+        WebHostSetup setup = new()
+        {
+            Listen = listen => listen.Protocols = cause is "HTTP/2" ? HttpProtocols.Http2 : HttpProtocols.Http1,
+            Builder = static builder => builder.Services
+                .AddHostFiltering(static filter => filter.AllowedHosts = ["example.test"])
+                .AddHttpsRedirection(static redirection => redirection.HttpsPort = 444),
+            Map = app =>
+            {
+                _ = cause switch
+                {
+                    "host filter" => app.UseHostFiltering(),
+                    "redirection" => app.UseHttpsRedirection(),
+                    "no upgrade" => app.Use(static (context, next) =>
+                    {
+                        context.Request.Headers.Remove("Upgrade");
+                        return next(context);
+                    }),
+                    _ => app,
+                };
+                _ = cause is "not mapped" ? null : app.MapRaftWebSockets();
+            },
+        };
+
+        await hosts.StartAsync(0, setup);
+        await hosts.StartAsync(1, setup);
+
+        Assert.StartsWith("Warning: Cannot reach", await hosts.Log.LineWithAsync(advice), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_browser_is_refused_even_without_authentication()
+    public async Task An_anonymous_endpoint_that_other_machines_can_reach_is_reported()
     {
-        await StartAsync(0, static options => options.AllowAnonymous = true);
+        await using WebHosts hosts = new();
 
-        Assert.Equal(HttpStatusCode.SwitchingProtocols, await StatusOfAsync(null, null));
-        Assert.Equal(HttpStatusCode.Forbidden, await StatusOfAsync("Origin", "http://127.0.0.1"));
-    }
+        await hosts.StartAsync(0, _anonymous);
+        await hosts.StartAsync(1, _anonymous with { Bind = IPAddress.Any });
 
-    [Fact]
-    public async Task A_server_with_another_secret_learns_that_it_is_refused()
-    {
-        await StartAsync(0, WithSecret);
-        await StartAsync(1, static options => options.Secret = Secret + "?");
-
-        await _log.LineWithAsync("does not accept this server's credentials");
-    }
-
-    [Fact]
-    public async Task With_HTTPS_a_client_certificate_from_another_authority_is_refused()
-    {
-        using TestAuthority other = new("other authority");
-        await StartAsync(0, WithCertificate(Authority), isHttps: true);
-        await StartAsync(1, WithCertificate(other), isHttps: true);
-
-        await _log.LineWithAsync("its certificate is not signed by a CA in CertificateAuthority");
-    }
-
-    [Fact]
-    public async Task With_HTTPS_the_secret_is_not_sent_to_a_web_server_that_is_not_trusted()
-    {
-        await StartAsync(0, WithSecret, isHttps: true);
-        await StartAsync(1, WithSecret, isHttps: true);
-
-        await _log.LineWithAsync("The remote certificate is invalid");
+        Assert.Equal(
+            $"Warning: Other machines can reach s1 at 0.0.0.0:{hosts.PortOf(1)}, which has no authentication of servers "
+            + "(RaftWebSocketOptions.Secrets) and no HTTPS between servers",
+            await hosts.Log.LineWithAsync("Other machines"));
     }
 
     [Fact]
     public async Task A_frame_that_is_too_large_ends_its_connection()
     {
-        await StartAsync(0, static options => options.AllowAnonymous = true);
+        await using WebHosts hosts = new();
+        await hosts.StartAsync(0, _anonymous);
         using ClientWebSocket client = new() { Options = { Proxy = null } };
-        await client.ConnectAsync(new($"ws://127.0.0.1:{_ports[0]}/raft"), CancellationToken.None);
+        await client.ConnectAsync(new($"ws://{hosts.AddressOf(0)}/raft"), CancellationToken.None);
         await client.SendAsync("RaftSim 1 bulk\n"u8.ToArray(), WebSocketMessageType.Binary, true, CancellationToken.None);
         await client.ReceiveAsync(new byte[64], CancellationToken.None);
 
         await client.SendAsync(new byte[] { 0, 0, 0, 2, 0, 0, 0, 0 }, WebSocketMessageType.Binary, true, CancellationToken.None);
 
-        await _log.LineWithAsync("a frame of 33554432 bytes");
+        await hosts.Log.LineWithAsync("a frame of 33554432 bytes");
         await Assert.ThrowsAsync<WebSocketException>(() => client.ReceiveAsync(new byte[64], CancellationToken.None));
     }
 
-    [Theory]
-    [InlineData(null, "Secret: must be set, unless ClientCertificate or AllowAnonymous is")]
-    [InlineData("short", "Secret: must have at least 16 characters, not 5")]
-    public async Task A_program_without_authentication_does_not_start(string? secret, string problem)
+    private sealed class WritingService(ServerHost server) : IHostedService
     {
-        Exception failure =
-            await Assert.ThrowsAsync<OptionsValidationException>(() => StartAsync(0, options => options.Secret = secret));
+        public bool WritesAtStop { get; set; }
 
-        Assert.Contains(problem, failure.Message, StringComparison.Ordinal);
-    }
+        public int Writes { get; private set; }
 
-    private static void WithSecret(RaftWebSocketOptions options) => options.Secret = Secret;
+        public Task StartAsync(CancellationToken cancellationToken) => WriteAsync();
 
-    private static ServerHost ServerOf(WebApplication app) => app.Services.GetRequiredService<ServerHost>();
+        public Task StopAsync(CancellationToken cancellationToken) => WritesAtStop ? WriteAsync() : Task.CompletedTask;
 
-    private Action<RaftWebSocketOptions> WithCertificate(TestAuthority issuer) => options =>
-    {
-        options.ClientCertificate = TestAuthority.Load(issuer.Issue());
-        options.CertificateAuthority = X509CertificateLoader.LoadCertificateFromFile(Authority.CaFile);
-    };
-
-    // The shutdown timeout is infinite, so a web server that waited for the peers' connections would hang.
-    private async Task StopLeaderAsync(Action<RaftWebSocketOptions> configure, bool isHttps, string engine)
-    {
-        for (int server = 0; server < 3; server++)
+        private async Task WriteAsync()
         {
-            await StartAsync(server, configure, isHttps, engine);
+            await Quick.AddAsync(server, 1);
+            Writes++;
         }
-
-        await Quick.AddAsync(ServerOf(_apps[0]), 1);
-        using PeriodicTimer poll = new(Quick.StateInterval);
-        WebApplication? leader = await Quick.RetryAsync(
-            async () => await poll.WaitForNextTickAsync()
-                ? _apps.Find(static app => ServerOf(app).Status is { Role: RaftRole.Leader, Configuration.VoterCount: 3 })
-                : null,
-            static found => found is null);
-        await leader!.StopAsync().WaitAsync(Quick.SafetyNet);
-
-        Assert.NotEqual(RaftRole.Leader, ServerOf(leader).Status.Role);
-        await Quick.AddAsync(ServerOf(_apps.First(app => app != leader)), 1);
     }
 
-    private async Task<HttpStatusCode> StatusOfAsync(string? header, string? value)
+    private sealed class WaitingService(Task awaited) : IHostedService
     {
-        using ClientWebSocket client = new() { Options = { CollectHttpResponseDetails = true, Proxy = null } };
-        client.Options.SetRequestHeader(header ?? "X-Other", value);
-        await client.ConnectAsync(new($"ws://127.0.0.1:{_ports[0]}/raft"), CancellationToken.None)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        return client.HttpStatusCode;
-    }
+        public Task StartAsync(CancellationToken cancellationToken) => awaited;
 
-    private async Task StartAsync(
-        int server, Action<RaftWebSocketOptions> configure, bool isHttps = false, string engine = Engines.Builtin)
-    {
-        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new());
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, _ports[server], listen =>
-            _ = !isHttps ? listen : listen.UseHttps(new HttpsConnectionAdapterOptions
-            {
-                ServerCertificate = TestAuthority.Load(Authority.Issue()),
-                ClientCertificateMode = ClientCertificateMode.AllowCertificate,
-                ClientCertificateValidation = static (_, _, _) => true,
-            })));
-        builder.Logging.AddProvider(_log.AsProvider());
-        builder.Services.AddRoutingCore().AddSingleton<IStateMachine>(new SumMachine())
-            .Configure<HostOptions>(static host => host.ShutdownTimeout = Timeout.InfiniteTimeSpan)
-            .AddRaftWebSockets(configure)
-            .AddRaftServer(
-                options =>
-                {
-                    Quick.Configure(options);
-                    (options.Name, options.Engine, options.Ephemeral) = ($"s{server}", Engines.Of(engine), true);
-                    options.Tcp = TestTransports.WithShortBackoff;
-                    for (int peer = 0; peer < _ports.Length; peer++)
-                    {
-                        options.Peers.Add(new($"s{peer}", new($"127.0.0.1:{_ports[peer]}")));
-                    }
-                },
-                exitOnUncaughtFailure: false);
-        WebApplication app = builder.Build();
-        _apps.Add(app);
-        app.MapRaftWebSockets();
-        await app.StartAsync();
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     }
 }

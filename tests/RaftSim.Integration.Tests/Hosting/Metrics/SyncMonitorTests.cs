@@ -27,9 +27,8 @@ public sealed class SyncMonitorTests
         SyncMonitor monitor = new(time, TimeSpan.FromSeconds(1), static (_, _) => { }, _ => warnings++);
         foreach (int milliseconds in syncs)
         {
-            long startedAt = monitor.Begin();
+            using SyncMonitor.Measurement sync = monitor.Measure();
             time.Advance(TimeSpan.FromMilliseconds(milliseconds));
-            monitor.End(startedAt);
         }
 
         return warnings;

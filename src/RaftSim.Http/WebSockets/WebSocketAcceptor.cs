@@ -1,0 +1,128 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Net.WebSockets;
+using System.Security.Cryptography;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http;
+using RaftSim.Runtime;
+
+namespace RaftSim.Http;
+
+/// <summary>Authenticates the upgrade requests of other servers, and passes their WebSockets to the transport.</summary>
+/// <param name="transport">The transport.</param>
+/// <param name="self">The address that this server advertises.</param>
+/// <param name="legacy">The policy for servers of version 0.4.0; <see langword="null"/> if they are refused.</param>
+internal sealed class WebSocketAcceptor(TcpTransport transport, ServerAddress self, LegacySecretPolicy? legacy)
+{
+    /// <summary>Serves a request until its connection ends.</summary>
+    public Task AcceptAsync(HttpContext context, WebSocketCredentials credentials)
+    {
+        // Browsers always send Origin, and would present the user's client certificate on behalf of any web page.
+        IHeaderDictionary headers = context.Request.Headers;
+        if ((headers.Origin.Count > 0 ? "it comes from a browser" : credentials.FindClientCertificateError(context)) is { } error)
+        {
+            return Refuse(context, error);
+        }
+
+        CancellationToken revoked = credentials.Revocation.Token;
+        if (credentials.Keys.Count == 0)
+        {
+            return ServeAsync(context, socket => new(socket, revoked));
+        }
+
+        if (HandshakeMessage.Verify(headers[WebSocketHeaders.Hello].ToString(), credentials.Keys, null) is var (hello, key))
+        {
+            return ChallengeAsync(context, hello, key, revoked);
+        }
+
+        if (credentials.LegacySecret is not { } expected
+            || !HandshakeMessage.AreEqual(headers[WebSocketHeaders.LegacySecret].ToString(), expected))
+        {
+            return Refuse(context, "it does not have the shared secret");
+        }
+
+        return legacy is { Retired.IsCancellationRequested: false }
+            ? ServeLegacyAsync(context, legacy, revoked)
+            : Refuse(context, "it has the credential of version 0.4.0, which no member needs any more; upgrade it");
+    }
+
+    private static string RemoteOf(HttpContext context) => context.Connection.RemoteIpAddress is { } ip
+        ? new IPEndPoint(ip, context.Connection.RemotePort).ToString()
+        : context.Connection.Id;
+
+    private Task Refuse(HttpContext context, string reason)
+    {
+        transport.Rejections.Add(TcpRejection.Certificate, RemoteOf(context), reason);
+        context.Response.StatusCode = StatusCodes.Status403Forbidden;
+        return Task.CompletedTask;
+    }
+
+    private Task ChallengeAsync(HttpContext context, HandshakeMessage hello, byte[] key, CancellationToken revoked)
+    {
+        HandshakeMessage challenge = new(self, hello.From, legacy is { Retired.IsCancellationRequested: true });
+        context.Response.Headers[WebSocketHeaders.Challenge] = challenge.ToHeader([key], hello);
+
+        // The hello has come through an alias, or through a relay. The sender will connect to this server's own address.
+        if (!hello.To.IsSameAs(self))
+        {
+            context.Response.StatusCode = StatusCodes.Status421MisdirectedRequest;
+            return Task.CompletedTask;
+        }
+
+        return ServeAsync(context, socket => new(socket, revoked) { Authenticate = VerifyProofAsync });
+
+        async Task VerifyProofAsync(Stream connection, CancellationToken cancellation)
+        {
+            byte[] proof = new byte[HandshakeMessage.ProofBytes];
+            await connection.ReadExactlyAsync(proof, cancellation).ConfigureAwait(false);
+            if (!CryptographicOperations.FixedTimeEquals(proof, challenge.ProofOf(key, hello)))
+            {
+                throw new TcpHandshakeException("it has not proved the shared secret") { Cause = TcpRejection.Certificate };
+            }
+
+            legacy?.RecordUpgradedPeer(hello);
+        }
+    }
+
+    private async Task ServeLegacyAsync(HttpContext context, LegacySecretPolicy policy, CancellationToken revoked)
+    {
+        using CancellationTokenSource linked = CancellationTokenSource.CreateLinkedTokenSource(revoked, policy.Retired);
+        ServerAddress sender = default;
+        await ServeAsync(context, socket => new(socket, linked.Token)
+        {
+            SenderIdentified = address => policy.RecordLegacyConnection(sender = address, isOpen: true),
+        }).ConfigureAwait(false);
+        policy.RecordLegacyConnection(sender, isOpen: false);
+    }
+
+    private async Task ServeAsync(HttpContext context, Func<WebSocket, WebSocketConnection> describe)
+    {
+        if (!context.WebSockets.IsWebSocketRequest)
+        {
+            context.Response.StatusCode = StatusCodes.Status400BadRequest;
+            return;
+        }
+
+        WebSocket socket;
+        try
+        {
+            // Version 0.4.0 sends neither this header nor keepalives.
+            if (!context.Request.Headers.ContainsKey(WebSocketHeaders.Version)
+                && context.Features.Get<IConnectionSocketFeature>()?.Socket is { ProtocolType: ProtocolType.Tcp } tcp)
+            {
+                TcpSockets.Configure(tcp, transport.Options.WriteTimeout);
+            }
+
+            socket = await context.WebSockets
+                .AcceptWebSocketAsync(new WebSocketAcceptContext { KeepAliveInterval = WebSocketDialer.PongInterval })
+                .ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException or OperationCanceledException)
+        {
+            TcpTransport.Log.Gone(transport.Logger, RemoteOf(context), e.Message);
+            return;
+        }
+
+        await transport.ServeAsync(describe(socket), RemoteOf(context)).ConfigureAwait(false);
+    }
+}

@@ -1,0 +1,59 @@
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+
+namespace RaftSim.Http;
+
+/// <summary>Holds the latest valid options of the WebSocket transport, and revokes credentials that a reload removes.</summary>
+internal sealed class WebSocketSettings(IOptionsMonitor<RaftWebSocketOptions> monitor, ILoggerFactory loggers) : IDisposable
+{
+    private readonly Lock _gate = new();
+    private readonly ILogger _logger = WebSocketLog.LoggerOf(loggers);
+    private IDisposable? _subscription;
+    private volatile WebSocketCredentials? _current;
+
+    /// <summary>The path at which the endpoint is mapped. A reload does not change it.</summary>
+    public string Path => field ??= monitor.CurrentValue.Path;
+
+    /// <summary>The credentials and options for new connections.</summary>
+    public WebSocketCredentials Current => _current ?? Load();
+
+    /// <summary>Loads the options once. Throws <see cref="OptionsValidationException"/> if they are invalid.</summary>
+    public WebSocketCredentials Load()
+    {
+        lock (_gate)
+        {
+            if (_current is null && monitor.CurrentValue.Validate() is { } problem)
+            {
+                throw new OptionsValidationException(
+                    Options.DefaultName, typeof(Runtime.RaftServerOptions), [$"WebSockets: {problem}"]);
+            }
+
+            _subscription ??= monitor.OnChange(Reload);
+            return _current ??= new(monitor.CurrentValue, previous: null);
+        }
+    }
+
+    public void Dispose() => _subscription?.Dispose();
+
+    private void Reload(RaftWebSocketOptions options)
+    {
+        if (options.Validate() is { } problem)
+        {
+            WebSocketLog.ReloadRefused(_logger, problem);
+            return;
+        }
+
+        lock (_gate)
+        {
+            WebSocketCredentials previous = Current;
+            _current = new(options, previous);
+            bool revokes = _current.Revocation != previous.Revocation;
+            if (revokes)
+            {
+                previous.Revocation.Cancel();
+            }
+
+            WebSocketLog.Reloaded(_logger, revokes ? "all connections are reopened" : "open connections continue");
+        }
+    }
+}

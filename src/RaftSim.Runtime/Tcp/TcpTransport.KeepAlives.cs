@@ -1,0 +1,73 @@
+using System.Collections.Concurrent;
+
+namespace RaftSim.Runtime;
+
+/// <summary>End-to-end keepalives. Those of TCP end at the first proxy.</summary>
+public sealed partial class TcpTransport
+{
+    private readonly ConcurrentDictionary<KeepAliveStream, bool> _streams = new();
+    private ITimer? _keepAliveTimer;
+
+    /// <summary>Returns a connection as a stream, with keepalives if the peer supports them.</summary>
+    /// <param name="channel">The connection.</param>
+    /// <param name="disposed">As in <see cref="TransportChannel.ToStream"/>.</param>
+    internal Stream ToStream(TransportChannel channel, Action? disposed = null)
+    {
+        if (!channel.HasKeepAlives)
+        {
+            return channel.ToStream(disposed);
+        }
+
+        KeepAliveStream stream =
+            new(channel.ToStream(disposed), new(Options.WriteTimeout), closed => _streams.TryRemove(closed, out _));
+        _streams[stream] = true;
+        if (Closing.IsCancellationRequested)
+        {
+            CloseStreams();
+        }
+
+        return stream;
+    }
+
+    // The timer fires once at a time. A periodic one would fire several times in a row after the thread pool has stalled.
+    private void StartKeepAlives()
+    {
+        _keepAliveTimer = Options.SystemTime.CreateTimer(
+            _ => SendKeepAlives(), null, KeepAliveTimeout.Interval, Timeout.InfiniteTimeSpan);
+    }
+
+    private void SendKeepAlives()
+    {
+        foreach ((TcpIncomingConnection connection, _) in _incoming)
+        {
+            connection.CheckKeepAlive();
+            if (connection.Sender is var (address, lane) && _peers.TryGetValue(address, out TcpPeer? sender))
+            {
+                sender.RecordIncoming(lane, connection.AcceptedAt);
+            }
+        }
+
+        foreach ((_, TcpPeer peer) in _peers)
+        {
+            peer.SendKeepAlives();
+        }
+
+        foreach ((KeepAliveStream stream, _) in _streams)
+        {
+            stream.Tick();
+        }
+
+        lock (_gate)
+        {
+            _ = _isClosed || _keepAliveTimer!.Change(KeepAliveTimeout.Interval, Timeout.InfiniteTimeSpan);
+        }
+    }
+
+    private void CloseStreams()
+    {
+        foreach ((KeepAliveStream stream, _) in _streams)
+        {
+            stream.Abort("the transport was disposed");
+        }
+    }
+}

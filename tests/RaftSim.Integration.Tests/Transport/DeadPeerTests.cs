@@ -1,0 +1,127 @@
+using System.Net;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Runtime;
+using RaftSim.Server;
+using RaftSim.Testing;
+
+namespace RaftSim.Integration.Tests.Transport;
+
+/// <summary>Tests the keepalives through a proxy, whose own TCP stack acknowledges everything.</summary>
+public sealed class DeadPeerTests
+{
+    private static readonly ServerMessage _small = ServerMessage.Of(new StatsRequest(1));
+
+    [Fact]
+    public async Task Every_lane_and_both_ends_of_a_stream_detect_a_silent_path()
+    {
+        ListeningLogger log = new();
+        await using TcpHarness world = new(logger: log);
+        (TransportEndpoint a, TransportEndpoint b) = (await world.StartAsync(), await world.StartAsync());
+        using TcpProxy proxy = new(b.Address);
+        (Stream outgoing, Stream incoming) = await OpenStreamAsync(a, b, proxy);
+        SendOnEveryLane(a, proxy);
+        Assert.True(await world.RunUntilAsync(() => b.Count == 3));
+
+        proxy.Silence();
+
+        await Task.WhenAll(Enum.GetValues<Lane>().Select(lane =>
+            log.LineWithAsync($"The {lane} connection to {proxy.Address} ended: no keepalive arrived for 5 s")));
+        await Assert.ThrowsAsync<IOException>(() => outgoing.ReadAsync(new byte[1]).AsTask().WaitAsync(Quick.SafetyNet));
+        await Assert.ThrowsAsync<IOException>(() => incoming.ReadAsync(new byte[1]).AsTask().WaitAsync(Quick.SafetyNet));
+        SendOnEveryLane(a, proxy);
+        Assert.True(await world.RunUntilAsync(() => b.Count == 6));
+    }
+
+    // The message takes twice the timeout. Meanwhile the other connections are idle, and nobody reads the stream.
+    [Fact]
+    public async Task A_slow_link_and_idle_connections_outlast_the_timeouts()
+    {
+        await using TcpHarness world = new();
+        (TransportEndpoint a, TransportEndpoint b) = (await world.StartAsync(), await world.StartAsync());
+        using TcpProxy proxy = new(b.Address) { BytesPerSecond = 100_000, IdleTimeout = TimeSpan.FromSeconds(4) };
+        (Stream outgoing, Stream incoming) = await OpenStreamAsync(a, b, proxy);
+        SendOnEveryLane(a, proxy);
+        ForwardedRequest large = new(new(a.Id, 1, 1), new ProposeRequest(new byte[1_000_000])) { Term = new(1) };
+
+        Assert.True(a.Send(proxy.Address, b.Id, Lane.Bulk, ServerMessage.Of(large)));
+
+        Assert.True(await world.RunUntilAsync(() => b.Count == 4));
+        SendOnEveryLane(a, proxy);
+        await outgoing.WriteAsync(new byte[] { 7 });
+        Assert.Equal(7, await Quick.OnThreadAsync(incoming.ReadByte));
+        Assert.True(await world.RunUntilAsync(() => b.Count == 7));
+        Assert.Equal(4, proxy.Connections);
+    }
+
+    [Fact]
+    public async Task What_is_written_before_a_stream_is_disposed_arrives_on_a_slow_link()
+    {
+        await using TcpHarness world = new();
+        (TransportEndpoint a, TransportEndpoint b) = (await world.StartAsync(), await world.StartAsync());
+        using TcpProxy proxy = new(b.Address) { BytesPerSecond = 100_000 };
+        (Stream outgoing, Stream incoming) = await OpenStreamAsync(a, b, proxy);
+        byte[] written = [.. Enumerable.Range(0, 300_000).Select(static number => (byte)(number % 251))];
+        await using MemoryStream read = new();
+        Task reading = incoming.CopyToAsync(read);
+
+        await outgoing.WriteAsync(written);
+        await outgoing.DisposeAsync();
+
+        await reading.WaitAsync(Quick.SafetyNet);
+        Assert.Equal(written, read.ToArray());
+    }
+
+    [Fact]
+    public async Task A_server_without_keepalives_is_reached_and_reconnected_when_it_connects_anew()
+    {
+        await using TcpHarness world = new();
+        TransportEndpoint a = await world.StartAsync();
+        using RawListener old = new();
+        Assert.True(a.Send(old.Address, default, Lane.Control, _small));
+        using RawPeer refused = await old.AcceptAsync();
+        Assert.Equal("RaftSim 2 control\n", await refused.HearAsync());
+        await refused.SayAsync("RaftSim 1 refused\n");
+        using RawPeer lane = await old.AcceptAsync();
+        Assert.Equal("RaftSim 1 control\n", await lane.HearAsync());
+        await lane.SayAsync("RaftSim 1 ok\n");
+        Assert.Equal(a.Id, (await lane.HearFrameAsync()).From);
+
+        using RawPeer before = await ConnectAsync();
+        using RawPeer after = await ConnectAsync();
+
+        Assert.Equal("", await lane.HearAsync());
+
+        async Task<RawPeer> ConnectAsync()
+        {
+            RawPeer peer = await RawPeer.IntroducedAsync(IPEndPoint.Parse(a.Address.Value));
+            await peer.SayAsync(RawPeer.Frame(RawPeer.Body(a.Address, 1, from: old.Address)));
+            return peer;
+        }
+    }
+
+    [Theory]
+    [InlineData(Engines.Builtin)]
+    [InlineData(Engines.DotNext)]
+    public async Task A_cluster_on_WebSockets_recovers_when_all_its_connections_fall_silent(string engine)
+    {
+        await using WebHosts hosts = new(engine: engine);
+        TcpProxy[] proxies = hosts.AddProxies();
+        await hosts.StartAllAsync(WebHostSetup.BehindPlainProxy);
+
+        Array.ForEach(proxies, static proxy => proxy.Silence());
+
+        await hosts.WriteThroughAllAsync();
+        await hosts.Log.LineWithAsync("ended: no keepalive arrived for 5 s");
+    }
+
+    private static void SendOnEveryLane(TransportEndpoint from, TcpProxy to) =>
+        Assert.All(Enum.GetValues<Lane>(), lane => Assert.True(from.Send(to.Address, default, lane, _small)));
+
+    private static async Task<(Stream Outgoing, Stream Incoming)> OpenStreamAsync(
+        TransportEndpoint from, TransportEndpoint to, TcpProxy proxy)
+    {
+        TaskCompletionSource<Stream> accepted = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        ((IStreamTransport)to.Transport!).TakeStreams(accepted.SetResult);
+        return (await ((IStreamTransport)from.Transport!).OpenStreamAsync(proxy.Address), await accepted.Task);
+    }
+}

@@ -1,0 +1,144 @@
+using System.Net;
+using System.Net.WebSockets;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using RaftSim.Http;
+using RaftSim.Integration.Tests.Cli;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Raft;
+using RaftSim.Runtime;
+using RaftSim.Server;
+using RaftSim.Testing;
+
+namespace RaftSim.Integration.Tests.Transport;
+
+/// <summary>How one of the <see cref="WebHosts"/> is set up.</summary>
+internal sealed record WebHostSetup
+{
+    public static WebHostSetup BehindPlainProxy { get; } =
+        new() { WebSockets = static options => (options.Secret, options.UseTls) = (WebHosts.Secret, false) };
+
+    public Action<RaftWebSocketOptions> WebSockets { get; init; } = static options => options.Secret = WebHosts.Secret;
+
+    public Action<RaftServerOptions>? Server { get; init; }
+
+    public Action<ListenOptions>? Listen { get; init; }
+
+    public Action<WebApplicationBuilder>? Builder { get; init; }
+
+    public Action<WebApplication> Map { get; init; } = static app => app.MapRaftWebSockets();
+
+    public IPAddress Bind { get; init; } = IPAddress.Loopback;
+}
+
+/// <summary>Web applications whose servers form a cluster over WebSockets. One more port is free for a listener.</summary>
+internal sealed class WebHosts(int servers = 3, string engine = Engines.Builtin) : IAsyncDisposable
+{
+    public const string Secret = "a secret of some length";
+
+    private readonly int[] _ports = ChildServer.FreePorts(servers + 1);
+    private readonly WebApplication?[] _apps = new WebApplication?[servers + 1];
+    private readonly TcpProxy?[] _proxies = new TcpProxy?[servers + 1];
+
+    public ListeningLogger Log { get; } = new();
+
+    public WebApplication this[int server] => _apps[server]!;
+
+    public int PortOf(int server) => _ports[server];
+
+    /// <summary>Returns the address that a server advertises.</summary>
+    public ServerAddress AddressOf(int server) => _proxies[server]?.Address ?? new($"127.0.0.1:{_ports[server]}");
+
+    public ServerHost ServerOf(int server) => this[server].Services.GetRequiredService<ServerHost>();
+
+    /// <summary>Puts a proxy before every server. Must be called before they start.</summary>
+    public TcpProxy[] AddProxies() =>
+        [.. Enumerable.Range(0, servers).Select(server => _proxies[server] = new(AddressOf(server)))];
+
+    /// <summary>Starts all servers at once, and waits for a write.</summary>
+    public async Task StartAllAsync(WebHostSetup? setup = null)
+    {
+        await Task.WhenAll(Enumerable.Range(0, servers).Select(server => StartAsync(server, setup))).WaitAsync(Quick.SafetyNet);
+        await WriteThroughAllAsync();
+    }
+
+    /// <summary>Starts a server, or restarts it.</summary>
+    public async Task StartAsync(int server, WebHostSetup? setup = null)
+    {
+        await StopAsync(server);
+        setup ??= new();
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new());
+        builder.WebHost.UseKestrelCore()
+            .ConfigureKestrel(kestrel => kestrel.Listen(setup.Bind, _ports[server], listen => setup.Listen?.Invoke(listen)));
+        builder.Logging.AddProvider(Log.AsProvider());
+
+        // A web server that waited for the peers' connections would hang.
+        builder.Services.AddRoutingCore().AddSingleton<IStateMachine>(new SumMachine())
+            .Configure<HostOptions>(static host => host.ShutdownTimeout = Timeout.InfiniteTimeSpan)
+            .AddRaftWebSockets(setup.WebSockets)
+            .AddRaftServer(options => Configure(options, server, setup), exitOnUncaughtFailure: false);
+        setup.Builder?.Invoke(builder);
+        WebApplication app = _apps[server] = builder.Build();
+        setup.Map(app);
+        await app.StartAsync();
+    }
+
+    public async Task StopAsync(int server)
+    {
+        if (Interlocked.Exchange(ref _apps[server], null) is { } app)
+        {
+            bool hasStarted = app.Lifetime.ApplicationStarted.IsCancellationRequested;
+            await (hasStarted ? app.StopAsync().WaitAsync(Quick.SafetyNet) : Task.CompletedTask);
+            await app.DisposeAsync();
+        }
+    }
+
+    public Task WriteThroughAllAsync() =>
+        Task.WhenAll(Enumerable.Range(0, servers).Select(server => Quick.AddAsync(ServerOf(server), 1)));
+
+    /// <summary>Waits until a server leads all as voters, and returns its number.</summary>
+    public async Task<int> FindLeaderAsync()
+    {
+        using PeriodicTimer poll = new(Quick.StateInterval);
+        return await Quick.RetryAsync(
+            async () => !await poll.WaitForNextTickAsync() ? -1 : Enumerable.Range(0, servers).FirstOrDefault(
+                server => ServerOf(server).Status is { Role: RaftRole.Leader } status
+                    && status.Configuration.VoterCount == servers,
+                -1),
+            static found => found < 0);
+    }
+
+    /// <summary>Sends an upgrade request with a header to a server, and returns the response.</summary>
+    public async Task<(HttpStatusCode Status, string? Challenge)> UpgradeAsync(int server, string header, string? value)
+    {
+        using ClientWebSocket client = new() { Options = { CollectHttpResponseDetails = true, Proxy = null } };
+        client.Options.SetRequestHeader(header, value);
+        await client.ConnectAsync(new($"ws://127.0.0.1:{_ports[server]}/raft"), CancellationToken.None)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        return (client.HttpStatusCode, client.HttpResponseHeaders?.GetValueOrDefault(WebSocketHeaders.Challenge)?.Single());
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await Task.WhenAll(Enumerable.Range(0, _apps.Length).Select(StopAsync));
+        Array.ForEach(_proxies, static proxy => proxy?.Dispose());
+    }
+
+    private void Configure(RaftServerOptions options, int server, WebHostSetup setup)
+    {
+        Quick.Configure(options);
+        Quick.KeepDeadServers(options);
+        (options.Name, options.Engine, options.Tcp) = ($"s{server}", Engines.Of(engine), TestTransports.WithShortBackoff);
+        for (int peer = 0; peer < servers; peer++)
+        {
+            options.Peers.Add(new($"s{peer}", AddressOf(peer)));
+        }
+
+        setup.Server?.Invoke(options);
+        options.Ephemeral = options.DataFolder is null;
+    }
+}

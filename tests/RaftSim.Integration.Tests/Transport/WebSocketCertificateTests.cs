@@ -1,0 +1,108 @@
+using System.Security.Cryptography.X509Certificates;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Server.Kestrel.Https;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Integration.Tests.Tls;
+
+namespace RaftSim.Integration.Tests.Transport;
+
+/// <summary>Tests the WebSocket transport with HTTPS and client certificates.</summary>
+public sealed class WebSocketCertificateTests : IDisposable
+{
+    private readonly TestAuthority _authority = new();
+    private readonly TestAuthority _other = new("other authority");
+
+    public void Dispose()
+    {
+        _authority.Dispose();
+        _other.Dispose();
+    }
+
+    [Fact]
+    public async Task A_client_certificate_from_another_authority_is_refused()
+    {
+        await using WebHosts hosts = new();
+        await hosts.StartAsync(0, MutualTls(_authority, _authority));
+        await hosts.StartAsync(1, MutualTls(_other, _authority) with { Listen = Https(_authority).Listen });
+
+        await hosts.Log.LineWithAsync("its certificate is not signed by a CA in CertificateAuthority");
+    }
+
+    [Theory]
+    [InlineData(null, "its HTTPS certificate is not trusted (PartialChain); for a private CA, set CertificateAuthority")]
+    [InlineData(false, "if it serves HTTPS, set UseTls to true")]
+    public async Task A_failure_to_connect_by_HTTPS_names_the_setting(bool? usesTls, string advice)
+    {
+        await using WebHosts hosts = new();
+        WebHostSetup setup =
+            Https(_authority) with { WebSockets = options => (options.Secret, options.UseTls) = (WebHosts.Secret, usesTls) };
+        await hosts.StartAsync(0, setup);
+        await hosts.StartAsync(1, setup);
+
+        await hosts.Log.LineWithAsync(advice);
+    }
+
+    [Fact]
+    public async Task A_client_certificate_from_an_intermediate_is_accepted_by_a_server_that_knows_only_the_root()
+    {
+        using TestAuthority intermediate = new("intermediate", _authority);
+        await using WebHosts hosts = new(servers: 2);
+        WebHostSetup setup = MutualTls(intermediate, _authority);
+        await hosts.StartAsync(0, MutualTls(_authority, _authority));
+        await hosts.StartAsync(1, setup with
+        {
+            Listen = Https(_authority).Listen,
+            WebSockets = setup.WebSockets + (options => options.IntermediateCertificates.Add(CertificateOf(intermediate))),
+        });
+
+        await hosts.WriteThroughAllAsync();
+    }
+
+    [Theory]
+    [InlineData(Engines.Builtin)]
+    [InlineData(Engines.DotNext)]
+    public async Task The_CA_and_all_certificates_rotate_by_three_rolling_restarts(string engine)
+    {
+        using TemporaryFolder folder = new();
+        await using WebHosts hosts = new(engine: engine);
+        await hosts.StartAllAsync(Stored(MutualTls(_authority, _authority)));
+
+        foreach (WebHostSetup step in (WebHostSetup[])
+            [MutualTls(_authority, _authority, _other), MutualTls(_other, _authority, _other), MutualTls(_other, _other)])
+        {
+            for (int server = 0; server < 3; server++)
+            {
+                await hosts.StartAsync(server, Stored(step));
+                await hosts.WriteThroughAllAsync();
+            }
+        }
+
+        Assert.DoesNotContain(hosts.Log.Lines, static line => line.Contains("not signed", StringComparison.Ordinal));
+
+        WebHostSetup Stored(WebHostSetup setup) =>
+            setup with { Server = options => options.DataFolder = Path.Combine(folder.Path, options.Name) };
+    }
+
+    private static X509Certificate2 CertificateOf(TestAuthority authority) =>
+        X509CertificateLoader.LoadCertificateFromFile(authority.CaFile);
+
+    private static WebHostSetup Https(TestAuthority issuer) => new()
+    {
+        Listen = listen => listen.UseHttps(new HttpsConnectionAdapterOptions
+        {
+            ServerCertificate = TestAuthority.Load(issuer.Issue()),
+            ClientCertificateMode = ClientCertificateMode.AllowCertificate,
+            ClientCertificateValidation = static (_, _, _) => true,
+        }),
+    };
+
+    private static WebHostSetup MutualTls(TestAuthority issuer, params TestAuthority[] trusted) => Https(issuer) with
+    {
+        WebSockets = options =>
+        {
+            options.ClientCertificate = TestAuthority.Load(issuer.Issue());
+            options.CertificateAuthority = CertificateOf(trusted[0]);
+            options.AdditionalCertificateAuthorities.AddRange(trusted[1..].Select(CertificateOf).ToArray());
+        },
+    };
+}
