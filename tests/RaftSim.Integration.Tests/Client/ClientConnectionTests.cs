@@ -29,6 +29,18 @@ public sealed class ClientConnectionTests
     }
 
     [Fact]
+    public async Task A_local_cluster_cannot_name_another_host()
+    {
+        using StoppedServerHandler server = new();
+        using ClusterClient client =
+            new(new ClusterClientOptions { Address = "a:1", Handler = () => server, RetryTime = Quick.SafetyNet });
+
+        await client.GetVariableAsync("a");
+
+        Assert.Equal("a:2", server.LastAuthority);
+    }
+
+    [Fact]
     public async Task A_connection_that_is_reset_as_it_opens_is_retried()
     {
         using ResettingHandler server = new();
@@ -189,6 +201,22 @@ public sealed class ClientConnectionTests
             TaskCompletionSource<HttpResponseMessage> never = new();
             cancellationToken.Register(() => never.SetCanceled(cancellationToken));
             return never.Task;
+        }
+    }
+
+    // Responds on port 1 as a killed server of `raftsim cluster` does, but lists a server on another host.
+    private sealed class StoppedServerHandler : HttpMessageHandler
+    {
+        private const string Servers = """{"Servers":[{"State":"killed","Http":"a:1"},{"State":"running","Http":"b:2"}]}""";
+
+        public string? LastAuthority { get; private set; }
+
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            LastAuthority = request.RequestUri!.Authority;
+            bool isStopped = request.RequestUri is { Port: 1, AbsolutePath: not "/ui/lab" };
+            return Task.FromResult<HttpResponseMessage>(
+                new(isStopped ? HttpStatusCode.ServiceUnavailable : HttpStatusCode.OK) { Content = new StringContent(Servers) });
         }
     }
 

@@ -26,6 +26,9 @@ public sealed partial class PageFileTests
             Assert.Equal("nosniff", file.Header("X-Content-Type-Options"));
             Assert.StartsWith("default-src 'none'; ", file.Header("Content-Security-Policy"), StringComparison.Ordinal);
             Assert.DoesNotContain("unsafe", file.Header("Content-Security-Policy"), StringComparison.Ordinal);
+
+            // Keeps the token from following a redirect to another origin.
+            Assert.Contains("connect-src 'self';", file.Header("Content-Security-Policy"), StringComparison.Ordinal);
             foreach (Match used in UsedFile().Matches(file.Text))
             {
                 if (seen.Add(used.Groups[1].Value))
