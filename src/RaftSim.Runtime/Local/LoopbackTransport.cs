@@ -86,6 +86,11 @@ public sealed class LoopbackTransport : IStreamTransport, IAsyncDisposable
     /// <inheritdoc/>
     public Task<Stream> OpenStreamAsync(ServerAddress address, CancellationToken cancellationToken = default)
     {
+        if (cancellationToken.IsCancellationRequested)
+        {
+            return Task.FromCanceled<Stream>(cancellationToken);
+        }
+
         if (_hub.Find(address) is not { } receiver || Volatile.Read(ref receiver._opened) is not { } opened)
         {
             return Task.FromException<Stream>(new IOException($"no server at {address} accepts streams"));
