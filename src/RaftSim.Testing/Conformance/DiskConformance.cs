@@ -2,11 +2,18 @@ using RaftSim.Storage;
 
 namespace RaftSim.Testing;
 
-/// <summary>The requirements for every <see cref="IDisk"/>. The tests do not depend on the implementation.</summary>
+/// <summary>The requirements for every <see cref="IDisk"/>. A failure names the broken rule.</summary>
 public abstract class DiskConformance
 {
+    // A sync can take long on a busy machine.
+    private const int LimitSeconds = 60;
+
+    private static readonly ContractRule _submits = new("Submit returns, and reports a fault as a completion.", LimitSeconds);
+    private static readonly ContractRule _completes = new("Every operation completes, in order, with its ticket.", LimitSeconds);
     private static readonly FileId A = new("a");
     private static readonly FileId B = new("b");
+
+    internal Watchdog Watchdog { get; } = new();
 
     /// <summary>The disk of this test, empty at first.</summary>
     protected abstract IDisk Disk { get; }
@@ -18,40 +25,40 @@ public abstract class DiskConformance
     protected abstract void Reopen();
 
     [Fact]
-    public void List_is_in_ordinal_order()
+    public void List_is_in_ordinal_order() => Check("List returns all names in ordinal order.", () =>
     {
-        foreach (string name in new[] { "b", "a-2", "C", "a", "a-10" })
+        foreach (string name in (string[])["b", "a-2", "C", "a", "a-10"])
         {
             Ok(new(1, DiskOpKind.Create, new(name)));
         }
 
         Assert.Equal(["C", "a", "a-10", "a-2", "b"], Names());
-    }
+    });
 
     [Fact]
-    public void List_of_an_empty_disk_is_empty() => Assert.Empty(Names());
+    public void List_of_an_empty_disk_is_empty() => Check("List returns only files that exist.", () => Assert.Empty(Names()));
 
     [Fact]
-    public void Create_of_an_existing_file_fails()
+    public void Create_of_an_existing_file_fails() => Check("Create fails for an existing file, and keeps it.", () =>
     {
         Ok(new(1, DiskOpKind.Create, A));
         Write(A, 0, 1, 2, 3);
 
         Assert.Equal(DiskStatus.Failed, Do(new(2, DiskOpKind.Create, A)).Status);
         Assert.Equal([1, 2, 3], Read(A, 0, 3));
-    }
+    });
 
     [Fact]
-    public void Created_file_is_empty()
+    public void Created_file_is_empty() => Check("Create makes an empty file.", () =>
     {
         Ok(new(1, DiskOpKind.Create, A));
 
         Assert.Equal(0, Ok(new(2, DiskOpKind.Size, A)).Length);
         Assert.Empty(Read(A, 0, 16));
-    }
+    });
 
     [Fact]
-    public void Read_returns_what_was_written()
+    public void Read_returns_what_was_written() => Check("Read returns what was written.", () =>
     {
         Ok(new(1, DiskOpKind.Create, A));
         Write(A, 0, 1, 2, 3, 4);
@@ -60,14 +67,14 @@ public abstract class DiskConformance
 
         Assert.Equal([2, 9, 9, 5], Read(A, 1, 4));
         Assert.Equal(8, Ok(new(2, DiskOpKind.Size, A)).Length);
-    }
+    });
 
     [Theory]
     [InlineData(0, 3)]
     [InlineData(2, 1)]
     [InlineData(3, 0)]
     [InlineData(100, 0)]
-    public void A_read_past_the_end_is_short(long offset, int expected)
+    public void A_read_past_the_end_is_short(long offset, int expected) => Check("Read stops at the end of the file.", () =>
     {
         Ok(new(1, DiskOpKind.Create, A));
         Write(A, 0, 7, 7, 7);
@@ -76,19 +83,19 @@ public abstract class DiskConformance
         Assert.Equal(expected, Ok(new(2, DiskOpKind.Read, A, Offset: offset, Buffer: buffer)).Length);
         Assert.All(buffer[..expected], value => Assert.Equal(7, value));
         Assert.All(buffer[expected..], value => Assert.Equal(9, value));
-    }
+    });
 
     [Fact]
-    public void A_write_past_the_end_leaves_zeros()
+    public void A_write_past_the_end_leaves_zeros() => Check("A write past the end leaves zeros before it.", () =>
     {
         Ok(new(1, DiskOpKind.Create, A));
         Write(A, 5, 1);
 
         Assert.Equal([0, 0, 0, 0, 0, 1], Read(A, 0, 10));
-    }
+    });
 
     [Fact]
-    public void Preallocate_appends_zeros_to_the_existing_data()
+    public void Preallocate_appends_zeros_to_the_existing_data() => Check("Preallocate appends zeros.", () =>
     {
         Ok(new(1, DiskOpKind.Create, A));
         Write(A, 0, 1, 2);
@@ -99,20 +106,20 @@ public abstract class DiskConformance
         Assert.Equal(200_000, all.Length);
         Assert.Equal([1, 2], all[..2]);
         Assert.DoesNotContain(all[2..], value => value != 0);
-    }
+    });
 
     [Fact]
-    public void Preallocate_to_a_smaller_size_does_nothing()
+    public void Preallocate_to_a_smaller_size_does_nothing() => Check("Preallocate never shortens a file.", () =>
     {
         Ok(new(1, DiskOpKind.Create, A));
         Write(A, 0, 1, 2, 3);
         Ok(new(2, DiskOpKind.Preallocate, A, Length: 2));
 
         Assert.Equal([1, 2, 3], Read(A, 0, 9));
-    }
+    });
 
     [Fact]
-    public void Truncate_discards_the_data_permanently()
+    public void Truncate_discards_the_data_permanently() => Check("Truncate discards the data after the length.", () =>
     {
         Ok(new(1, DiskOpKind.Create, A));
         Write(A, 0, 1, 2, 3, 4);
@@ -120,10 +127,10 @@ public abstract class DiskConformance
         Ok(new(3, DiskOpKind.Preallocate, A, Length: 4));
 
         Assert.Equal([1, 2, 0, 0], Read(A, 0, 9));
-    }
+    });
 
     [Fact]
-    public void Rename_replaces_the_target()
+    public void Rename_replaces_the_target() => Check("Rename replaces an existing target.", () =>
     {
         Ok(new(1, DiskOpKind.Create, A));
         Write(A, 0, 1);
@@ -133,10 +140,10 @@ public abstract class DiskConformance
 
         Assert.Equal(["b"], Names());
         Assert.Equal([1], Read(B, 0, 9));
-    }
+    });
 
     [Fact]
-    public void Renamed_file_is_written_under_its_new_name()
+    public void Renamed_file_is_written_under_its_new_name() => Check("A renamed file has only its new name.", () =>
     {
         Ok(new(1, DiskOpKind.Create, A));
         Write(A, 0, 1);
@@ -147,10 +154,10 @@ public abstract class DiskConformance
 
         Assert.Equal([1, 2], Read(B, 0, 9));
         Assert.Equal([3], Read(A, 0, 9));
-    }
+    });
 
     [Fact]
-    public void Deleted_file_is_gone()
+    public void Deleted_file_is_gone() => Check("Delete removes the file and its data.", () =>
     {
         Ok(new(1, DiskOpKind.Create, A));
         Write(A, 0, 1);
@@ -159,7 +166,7 @@ public abstract class DiskConformance
         Assert.Empty(Names());
         Ok(new(3, DiskOpKind.Create, A));
         Assert.Empty(Read(A, 0, 9));
-    }
+    });
 
     [Theory]
     [InlineData(DiskOpKind.Size)]
@@ -170,32 +177,32 @@ public abstract class DiskConformance
     [InlineData(DiskOpKind.Truncate)]
     [InlineData(DiskOpKind.Rename)]
     [InlineData(DiskOpKind.Delete)]
-    public void Missing_file_is_not_found(DiskOpKind kind)
+    public void Missing_file_is_not_found(DiskOpKind kind) => Check("An operation on a missing file completes as NotFound.", () =>
     {
         DiskCompletion completion = Do(new(7, kind, A, B, Length: 10, Data: new byte[] { 1 }, Buffer: new byte[1]));
 
         Assert.Equal(DiskStatus.NotFound, completion.Status);
         Assert.Empty(Names());
-    }
+    });
 
     [Fact]
-    public void Completions_come_in_order()
+    public void Completions_come_in_order() => Check("Operations are executed in submission order.", () =>
     {
-        Disk.Submit(new(10, DiskOpKind.Create, A));
-        Disk.Submit(new(11, DiskOpKind.Write, A, Data: new byte[] { 1, 2 }));
-        Disk.Submit(new(5, DiskOpKind.Size, B));
-        Disk.Submit(new(12, DiskOpKind.Sync, A));
-        Disk.Submit(new(12, DiskOpKind.Size, A));
-        Disk.Submit(new(3, DiskOpKind.SyncDirectory));
+        Submit(new(10, DiskOpKind.Create, A));
+        Submit(new(11, DiskOpKind.Write, A, Data: new byte[] { 1, 2 }));
+        Submit(new(5, DiskOpKind.Size, B));
+        Submit(new(12, DiskOpKind.Sync, A));
+        Submit(new(12, DiskOpKind.Size, A));
+        Submit(new(3, DiskOpKind.SyncDirectory));
 
-        DiskCompletion[] completions = [.. Enumerable.Range(0, 6).Select(_ => AwaitCompletion())];
+        DiskCompletion[] completions = [.. Enumerable.Range(0, 6).Select(_ => Next())];
         Assert.Equal([10, 11, 5, 12, 12, 3], completions.Select(completion => completion.Ticket));
         Assert.Equal(DiskStatus.NotFound, completions[2].Status);
         Assert.Equal(2, completions[4].Length);
-    }
+    });
 
     [Fact]
-    public void Synced_data_survives_reopening()
+    public void Synced_data_survives_reopening() => Check("What was synced is durable.", () =>
     {
         Ok(new(1, DiskOpKind.Create, A));
         Write(A, 0, 1, 2, 3);
@@ -210,13 +217,25 @@ public abstract class DiskConformance
         Assert.Equal([1, 2, 3], Read(B, 0, 9));
         Write(B, 3, 4);
         Assert.Equal([1, 2, 3, 4], Read(B, 0, 9));
+    });
+
+    private void Check(string rule, Action test) => Watchdog
+        .RunAsync(() => Task.Run(() => Watchdog.Step(new(rule, LimitSeconds), "the test", test))).GetAwaiter().GetResult();
+
+    private void Submit(DiskOp op) => Watchdog.Step(_submits, $"Submit of {op.Kind} {op.File}", () => Disk.Submit(op));
+
+    private DiskCompletion Next()
+    {
+        DiskCompletion completion = default;
+        Watchdog.Step(_completes, "the wait for a completion", () => completion = AwaitCompletion());
+        return completion;
     }
 
     private DiskCompletion Do(in DiskOp op)
     {
-        Disk.Submit(op);
-        DiskCompletion completion = AwaitCompletion();
-        Assert.Equal(op.Ticket, completion.Ticket);
+        Submit(op);
+        DiskCompletion completion = Next();
+        Watchdog.Require(completion.Ticket == op.Ticket, _completes, $"ticket {op.Ticket} completed as {completion.Ticket}");
         return completion;
     }
 
