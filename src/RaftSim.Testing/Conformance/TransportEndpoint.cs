@@ -8,11 +8,18 @@ internal sealed class TransportEndpoint
     private readonly Lock _gate = new();
     private readonly List<Envelope> _arrived = [];
     private readonly ManualResetEventSlim[] _laneGates = [.. Enum.GetValues<Lane>().Select(_ => new ManualResetEventSlim(true))];
+    private int _waiting;
 
     public TransportEndpoint(ServerId id) => Id = id;
 
     /// <summary>Called after each arrival.</summary>
     public Action? OnArrival { get; set; }
+
+    /// <summary>If set, it gets the messages instead of <see cref="Arrived"/>.</summary>
+    public Action<Envelope>? Receiver { get; set; }
+
+    /// <summary>Whether a message waits at a blocked lane.</summary>
+    public bool IsStuck => Volatile.Read(ref _waiting) > 0;
 
     public ServerId Id { get; }
 
@@ -48,10 +55,23 @@ internal sealed class TransportEndpoint
     /// <summary>Accepts a message; blocks while its lane is blocked.</summary>
     public void Accept(Envelope envelope)
     {
-        _laneGates[(int)envelope.Lane].Wait();
-        lock (_gate)
+        if (_laneGates.ElementAtOrDefault((int)envelope.Lane) is { IsSet: false } blocked)
         {
-            _arrived.Add(envelope);
+            Interlocked.Increment(ref _waiting);
+            blocked.Wait();
+            Interlocked.Decrement(ref _waiting);
+        }
+
+        if (Receiver is { } receiver)
+        {
+            receiver(envelope);
+        }
+        else
+        {
+            lock (_gate)
+            {
+                _arrived.Add(envelope);
+            }
         }
 
         OnArrival?.Invoke();
@@ -74,7 +94,10 @@ internal sealed class TransportEndpoint
         Send(to.Address, to.Id, lane, message);
 
     /// <summary>Sends a message to an address; false when the transport refuses it.</summary>
-    public bool Send(ServerAddress address, ServerId to, Lane lane, ServerMessage message) => Transport!.TrySend(new()
+    public bool Send(ServerAddress address, ServerId to, Lane lane, ServerMessage message) =>
+        Transport!.TrySend(EnvelopeTo(address, to, lane, message));
+
+    public Envelope EnvelopeTo(ServerAddress address, ServerId to, Lane lane, ServerMessage message) => new()
     {
         Cluster = new(1, 2),
         From = Id,
@@ -85,5 +108,5 @@ internal sealed class TransportEndpoint
         ToAddress = address,
         Lane = lane,
         Message = message,
-    });
+    };
 }

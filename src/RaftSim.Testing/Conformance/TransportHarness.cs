@@ -9,16 +9,25 @@ internal class TransportHarness(Func<TransportEndpoint, ITransport> open) : IAsy
     /// <summary>A generous timeout, so that a broken transport cannot hang the test.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
-    private static readonly TimeSpan _retryInterval = TimeSpan.FromMilliseconds(10);
+    public static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(10);
 
     private readonly SemaphoreSlim _changed = new(0);
     private readonly List<TransportEndpoint> _endpoints = [];
 
-    /// <summary>Starts a new server that listens at its own address.</summary>
-    public async Task<TransportEndpoint> StartAsync()
+    public IReadOnlyList<TransportEndpoint> Endpoints => [.. _endpoints];
+
+    /// <summary>Adds a server without opening its transport.</summary>
+    public TransportEndpoint Add()
     {
         TransportEndpoint endpoint = new(new($"server-{_endpoints.Count + 1}")) { OnArrival = () => _changed.Release() };
         _endpoints.Add(endpoint);
+        return endpoint;
+    }
+
+    /// <summary>Starts a new server that listens at its own address.</summary>
+    public async Task<TransportEndpoint> StartAsync()
+    {
+        TransportEndpoint endpoint = Add();
         await OpenAsync(endpoint);
         return endpoint;
     }
@@ -51,7 +60,7 @@ internal class TransportHarness(Func<TransportEndpoint, ITransport> open) : IAsy
             }
 
             retry?.Invoke();
-            await _changed.WaitAsync(_retryInterval, CancellationToken.None);
+            await _changed.WaitAsync(RetryInterval, CancellationToken.None);
         }
 
         return true;
