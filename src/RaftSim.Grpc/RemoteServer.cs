@@ -45,7 +45,8 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
     /// Uses a custom channel. The caller disposes it. Set <see cref="SocketsHttpHandler.KeepAlivePingDelay"/> in its handler:
     /// without it, calls hang for minutes when the server's machine fails. Set
     /// <see cref="GrpcChannelOptions.MaxReceiveMessageSize"/> to 32 MiB: a response above that limit closes the connection for
-    /// all requests. For many watches, set <see cref="SocketsHttpHandler.EnableMultipleHttp2Connections"/>.
+    /// all requests. For many watches, set <see cref="SocketsHttpHandler.EnableMultipleHttp2Connections"/>. Turn
+    /// <see cref="SocketsHttpHandler.AllowAutoRedirect"/> off: a redirect would send the token to any address.
     /// </summary>
     /// <param name="channel">The channel to the server.</param>
     public RemoteServer(GrpcChannel channel)
@@ -121,14 +122,16 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
             KeepAlivePingTimeout = _pingInterval,
             ConnectTimeout = _pingInterval,
             SslOptions = tls,
+            AllowAutoRedirect = false,
 
             // Each watch uses one of the concurrent HTTP/2 streams that the server allows per connection.
             EnableMultipleHttp2Connections = true,
         };
+        RedirectHandler redirects = new(handler, [uri]) { IsRestricted = true };
 
         // Wrapped in an HttpClient: given the handler directly, the channel would reject calls for up to two minutes after the
         // server is back.
-        HttpClient client = new(handler) { Timeout = Timeout.InfiniteTimeSpan };
+        HttpClient client = new(redirects) { Timeout = Timeout.InfiniteTimeSpan };
         return GrpcChannel.ForAddress(uri, new GrpcChannelOptions
         {
             HttpClient = client, DisposeHttpClient = true, MaxReceiveMessageSize = 2 * Limits.MessageBytesMax,

@@ -14,6 +14,7 @@ internal sealed class EndpointClient : IDisposable
     private readonly ClusterClientOptions _options;
     private readonly ApiCertificates _certificates;
     private readonly ReconnectingHandler _handler;
+    private readonly RedirectHandler _redirects;
     private readonly HttpClient _http;
 
     // Concurrency limits, indexed by RequestClass.
@@ -22,15 +23,17 @@ internal sealed class EndpointClient : IDisposable
     private readonly string _parameters;
     private readonly List<string> _secrets = [];
 
-    public EndpointClient(ApiAddress address, ClusterClientOptions options, ApiCertificates certificates)
+    public EndpointClient(ApiAddress address, ClusterClientOptions options, ApiCertificates certificates, Uri[] configured)
     {
         (Address, _options, _certificates) = (address, options, certificates);
         _baseUrl = address.SocketFile is null ? address.Url : "http://localhost";
         _parameters = Parameter("region", options.Region) + Parameter("namespace", options.Namespace);
         Uri? proxy = new ProxyRules(options.LookupEnv).ProxyFor(new(_baseUrl));
         _handler = new(options.Handler ?? (() => CreateHandler(proxy)));
-        _http = new(_handler) { Timeout = Timeout.InfiniteTimeSpan };
-        SetCredentials(options.Resolve(NomadEnvironment.Token), address.Credentials ?? options.HttpAuth);
+        SourcedValue? token = options.Resolve(NomadEnvironment.Token);
+        _redirects = new(_handler, [new(_baseUrl), .. configured]) { IsRestricted = token is not null };
+        _http = new(_redirects) { Timeout = Timeout.InfiniteTimeSpan };
+        SetCredentials(token, address.Credentials ?? options.HttpAuth);
 
         static string Parameter(string name, string? value) => value is null ? "" : $"&{name}={Uri.EscapeDataString(value)}";
     }
@@ -116,7 +119,10 @@ internal sealed class EndpointClient : IDisposable
     {
         bool isUnsent = failure.HttpRequestError is HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError
             or HttpRequestError.SecureConnectionError or HttpRequestError.ProxyTunnelError;
-        return new(isUnsent ? ApiResponse.NotSent : ApiResponse.NoResponse, Address.Url + failure.InnerException switch
+
+        // A refused redirect keeps its status, so that it is not retried.
+        int status = isUnsent ? ApiResponse.NotSent : (int?)failure.StatusCode ?? ApiResponse.NoResponse;
+        return new(status, Address.Url + failure.InnerException switch
         {
             AuthenticationException cause => $" cannot be reached: TLS failed: {cause.GetBaseException().Message}",
 
@@ -134,8 +140,12 @@ internal sealed class EndpointClient : IDisposable
     public string Redact(string body) => _secrets.Where(static secret => secret.Length > ApiAddress.Mask.Length)
         .Aggregate(body.Trim(), static (text, secret) => text.Replace(secret, ApiAddress.Mask, StringComparison.Ordinal));
 
-    /// <summary>Stops sending credentials.</summary>
-    public void ClearCredentials() => _http.DefaultRequestHeaders.Clear();
+    /// <summary>Stops sending credentials, to find out whether this address may get them. No other may respond for it.</summary>
+    public void ClearCredentials()
+    {
+        _http.DefaultRequestHeaders.Clear();
+        _redirects.IsRestricted = HasCredentials;
+    }
 
     /// <inheritdoc/>
     public void Dispose() => _http.Dispose();
@@ -161,6 +171,7 @@ internal sealed class EndpointClient : IDisposable
         {
             UseProxy = false,
             UseCookies = false,
+            AllowAutoRedirect = false,
             ConnectCallback = ConnectAsync,
             PooledConnectionLifetime = TimeSpan.FromMinutes(2),
         };

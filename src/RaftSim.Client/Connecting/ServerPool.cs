@@ -8,6 +8,7 @@ internal sealed class ServerPool : IDisposable
     private static readonly TimeSpan _backoff = TimeSpan.FromMilliseconds(250);
 
     private readonly ApiCertificates _certificates;
+    private readonly Uri[] _configured;
     private readonly Lock _gate = new();
 
     // The configured addresses, followed by those discovered from a local cluster.
@@ -20,10 +21,11 @@ internal sealed class ServerPool : IDisposable
         ApiAddress[] addresses = ApiAddress.ParseAll(
             options.Resolve(NomadEnvironment.Address) ?? new("", ApiAddress.Default), options.HasTlsSettings);
         (Options, Count, _certificates) = (options, addresses.Length, new(options));
+        _configured = [.. addresses.Where(static one => one.SocketFile is null).Select(static one => new Uri(one.Url))];
         TimeSpan connectTimeout = TimeSpan.FromSeconds(Count > 1 ? 4 : 30);
         _endpoints =
             [.. addresses.Select(
-                address => new EndpointClient(address, options, _certificates) { ConnectTimeout = connectTimeout })];
+                address => new EndpointClient(address, options, _certificates, _configured) { ConnectTimeout = connectTimeout })];
         _current = _endpoints[0];
         DefaultPolicy = new(
             RetryPolicy.ResponseTimeout, options.RetryTime == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : options.RetryTime);
@@ -146,7 +148,8 @@ internal sealed class ServerPool : IDisposable
         ApiAddress address = failed.Address with { Url = url };
         lock (_gate)
         {
-            _current = _endpoints.Find(endpoint => endpoint.Address == address) ?? new(address, Options, _certificates);
+            _current = _endpoints.Find(endpoint => endpoint.Address == address)
+                ?? new(address, Options, _certificates, _configured);
             _endpoints.AddRange(_endpoints.Contains(_current) ? [] : [_current]);
         }
 

@@ -25,6 +25,9 @@ internal sealed class RestartingServer(string name, int port)
 
     public bool Answers { get; set; } = true;
 
+    /// <summary>The port to which it redirects all requests, if any.</summary>
+    public int? RedirectsTo { get; set; }
+
     public int Applied { get; set; } = 9;
 
     /// <summary>Whether it reports its start only to Prometheus, as version 0.1.0 does.</summary>
@@ -97,6 +100,12 @@ internal sealed class RestartingCluster(string folder) : TimeProvider, IAsyncDis
     {
         RestartingServer asked = Servers.Single(server => server.Port == context.Connection.LocalPort);
         Requests.Enqueue((asked.Name, $"{context.Request.Path}", $"{context.Request.Headers["X-Nomad-Token"]}"));
+        if (asked.RedirectsTo is { } port)
+        {
+            context.Response.Redirect($"http://127.0.0.1:{port}{context.Request.Path}");
+            return Task.CompletedTask;
+        }
+
         object? body;
         lock (_gate)
         {

@@ -93,6 +93,18 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
         Assert.Contains(("s2", "/v1/agent/self", "hush"), _cluster.Requests);
     }
 
+    // Otherwise any program at a guessed address could pass for a member by redirecting to one.
+    [Fact]
+    public async Task A_guessed_address_that_redirects_gets_no_token()
+    {
+        _cluster.Servers[2].RedirectsTo = _cluster.Servers[0].Port;
+
+        string line = await RunAsync(1, "-token hush");
+
+        Assert.Equal([("s3", "/v1/status/peers", "")], _cluster.Requests.Where(static request => request.Server is "s3"));
+        Assert.Contains($"redirect to http://127.0.0.1:{_cluster.Servers[0].Port} is refused", line, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("unhealthy", "", "after 2s, s3 is not healthy")]
     [InlineData("unhealthy", "s2", "after 2s, s3.eu.west is not healthy")]
