@@ -39,6 +39,10 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
             {
                 return await dialer.AttemptAsync(new(purpose, redial.IsVersion1), closing).ConfigureAwait(false);
             }
+            catch (RedialException again)
+            {
+                throw new IOException(again.Message, again);
+            }
             finally
             {
                 Volatile.Write(ref _startsAtVersion1, redial.IsVersion1 && closing.IsCancellationRequested);

@@ -19,13 +19,14 @@ internal sealed class HostedWebSocketTransport : IStreamTransport, IAsyncDisposa
     private readonly WebApplication _app;
     private readonly IStreamTransport _transport;
 
-    public HostedWebSocketTransport(ServerAddress address, Action<Envelope> received)
+    public HostedWebSocketTransport(ServerAddress address, Action<Envelope> received, TimeProvider? systemTime = null)
     {
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPEndPoint.Parse(address.Value)));
         builder.Services.AddRoutingCore().AddSingleton<IHostLifetime, SignalFreeLifetime>()
             .AddRaftWebSockets(static options => options.Secrets.Add(_secret))
-            .Configure<RaftServerOptions>(options => (options.Address, options.Tcp) = (address, TestTransports.WithShortBackoff));
+            .Configure<RaftServerOptions>(options => (options.Address, options.Tcp, options.SystemTime) =
+                (address, TestTransports.WithShortBackoff, systemTime ?? TimeProvider.System));
         _app = builder.Build();
         _app.MapRaftWebSockets();
         RaftServerOptions server = _app.Services.GetRequiredService<IOptions<RaftServerOptions>>().Value;

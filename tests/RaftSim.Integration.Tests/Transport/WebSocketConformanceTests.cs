@@ -7,5 +7,5 @@ namespace RaftSim.Integration.Tests.Transport;
 public sealed class WebSocketConformanceTests : StreamTransportConformance
 {
     protected override ITransport Open(ServerAddress address, Action<Envelope> received) =>
-        TestTransports.WebSockets(address, received);
+        new HostedWebSocketTransport(address, received, Hosting.RunningTime.Clock);
 }
