@@ -132,7 +132,7 @@ internal sealed class LegacySecretPolicy
             ServerAddress[] others = [.. Members().Where(member => !member.IsSameAs(server.Address))];
             if (!others.Any(IsNeededBy)
                 && (await Task.WhenAll(others.Select(transport.ProbeAsync)).ConfigureAwait(false)).All(static isNew => isNew)
-                && Members().All(member => member.IsSameAs(server.Address) || others.Contains(member)))
+                && Members().All(member => member.IsSameAs(server.Address) || (others.Contains(member) && IsUpgraded(member))))
             {
                 Retire();
                 await Task.WhenAll(others.Select(transport.ProbeAsync)).ConfigureAwait(false);
@@ -145,10 +145,19 @@ internal sealed class LegacySecretPolicy
 
     private ServerAddress[] Members() => [.. _status().Configuration.Servers.ToArray().Select(static member => member.Address)];
 
+    // A probe alone does not show this, because it may have been redirected to another server.
+    private bool IsUpgraded(ServerAddress address)
+    {
+        lock (_gate)
+        {
+            return _isUpgraded.GetValueOrDefault(address.Normalized);
+        }
+    }
+
     // An address from a join request is none of these.
     private bool MayReceive(ServerAddress address)
     {
-        if (Retired.IsCancellationRequested || _isUpgraded.GetValueOrDefault(address.Normalized))
+        if (Retired.IsCancellationRequested || IsUpgraded(address))
         {
             return false;
         }

@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+
 namespace RaftSim.Http;
 
 /// <summary>Infers the scheme and path at which other servers are reached from this server's own, unless they are set.</summary>
@@ -6,17 +8,29 @@ namespace RaftSim.Http;
 /// <param name="webServer">This server's web server.</param>
 internal sealed class PeerUrls(ServerAddress self, string path, WebServerState webServer)
 {
-    // A proxy may add the prefix of the route group.
-    private volatile bool _omitsGroup;
+    // The servers that are dialled without the prefix of the route group, because their proxy may add it.
+    private readonly ConcurrentDictionary<ServerAddress, bool> _withoutGroup = new();
 
     /// <summary>Returns the URL of a server's endpoint. The Raft server starts before the web server, so this may wait.</summary>
     public async Task<Uri> OfAsync(ServerAddress peer, RaftWebSocketOptions options, CancellationToken cancellation)
     {
         await webServer.WaitForAddressesAsync(cancellation).ConfigureAwait(false);
         string scheme = webServer.UsesTls(options, self) ? "wss" : "ws";
-        return new($"{scheme}://{peer}{options.PeerPath ?? (_omitsGroup ? null : webServer.Route) ?? path}");
+        string? route = _withoutGroup.ContainsKey(peer) ? null : webServer.Route;
+        return new($"{scheme}://{peer}{options.PeerPath ?? route ?? path}");
     }
 
-    /// <summary>Records that a URL does not exist, so that the next attempt uses the other path.</summary>
-    public void RecordNotFound(Uri url) => _omitsGroup = !string.Equals(url.AbsolutePath, path, StringComparison.Ordinal);
+    /// <summary>Records that a URL has not reached the endpoint, so that the next attempt uses the other path.</summary>
+    public void RecordMiss(ServerAddress peer, Uri url)
+    {
+        // A join request can name any address.
+        if (_withoutGroup.Count >= Limits.ConfigurationServersMax)
+        {
+            _withoutGroup.Clear();
+        }
+
+        _ = string.Equals(url.AbsolutePath, path, StringComparison.Ordinal)
+            ? _withoutGroup.TryRemove(peer, out _)
+            : _withoutGroup.TryAdd(peer, true);
+    }
 }

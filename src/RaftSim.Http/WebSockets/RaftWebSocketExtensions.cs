@@ -42,9 +42,6 @@ public static class RaftWebSocketExtensions
         WebSocketEndpoint endpoint = endpoints.ServiceProvider.GetService<WebSocketEndpoint>()
             ?? throw new InvalidOperationException($"{nameof(MapRaftWebSockets)} needs services.{nameof(AddRaftWebSockets)}");
         string path = endpoints.ServiceProvider.GetRequiredService<WebSocketSettings>().Path;
-        IApplicationBuilder pipeline = endpoints.CreateApplicationBuilder().UseWebSockets();
-        pipeline.Run(endpoint.AcceptAsync);
-        endpoint.Pipeline = pipeline.Build();
         return endpoints.Map(path, endpoint.Pipeline)
             .AllowAnonymous().DisableRequestTimeout().WithDisplayName("Raft").WithMetadata(endpoint);
     }

@@ -112,7 +112,7 @@ internal sealed class UpgradeRequest : DelegatingHandler
         401 or 407 => "a proxy or middleware requires its own authentication; exempt this path",
         403 => "a proxy or middleware refuses it, or a server of version 0.4.0, which must have the same Secret and be a member, "
             + "or in Peers or Join",
-        200 or 404 or 405 => "the program must call MapRaftWebSockets; if a proxy or a path base changes the path, set PeerPath",
+        200 or 404 or 405 => "the program must call MapRaftWebSockets; if the path has another prefix, set PeerPath",
         502 or 503 or 504 => "a proxy cannot reach the server, or the server is starting or stopping",
         _ => "see the logs of that server and of any proxy before it",
     };

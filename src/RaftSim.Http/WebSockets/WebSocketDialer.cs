@@ -83,9 +83,9 @@ internal sealed class WebSocketDialer(ServerAddress self, PeerUrls urls, LegacyS
 
     private void RecordResponse(UpgradeRequest request, ServerAddress peer, bool mayRetry)
     {
-        if (request is { Status: HttpStatusCode.NotFound, HasVersion: false })
+        if (request is { Status: HttpStatusCode.OK or HttpStatusCode.Unauthorized or HttpStatusCode.NotFound })
         {
-            urls.RecordNotFound(request.Url);
+            urls.RecordMiss(peer, request.Url);
         }
 
         if (request is not { Status: HttpStatusCode.Forbidden, HasVersion: false } || legacy?.AllowsAfterRefusal(peer) != true)

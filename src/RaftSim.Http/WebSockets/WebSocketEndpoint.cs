@@ -1,3 +1,4 @@
+using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -18,8 +19,8 @@ internal sealed class WebSocketEndpoint(
 
     private volatile WebSocketAcceptor? _acceptor;
 
-    /// <summary>Serves the endpoint outside the application's pipeline; <see langword="null"/> until it is mapped.</summary>
-    public RequestDelegate? Pipeline { get; set; }
+    /// <summary>Serves the request of another server until its connection ends.</summary>
+    public RequestDelegate Pipeline => field ??= new ApplicationBuilder(services).UseWebSockets().Use(_ => AcceptAsync).Build();
 
     /// <summary>Configures a server to use this transport.</summary>
     public void Configure(RaftServerOptions server)
@@ -31,11 +32,10 @@ internal sealed class WebSocketEndpoint(
     }
 
     /// <summary>Whether a request is meant for this endpoint. It is decided before routing, so any prefix matches.</summary>
-    public bool IsPeerRequest(HttpRequest request) => request.Headers.Upgrade.Count > 0
+    public bool IsPeerRequest(HttpRequest request) => (request.Headers.Upgrade.Count > 0 || HttpMethods.IsConnect(request.Method))
         && request.Path.Value?.EndsWith(settings.Path, StringComparison.OrdinalIgnoreCase) == true;
 
-    /// <summary>Serves the request of another server until its connection ends.</summary>
-    public Task AcceptAsync(HttpContext context)
+    private Task AcceptAsync(HttpContext context)
     {
         context.Response.Headers[WebSocketHeaders.Version] = Version;
         if (_acceptor is { } acceptor)

@@ -75,19 +75,19 @@ internal sealed class WebSocketLifecycle(
         }
 
         // The early start bypasses the application's middleware, which may be all that protects an anonymous endpoint.
-        WebSocketEndpoint endpoint = services.GetRequiredService<WebSocketEndpoint>();
-        if (_webServer is not SharedWebServer shared || endpoint.Pipeline is null || settings.Current.IsAnonymous)
+        if (_webServer is not SharedWebServer shared || settings.Current.IsAnonymous)
         {
             WebSocketLog.StartBlocked(_logger, settings.Current.IsAnonymous
                 ? "set Secrets instead of AllowAnonymous"
-                : "call AddRaftWebSockets after UseKestrel, and MapRaftWebSockets before the host starts");
+                : "call AddRaftWebSockets after UseKestrel");
             return;
         }
 
         WebSocketLog.StartingEarly(_logger);
         try
         {
-            await shared.StartEarlyAsync(endpoint, services.GetService<IConfiguration>()).ConfigureAwait(false);
+            await shared.StartEarlyAsync(services.GetRequiredService<WebSocketEndpoint>(), services.GetService<IConfiguration>())
+                .ConfigureAwait(false);
         }
         catch (Exception e)
         {

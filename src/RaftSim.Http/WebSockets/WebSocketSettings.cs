@@ -35,8 +35,13 @@ internal sealed class WebSocketSettings(IOptionsMonitor<RaftWebSocketOptions> mo
 
     public void Dispose() => _subscription?.Dispose();
 
-    private void Reload(RaftWebSocketOptions options)
+    private void Reload(RaftWebSocketOptions options, string? name)
     {
+        if (!string.IsNullOrEmpty(name))
+        {
+            return;
+        }
+
         if (options.Validate() is { } problem)
         {
             WebSocketLog.ReloadRefused(_logger, problem);

@@ -10,6 +10,9 @@ namespace RaftSim.Runtime;
 /// <param name="revoked">Aborts the WebSocket.</param>
 internal sealed class WebSocketByteStream(WebSocket socket, CancellationToken revoked) : AsyncByteStream
 {
+    // A receive completes only when its buffer or its frame is full, and a slow link must show progress to the keepalives.
+    private const int ReceiveBytesMax = 16 << 10;
+
     private readonly CancellationTokenRegistration _revocation = revoked.Register(socket.Abort);
     private int _isDisposed;
 
@@ -23,7 +26,8 @@ internal sealed class WebSocketByteStream(WebSocket socket, CancellationToken re
             ValueWebSocketReceiveResult result;
             do
             {
-                result = await socket.ReceiveAsync(buffer, cancellationToken).ConfigureAwait(false);
+                result = await socket.ReceiveAsync(buffer[..Math.Min(buffer.Length, ReceiveBytesMax)], cancellationToken)
+                    .ConfigureAwait(false);
             }
             while (result is { Count: 0, MessageType: not WebSocketMessageType.Close } && !buffer.IsEmpty);
 

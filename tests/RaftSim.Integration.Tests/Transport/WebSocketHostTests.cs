@@ -79,15 +79,23 @@ public sealed class WebSocketHostTests
         await using WebHosts hosts = new(engine: engine);
         await hosts.StartAllAsync(new()
         {
-            Builder = static builder => builder.Services.AddHostedService<WritingService>(),
+            Builder = static builder => builder.Services.AddHttpContextAccessor().AddHostedService<WritingService>(),
             Map = static app =>
             {
                 app.MapRaftWebSockets();
-                app.MapGet("/", static context => context.Response.WriteAsync("served"));
+                app.MapGet("/", static context =>
+                {
+                    context.Response.OnStarting(() =>
+                    {
+                        context.Response.StatusCode = new HttpContextAccessor().HttpContext == context ? 200 : 500;
+                        return Task.CompletedTask;
+                    });
+                    return Task.CompletedTask;
+                });
             },
         });
         using HttpClient http = new(new SocketsHttpHandler { UseProxy = false });
-        Assert.Equal("served", await http.GetStringAsync(new Uri($"http://{hosts.AddressOf(0)}/")));
+        Assert.Equal(HttpStatusCode.OK, (await http.GetAsync(new Uri($"http://{hosts.AddressOf(0)}/"))).StatusCode);
         WritingService service = hosts[0].Services.GetServices<IHostedService>().OfType<WritingService>().Single();
         service.WritesAtStop = true;
 
@@ -145,7 +153,7 @@ public sealed class WebSocketHostTests
 
     [Theory]
     [InlineData("mapped port", "set UseTls to false")]
-    [InlineData("not mapped", "must call MapRaftWebSockets; if a proxy or a path base changes the path, set PeerPath")]
+    [InlineData("not mapped", "must call MapRaftWebSockets; if the path has another prefix, set PeerPath")]
     [InlineData("host filter", "add 127.0.0.1 to its AllowedHosts")]
     [InlineData("redirection", "it redirects to https://127.0.0.1:444/raft; use the HTTPS ports")]
     [InlineData("no upgrade", "pass the headers Upgrade and Connection")]
