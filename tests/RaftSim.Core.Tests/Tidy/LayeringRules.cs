@@ -27,7 +27,8 @@ internal static partial class LayeringRules
         ["RaftSim.Client"] = [],
         ["RaftSim.Variables"] = ["RaftSim.Core", "RaftSim.Http", "RaftSim.Runtime"],
         ["RaftSim.DotNext"] = ["RaftSim.Core", "RaftSim.Runtime"],
-        ["RaftSim.Testing"] = ["RaftSim.Core", "RaftSim.DotNext", "RaftSim.Http", "RaftSim.Runtime", "RaftSim.Simulation"],
+        ["RaftSim.FaultTesting"] = ["RaftSim.Core", "RaftSim.DotNext", "RaftSim.Http", "RaftSim.Runtime", "RaftSim.Simulation"],
+        ["RaftSim.Testing"] = ["RaftSim.FaultTesting"],
         ["RaftSim.Cli"] =
         [
             "RaftSim.Client", "RaftSim.Core", "RaftSim.DotNext", "RaftSim.Http", "RaftSim.Runtime", "RaftSim.Simulation",

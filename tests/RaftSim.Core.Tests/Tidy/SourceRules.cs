@@ -52,6 +52,9 @@ internal static partial class SourceRules
         string folder = Path.GetDirectoryName(file)!.Replace('\\', '/')["src/".Length..].Replace('/', '.');
         bool isCore = folder.StartsWith("RaftSim.Core", StringComparison.Ordinal);
         string expected = isCore ? "RaftSim" + folder["RaftSim.Core".Length..] : folder;
+
+        // A forwarded type must keep its namespace.
+        expected = expected.Replace("RaftSim.FaultTesting", "RaftSim.Testing", StringComparison.Ordinal);
         string found = declared?["namespace ".Length..].TrimEnd(';') ?? expected;
         string[] parts = found.Split('.');
         bool isAround = parts.Length > 1 && expected.Split('.').Intersect(parts).SequenceEqual(parts);
