@@ -151,6 +151,8 @@ public sealed class GuaranteeScheduleTests
             return operation.Written is null ? state == operation.Seen : operation.IsApplied != (state != operation.Seen);
         }
 
+        public bool IsReadOnly(Operation operation) => operation.Written is null || operation.IsApplied == false;
+
         // One server reads the configuration, and all servers try to change it from that version at the same time.
         public async Task RaceAsync(ScheduleRun run)
         {

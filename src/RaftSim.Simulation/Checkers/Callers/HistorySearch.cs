@@ -20,7 +20,7 @@ public static class HistorySearch
     /// <param name="history">The operations, in any order. Leave out operations that certainly failed.</param>
     /// <param name="triesMax">
     /// The maximum number of attempts to linearize an operation, for all objects together; at least 1. Default
-    /// <see cref="TriesMaxDefault"/>. The memory grows with it, by at most about 100 bytes per attempt.
+    /// <see cref="TriesMaxDefault"/>. The memory grows with it: about 100 bytes per attempt, more in long histories.
     /// </param>
     /// <exception cref="ArgumentException">An operation returned before it was called.</exception>
     public static HistoryVerdict Judge<TState, TOperation>(
@@ -38,6 +38,11 @@ public static class HistorySearch
             if (history[i].ReturnedAt < history[i].CalledAt)
             {
                 throw new ArgumentException($"operation {i} returned before it was called", nameof(history));
+            }
+
+            if (history[i].ReturnedAt is null && model.IsReadOnly(history[i].Operation))
+            {
+                continue;
             }
 
             string objectKey = model.ObjectOf(history[i].Operation);
@@ -67,6 +72,10 @@ public static class HistorySearch
     private sealed class Search<TState, TOperation>
         where TState : notnull
     {
+        // Bounds the work of MayChangeState, which does not count as attempts, by a multiple of the attempts.
+        private const int ProbesPerTry = 32;
+        private const int RecentUnknownMax = 8;
+
         private readonly ISequentialModel<TState, TOperation> _model;
         private readonly RecordedOperation<TOperation>[] _operations;
 
@@ -82,6 +91,15 @@ public static class HistorySearch
         private readonly int?[] _previousEqual;
         private readonly Lookup<(TState State, int From, string Placed), bool> _visited = new();
         private readonly Stack<(int Operation, TState Before)> _order = new();
+        private readonly List<int> _unknownOrder = [];
+
+        // The distinct states that each operation has produced, and how many of them another one is known not to change.
+        // Equal unknown operations replace each other, so their states are kept under the first of them.
+        private readonly List<TState>?[] _produced;
+        private readonly int[] _firstEqual;
+        private readonly Lookup<(int Operation, TState State), bool> _isProduced = new();
+        private readonly Lookup<(int Operation, int Producer), int> _probed = new();
+        private long _probesLeft;
         private TState _state;
         private int _remaining;
 
@@ -97,6 +115,8 @@ public static class HistorySearch
             _previous = new int[_head + 1];
             _linearized = new ulong[(operations.Length / 64) + 1];
             _previousEqual = new int?[operations.Length];
+            _produced = new List<TState>?[operations.Length];
+            _firstEqual = new int[operations.Length];
             LinkEqualOperations();
             int last = _head;
             foreach (int eventId in SortedEvents())
@@ -113,53 +133,57 @@ public static class HistorySearch
 
         public HistoryVerdict Run()
         {
-            int failedOperation = 0;
-            int furthest = -1;
+            int? stuck = null;
             int at = _next[_head];
             bool isUnknownPass = false;
             while (_remaining > 0)
             {
-                if (TriesLeft == 0)
-                {
-                    return new HistoryVerdict(IsDecided: false, failedOperation);
-                }
-
                 if (at < _operations.Length)
                 {
-                    bool isLinearized = IsUnknown(at) == isUnknownPass && TryLinearize(at);
-                    at = isLinearized ? _next[_head] : _next[at];
-                    isUnknownPass &= !isLinearized;
-                    continue;
-                }
+                    bool isCandidate = IsUnknown(at) == isUnknownPass;
+                    if (isCandidate && TriesLeft == 0)
+                    {
+                        return new HistoryVerdict(IsDecided: false, LaterOfFirstReturnAnd(stuck));
+                    }
 
-                if (!isUnknownPass)
+                    if (!isCandidate || !TryLinearize(at))
+                    {
+                        at = _next[at];
+                        continue;
+                    }
+
+                    if (_visited.Add(VisitedKey(), true) && !HasFailedWithFewerUnknown())
+                    {
+                        (at, isUnknownPass) = (_next[_head], false);
+                        continue;
+                    }
+                }
+                else if (!isUnknownPass)
                 {
                     // Operations with an unknown outcome are tried only when no other operation fits: mostly they are
                     // not needed.
-                    isUnknownPass = true;
-                    at = _next[_head];
+                    (at, isUnknownPass) = (_next[_head], true);
                     continue;
                 }
-
-                if (_order.Count > furthest)
+                else
                 {
-                    (furthest, failedOperation) = (_order.Count, at - _operations.Length);
+                    stuck = LaterOfFirstReturnAnd(stuck);
                 }
 
-                // Backtracks up to and including the last operation that changed the state. An operation without effect is
-                // best linearized as early as possible, so other positions need not be tried.
+                // An operation that changes the state in no position is best linearized as early as possible, so its other
+                // positions need not be tried. No change here is not enough: a write of the current value may belong later.
                 int last;
                 bool changedState;
                 do
                 {
                     if (_order.Count == 0)
                     {
-                        return new HistoryVerdict(IsDecided: true, failedOperation);
+                        return new HistoryVerdict(IsDecided: true, stuck);
                     }
 
                     last = Backtrack(out changedState);
                 }
-                while (!changedState);
+                while (!changedState && !MayChangeState(last));
 
                 isUnknownPass = IsUnknown(last);
                 at = _next[last];
@@ -167,6 +191,73 @@ public static class HistorySearch
 
             return new HistoryVerdict(IsDecided: true, null);
         }
+
+        // Progress is measured by returns, not by the length of the order, which needless unknown operations inflate.
+        private int LaterOfFirstReturnAnd(int? other)
+        {
+            int at = _next[_head];
+            while (at < _operations.Length)
+            {
+                at = _next[at];
+            }
+
+            int first = at - _operations.Length;
+            return other is int known
+                && (_operations[known].ReturnedAt, known).CompareTo((_operations[first].ReturnedAt, first)) > 0 ? known : first;
+        }
+
+        // A search that reached the same state without one of the unknown operations had all the options of this one.
+        // Only the most recent ones are looked up, which keeps the cost of an attempt constant.
+        private bool HasFailedWithFewerUnknown()
+        {
+            bool hasFailed = false;
+            for (int i = Math.Max(0, _unknownOrder.Count - RecentUnknownMax); i < _unknownOrder.Count && !hasFailed; i++)
+            {
+                Flip(_unknownOrder[i]);
+                hasFailed = _visited.Contains(VisitedKey());
+                Flip(_unknownOrder[i]);
+            }
+
+            return hasFailed;
+        }
+
+        // Whether a completed operation that has just been undone, and had no effect, could have one in a later position.
+        // The search has tried all orders that follow it, and those pass through the same states as orders that postpone it.
+        // So it could only meet a state that a remaining operation, called before its return, has already produced.
+        private bool MayChangeState(int operation)
+        {
+            TOperation undone = _operations[operation].Operation;
+            if (_model.IsReadOnly(undone))
+            {
+                return false;
+            }
+
+            for (int at = _next[_head]; at != _operations.Length + operation; at = _next[at])
+            {
+                if (at >= _operations.Length || at == operation || _produced[_firstEqual[at]] is not { } states)
+                {
+                    continue;
+                }
+
+                for (_probed.TryFind((operation, at), out int i); i < states.Count; _probed[(operation, at)] = ++i)
+                {
+                    if (_probesLeft == 0)
+                    {
+                        return true;
+                    }
+
+                    _probesLeft--;
+                    if (_model.TryApply(states[i], undone, out TState after) && !AreEqual(states[i], after))
+                    {
+                        return true;
+                    }
+                }
+            }
+
+            return false;
+        }
+
+        private static bool AreEqual(TState left, TState right) => EqualityComparer<TState>.Default.Equals(left, right);
 
         private void LinkEqualOperations()
         {
@@ -179,6 +270,8 @@ public static class HistorySearch
                     _previousEqual[i] = latest.TryFind(same, out int previous) ? previous : null;
                     latest[same] = i;
                 }
+
+                _firstEqual[i] = _previousEqual[i] is int equal ? _firstEqual[equal] : i;
             }
         }
 
@@ -193,27 +286,38 @@ public static class HistorySearch
                 .ThenBy(eventId => eventId);
         }
 
-        // Linearizes an operation next if the model allows it and it leads to an unvisited state. Returns whether it did.
+        // Linearizes an operation next if the model allows it. Returns whether it did.
         private bool TryLinearize(int operation)
         {
             TriesLeft--;
+            _probesLeft += ProbesPerTry;
             bool isInOrder = _previousEqual[operation] is not int previous || IsLinearized(previous);
             if (!isInOrder || !_model.TryApply(_state, _operations[operation].Operation, out TState next))
             {
                 return false;
             }
 
-            Flip(operation);
-            if (!_visited.Add(VisitedKey(next), true))
+            bool changesState = !AreEqual(_state, next);
+            if (!changesState && IsUnknown(operation))
             {
-                Flip(operation);
+                // Leaving it out gives the same state, and keeps it available.
                 return false;
             }
 
+            if (changesState && _isProduced.Add((_firstEqual[operation], next), true))
+            {
+                (_produced[_firstEqual[operation]] ??= []).Add(next);
+            }
+
+            Flip(operation);
             _order.Push((operation, _state));
             _state = next;
             Unlink(operation);
-            if (!IsUnknown(operation))
+            if (IsUnknown(operation))
+            {
+                _unknownOrder.Add(operation);
+            }
+            else
             {
                 Unlink(_operations.Length + operation);
                 _remaining--;
@@ -225,10 +329,14 @@ public static class HistorySearch
         private int Backtrack(out bool changedState)
         {
             (int operation, TState before) = _order.Pop();
-            changedState = !EqualityComparer<TState>.Default.Equals(before, _state);
+            changedState = !AreEqual(before, _state);
             _state = before;
             Flip(operation);
-            if (!IsUnknown(operation))
+            if (IsUnknown(operation))
+            {
+                _unknownOrder.RemoveAt(_unknownOrder.Count - 1);
+            }
+            else
             {
                 Link(_operations.Length + operation);
                 _remaining++;
@@ -240,7 +348,7 @@ public static class HistorySearch
 
         // Builds the memoization key. Trims the all-ones prefix and the all-zeros suffix of the bit set, so that the key
         // stays short for long histories.
-        private (TState State, int From, string Placed) VisitedKey(TState state)
+        private (TState State, int From, string Placed) VisitedKey()
         {
             int from = 0;
             int to = _linearized.Length;
@@ -254,7 +362,7 @@ public static class HistorySearch
                 to--;
             }
 
-            return (state, from, new string(MemoryMarshal.Cast<ulong, char>(_linearized.AsSpan(from, to - from))));
+            return (_state, from, new string(MemoryMarshal.Cast<ulong, char>(_linearized.AsSpan(from, to - from))));
         }
 
         private bool IsUnknown(int operation) => _operations[operation].ReturnedAt is null;

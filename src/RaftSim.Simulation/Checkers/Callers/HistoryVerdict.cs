@@ -5,8 +5,8 @@ namespace RaftSim.Simulation.Checkers;
 /// Whether the result is final. If the search was aborted, this is false, and the history may or may not be linearizable.
 /// </param>
 /// <param name="Stuck">
-/// The position in the history of an operation that could not be linearized, from the deepest attempt; <see langword="null"/>
-/// if the history is linearizable. If the search was aborted, this is the deepest attempt so far.
+/// The position in the history of the first operation, by return time, whose return no valid order gets past;
+/// <see langword="null"/> if the history is linearizable. If the search was aborted, only the orders tried so far count.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct HistoryVerdict(bool IsDecided, int? Stuck)

@@ -22,6 +22,13 @@ public interface ISequentialModel<TState, TOperation>
     /// all operations affect the same object.
     /// </summary>
     string ObjectOf(TOperation operation) => "";
+
+    /// <summary>
+    /// Whether an operation leaves every state unchanged in which <see cref="TryApply"/> accepts it, like a read or a
+    /// check-and-set that is known to have failed. This speeds up the search. Returning true for an operation that can change
+    /// a state, such as a write of the current value, makes verdicts wrong. Default: false, which is always safe.
+    /// </summary>
+    bool IsReadOnly(TOperation operation) => false;
 }
 
 /// <summary>One operation of a recorded history.</summary>
