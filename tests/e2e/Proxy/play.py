@@ -1,0 +1,223 @@
+"""The steps, on one engine. See run."""
+import contextlib
+import hashlib
+import http.client
+import signal
+import socket
+import ssl
+import sys
+import time
+from pathlib import Path
+
+from clusters import PATIENCE_SECONDS, Server, reserve_port
+from hosts import SECRET, Hosts, address_of
+
+NEW_SECRET = "the second secret of the cluster"
+OLD_HEADER = hashlib.sha256(SECRET.encode()).hexdigest().upper()
+RETURN_SECONDS = 15
+
+
+def terms_of(hosts):
+    return [hosts.read(server, "/v1/agent/self")["stats"]["raft"]["term"] for server in hosts.servers]
+
+
+def reconnect(hosts):
+    """Closes all connections by a reload, so that the current credentials are used."""
+    before = len(hosts.nginx.requests())
+    hosts.nginx.reload()
+    assert any(status == 101 for _, status, _ in hosts.nginx.requests()[before:]), "the reload has closed no WebSocket"
+    hosts.settle()
+
+
+def reloads(hosts):
+    with hosts.step("ten reloads"):
+        terms = terms_of(hosts)
+        for _ in range(10):
+            reconnect(hosts)
+        assert terms_of(hosts) == terms, f"an election: the terms {terms} became {terms_of(hosts)}"
+
+
+def short_read_timeout(hosts):
+    """Without writes, which would keep the connections busy."""
+    usual, hosts.nginx.read_timeout = hosts.nginx.read_timeout, "4s"
+    reconnect(hosts)
+    before = len(hosts.nginx.errors())
+    time.sleep(3 * 4)
+    closed = hosts.nginx.errors()[before:].count("timed out")
+    assert not closed, f"nginx has closed {closed} idle connections"
+    hosts.nginx.read_timeout = usual
+    reconnect(hosts)
+    print(f"{hosts.name}: idle connections outlast proxy_read_timeout", flush=True)
+
+
+def return_in_time(hosts, server):
+    seconds = hosts.return_elsewhere(server)
+    print(f"{hosts.name}: {server.name} is healthy {seconds:.1f} s after its return", flush=True)
+    assert seconds <= RETURN_SECONDS, f"the limit is {RETURN_SECONDS} s"
+
+
+def vanishing(hosts):
+    for role in ("follower", "leader"):
+        with hosts.step(f"a {role} vanishes", may_fail_writes=True):
+            server = getattr(hosts, role)
+            hosts.vanish(server)
+            return_in_time(hosts, server)
+
+
+def secret_rotation(hosts):
+    with hosts.step("the secret rotates"):
+        for secrets in ([SECRET, NEW_SECRET], [NEW_SECRET]):
+            for server in hosts.servers:
+                hosts.configure(server, secrets=secrets)
+                reconnect(hosts)
+
+    with hosts.step("the old secret is refused", may_fail_writes=True):
+        before = len(hosts.nginx.requests())
+        hosts.configure(hosts.follower, secrets=[SECRET])
+        hosts.wait_until("status 403", lambda: any(status == 403 for _, status, _ in hosts.nginx.requests()[before:]))
+        hosts.wait_until("an unhealthy follower", lambda: hosts.is_unhealthy(hosts.follower, hosts.leader))
+        hosts.configure(hosts.follower, secrets=[NEW_SECRET])
+
+
+def ca_rotation(hosts):
+    with hosts.step("the CA rotates"):
+        for server in hosts.servers:
+            hosts.configure(server, issuers=["old", "new"])
+        hosts.nginx.issuer = "new"
+        reconnect(hosts)
+        for server in hosts.servers:
+            hosts.configure(server, issuers=["new"])
+            reconnect(hosts)
+
+    with hosts.step("the old CA is refused", may_fail_writes=True):
+        hosts.nginx.issuers = {hosts.follower.raft: "old"}
+        hosts.nginx.reload()
+        log, refusal = hosts.folder / f"{hosts.leader.name}.log", f"{address_of(hosts.follower)}: its certificate is not signed"
+        hosts.wait_until("the refusal of the certificate", lambda: refusal in log.read_text(errors="replace"))
+        hosts.nginx.issuers = {}
+        hosts.nginx.reload()
+
+
+def rolling_restart(hosts):
+    """Each server has a write in flight at SIGTERM, whose body arrives once new requests are refused."""
+    with hosts.step("a rolling restart", may_fail_writes=True):
+        for server in (hosts.leader, *(other for other in hosts.servers if other is not hosts.leader)):
+            value = f"in-flight-{server.name}"
+            with socket.create_connection(("127.0.0.1", server.http), PATIENCE_SECONDS) as link, link.makefile("rb") as reply:
+                head = f"PUT /writes HTTP/1.1\r\nHost: localhost\r\nExpect: 100-continue\r\nContent-Length: {len(value)}\r\n\r\n"
+                link.sendall(head.encode())
+                assert (reply.readline(), reply.readline()) == (b"HTTP/1.1 100 Continue\r\n", b"\r\n")
+                server.process.terminate()
+                hosts.wait_until("the refusal of new requests", lambda: hosts.read(server, "/revision") is None)
+                link.sendall(value.encode())
+                status = reply.readline()
+            assert status == b"HTTP/1.1 200 OK\r\n", f"the request in flight at SIGTERM got {status}"
+            hosts.statuses[value] = "200"
+            hosts.wait_for_exit(server)
+            hosts.launch(server)
+            hosts.settle()
+
+
+def status_of_old_header(hosts, server):
+    context = ssl.create_default_context(cafile=hosts.folder / "old-ca.pem")
+    with contextlib.closing(http.client.HTTPSConnection(address_of(server), timeout=PATIENCE_SECONDS, context=context)) as link:
+        link.request("GET", "/raft", headers={
+            "Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13", "Sec-WebSocket-Key": "A" * 22 + "==",
+            "X-RaftSim-Secret": OLD_HEADER})
+        return link.getresponse().status
+
+
+def invite(hosts, server):
+    """Names a listener in an anonymous join, and returns its port. It responds as the old release does to a wrong secret."""
+    port = reserve_port()
+    hosts.nginx.actions[port] = "return 403"
+    reconnect(hosts)
+    hosts.send(server, "PUT", f"/v1/agent/join?address=127.0.0.1:{port}")
+    hosts.wait_until("a request to the listener", lambda: headers_at(hosts, port))
+    return port
+
+
+def headers_at(hosts, listener):
+    return {header for port, _, header in hosts.nginx.requests() if port == listener}
+
+
+def join_old_cluster(hosts, new):
+    with hosts.step("a new server joins the old cluster, and is pruned"):
+        joiner = Server("dan")
+        hosts.define(joiner, Address=address_of(joiner), Join=[address_of(hosts.follower)])
+        joiner.program = new
+        reconnect(hosts)
+        hosts.servers.append(joiner)
+        hosts.launch(joiner)
+        hosts.settle()
+        hosts.stop(joiner)
+        hosts.servers.remove(joiner)
+
+
+def upgrade(hosts, new):
+    first, second, last = hosts.servers
+    assert headers_at(hosts, invite(hosts, last)) == {OLD_HEADER}, "the listener must see the header that the old release sends"
+    with hosts.step("two servers are upgraded, and one goes back once", may_fail_writes=True):
+        hosts.restart(first, new)
+        listeners = [invite(hosts, first)]
+        for program in (new, hosts.program, new):
+            hosts.restart(second, program)
+        listeners.append(invite(hosts, second))
+
+    with hosts.step("an old follower vanishes, and returns under a new leader", may_fail_writes=True):
+        hosts.lead(first)
+        hosts.vanish(last)
+        hosts.lead(second)
+        return_in_time(hosts, last)
+
+    with hosts.step("the last server is upgraded", may_fail_writes=True):
+        assert [status_of_old_header(hosts, server) for server in hosts.servers] == [101] * 3, "the old header must still work"
+        hosts.restart(last, new)
+        hosts.wait_until(
+            "the refusal of the old header", lambda: all(status_of_old_header(hosts, server) == 403 for server in hosts.servers))
+        for server in hosts.servers:
+            hosts.restart(server)
+            assert status_of_old_header(hosts, server) == 403, f"{server.name} accepts the old header after a restart"
+
+    assert all(headers_at(hosts, port) == {"-"} for port in listeners), "an upgraded server has sent the old header to a listener"
+
+
+def start_alone(hosts):
+    """No other server can tell it that the upgrade has ended."""
+    hosts.kill(hosts.servers)
+    for server in hosts.servers:
+        hosts.launch(server)
+        hosts.wait_for_port(server)
+        assert status_of_old_header(hosts, server) == 403, f"{server.name} accepts the old header when it starts alone"
+        hosts.kill([server])
+
+
+def main(mode, engine, folder, new, old):
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+
+    # The old release stops Raft first, so its writes in flight last until the shutdown timeout.
+    new, old = ["dotnet", new], ["dotnet", old, "--shutdownTimeoutSeconds", "2"]
+    if mode == "upgrade":
+        for storage in ("durable", "ephemeral"):
+            with Hosts(f"{engine}, {storage}", Path(folder, storage), engine, old, storage == "ephemeral") as hosts:
+                hosts.form()
+                join_old_cluster(hosts, new)
+                upgrade(hosts, new)
+                if not hosts.is_ephemeral:
+                    start_alone(hosts)
+        return
+
+    with Hosts(engine, folder, engine, new) as hosts:
+        hosts.form()
+        if mode == "short":
+            with hosts.step("a reload, and a follower vanishes", may_fail_writes=True):
+                server = hosts.follower
+                hosts.vanish(server)
+                hosts.return_elsewhere(server)
+        else:
+            for play in (reloads, short_read_timeout, vanishing, secret_rotation, ca_rotation, rolling_restart):
+                play(hosts)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
