@@ -15,6 +15,9 @@ internal sealed class LegacySecretPolicy
     /// <summary>An empty file in the data directory, which records that the credential is retired.</summary>
     public const string MarkerName = "websocket-upgraded";
 
+    // An old server that returns with an empty data directory is no member for a moment, between its removal and its admission.
+    private const int ReadmissionRounds = 15;
+
     private static readonly TimeSpan _probeInterval = TimeSpan.FromSeconds(1);
 
     // The time in which a server without a configuration hears from upgraded peers whether the credential is retired.
@@ -126,20 +129,28 @@ internal sealed class LegacySecretPolicy
     public async Task RetireWhenUpgradedAsync(ServerHost server, TcpTransport transport)
     {
         using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(Retired, transport.Closing);
-        while (true)
+        for (int rounds = 0; ; await Task.Delay(_probeInterval, _options.SystemTime, stop.Token).ConfigureAwait(false))
         {
             await server.WhenStatusAsync(static status => status.Role == RaftRole.Leader, stop.Token).ConfigureAwait(false);
             ServerAddress[] others = [.. Members().Where(member => !member.IsSameAs(server.Address))];
-            if (!others.Any(IsNeededBy)
+            bool areUpgraded = !others.Any(IsNeededBy)
                 && (await Task.WhenAll(others.Select(transport.ProbeAsync)).ConfigureAwait(false)).All(static isNew => isNew)
-                && Members().All(member => member.IsSameAs(server.Address) || (others.Contains(member) && IsUpgraded(member))))
+                && Members().All(member => member.IsSameAs(server.Address) || (others.Contains(member) && IsUpgraded(member)));
+            rounds = areUpgraded ? rounds + 1 : 0;
+            if (rounds > (HasLegacyConnection() ? ReadmissionRounds : 0))
             {
                 Retire();
                 await Task.WhenAll(others.Select(transport.ProbeAsync)).ConfigureAwait(false);
                 return;
             }
+        }
+    }
 
-            await Task.Delay(_probeInterval, _options.SystemTime, stop.Token).ConfigureAwait(false);
+    private bool HasLegacyConnection()
+    {
+        lock (_gate)
+        {
+            return _connectedByLegacySecret.Count > 0;
         }
     }
 

@@ -39,7 +39,7 @@ internal sealed partial class TcpPeerLane
             }
 
             _channel = channel;
-            _hasSent = false;
+            (_hasSent, _isAcknowledged) = (false, false);
             _keepAliveTimeout.Reset();
             _connectedAt = _owner.Time.GetTimestamp();
             _watching = WatchAsync(channel);
@@ -84,6 +84,7 @@ internal sealed partial class TcpPeerLane
                     break;
                 }
 
+                _isAcknowledged = true;
                 _keepAliveTimeout.Reset();
             }
         }

@@ -27,8 +27,9 @@ internal sealed partial class TcpPeerLane
     private TimeSpan _backoff;
     private long _connectedAt;
 
-    // Whether the latest connection has carried a message.
+    // Whether the latest connection has carried a message, and whether the peer has acknowledged anything on it.
     private bool _hasSent;
+    private volatile bool _isAcknowledged;
     private long _usedAt;
     private Task _connecting = Task.CompletedTask;
     private Task _watching = Task.CompletedTask;
@@ -273,6 +274,9 @@ internal sealed partial class TcpPeerLane
             _channel = null;
             _pending.Clear();
             bool wasStable = _owner.Time.GetElapsedTime(_connectedAt) >= _owner.Options.BackoffMax;
+
+            // A proxy may reload again and again. A backoff that grew with that would outlast an election timeout.
+            _failures = _isAcknowledged ? 0 : _failures;
             StartBackoff(wasStable ? 0 : _failures + 1);
         }
 

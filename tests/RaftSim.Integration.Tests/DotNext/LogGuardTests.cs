@@ -83,9 +83,9 @@ public sealed class LogGuardTests : IDisposable
         await using GatedLog log = new(new(LogPath), Entries()) { BeforeSync = syncs.Pass };
         syncs.Close();
         Task first = ReceiveAsync(log, 1, 1, 1, 1);
-        Assert.True(SpinWait.SpinUntil(() => syncs.IsBlocking, Quick.SafetyNet));
+        await Quick.UntilAsync(() => syncs.IsBlocking);
         Task replacement = ReceiveAsync(log, 2, 2);
-        Assert.True(SpinWait.SpinUntil(() => log.LastTerm == 2, Quick.SafetyNet));
+        await Quick.UntilAsync(() => log.LastTerm == 2);
 
         syncs.Open();
         await Task.WhenAll(first, replacement);

@@ -144,6 +144,17 @@ internal static class Quick
         }
     }
 
+    /// <summary>Waits until a condition holds that raises no event.</summary>
+    public static async Task UntilAsync(Func<bool> holds)
+    {
+        using PeriodicTimer poll = new(TimeSpan.FromMilliseconds(10));
+        using CancellationTokenSource net = new(SafetyNet);
+        while (!holds())
+        {
+            await poll.WaitForNextTickAsync(net.Token);
+        }
+    }
+
     /// <summary>Waits until a condition holds.</summary>
     public static Task UntilAsync(LocalCluster cluster, Func<bool> holds) =>
         UntilAsync(cluster, () => Task.FromResult(holds() ? cluster : null));

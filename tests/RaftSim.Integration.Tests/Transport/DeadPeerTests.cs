@@ -36,7 +36,8 @@ public sealed class DeadPeerTests
     [Fact]
     public async Task A_slow_link_and_idle_connections_outlast_the_timeouts()
     {
-        await using TcpHarness world = new();
+        ListeningLogger log = new();
+        await using TcpHarness world = new(logger: log);
         (TransportEndpoint a, TransportEndpoint b) = (await world.StartAsync(), await world.StartAsync());
         using TcpProxy proxy = new(b.Address) { BytesPerSecond = 100_000, IdleTimeout = TimeSpan.FromSeconds(4) };
         (Stream outgoing, Stream incoming) = await OpenStreamAsync(a, b, proxy);
@@ -50,7 +51,7 @@ public sealed class DeadPeerTests
         await outgoing.WriteAsync(new byte[] { 7 });
         Assert.Equal(7, await Quick.OnThreadAsync(incoming.ReadByte));
         Assert.True(await world.RunUntilAsync(() => b.Count == 7));
-        Assert.Equal(4, proxy.Connections);
+        Assert.True(proxy.Connections == 4, string.Join('\n', log.Lines));
     }
 
     [Fact]
@@ -96,6 +97,25 @@ public sealed class DeadPeerTests
             RawPeer peer = await RawPeer.IntroducedAsync(IPEndPoint.Parse(a.Address.Value));
             await peer.SayAsync(RawPeer.Frame(RawPeer.Body(a.Address, 1, from: old.Address)));
             return peer;
+        }
+    }
+
+    [Fact]
+    public async Task The_backoff_does_not_grow_while_a_proxy_closes_working_connections()
+    {
+        await using TcpHarness world = new(TcpHarness.Quick with { BackoffMax = TimeSpan.FromDays(1) });
+        using RawListener proxy = new();
+        TransportEndpoint a = await world.StartAsync();
+        for (int reload = 0; reload < 20; reload++)
+        {
+            Task<RawPeer> accepting = proxy.AcceptAsync();
+            Assert.True(await world.RunUntilAsync(
+                () => accepting.IsCompleted, () => a.Send(proxy.Address, default, Lane.Bulk, _small)));
+            using RawPeer lane = await accepting;
+            await lane.HearAsync();
+            await lane.SayAsync("RaftSim 2 ok\n");
+            await lane.HearAsync();
+            await lane.SayAsync([KeepAliveResponder.Ack]);
         }
     }
 

@@ -30,9 +30,8 @@ public sealed class LegacySecretTests
         await hosts.StartAsync(0, stored);
         Assert.Equal(HttpStatusCode.SwitchingProtocols, await PresentAsync(hosts, 0));
         await hosts.StartAllAsync(stored);
-        Assert.True(await Quick.OnThreadAsync(() => SpinWait.SpinUntil(
-            () => Directory.GetDirectories(folder.Path).All(static one => File.Exists(Path.Combine(one, "websocket-upgraded"))),
-            Quick.SafetyNet)));
+        await Quick.UntilAsync(() =>
+            Directory.GetDirectories(folder.Path).All(static one => File.Exists(Path.Combine(one, "websocket-upgraded"))));
         Assert.All(
             await Task.WhenAll(Enumerable.Range(0, 3).Select(server => PresentAsync(hosts, server))),
             static status => Assert.Equal(HttpStatusCode.Forbidden, status));

@@ -103,13 +103,12 @@ internal sealed class WebHosts(int servers = 3, string engine = Engines.Builtin)
     /// <summary>Waits until a server leads all as voters, and returns its number.</summary>
     public async Task<int> FindLeaderAsync()
     {
-        using PeriodicTimer poll = new(Quick.StateInterval);
-        return await Quick.RetryAsync(
-            async () => !await poll.WaitForNextTickAsync() ? -1 : Enumerable.Range(0, servers).FirstOrDefault(
-                server => ServerOf(server).Status is { Role: RaftRole.Leader } status
-                    && status.Configuration.VoterCount == servers,
-                -1),
-            static found => found < 0);
+        int leader = -1;
+        await Quick.UntilAsync(() => (leader = Enumerable.Range(0, servers).FirstOrDefault(Leads, -1)) >= 0);
+        return leader;
+
+        bool Leads(int server) =>
+            ServerOf(server).Status is { Role: RaftRole.Leader } status && status.Configuration.VoterCount == servers;
     }
 
     /// <summary>Sends an upgrade request with a header to a server, and returns the response.</summary>
