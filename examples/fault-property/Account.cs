@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Text;
 using RaftSim.Server;
 
 /// <summary>A bank account. A command is an amount in text: positive for a deposit, negative for a withdrawal.</summary>
@@ -14,7 +15,7 @@ public sealed class Account : SimpleStateMachine
             Balance += amount;
         }
 
-        result.Write(BitConverter.GetBytes(Balance));
+        result.Write(Encoding.UTF8.GetBytes($"{Balance}"));
     }
 
     protected override void Save(IBufferWriter<byte> state) => state.Write(BitConverter.GetBytes(Balance));

@@ -1,3 +1,5 @@
+using RaftSim.Server;
+
 namespace RaftSim.Testing;
 
 /// <summary>What a client knows about its request.</summary>
@@ -13,7 +15,7 @@ public enum RequestOutcome
     Failed,
 }
 
-/// <summary>A command or query of a schedule, with its outcome so far.</summary>
+/// <summary>A command or query, with its outcome so far.</summary>
 public sealed class ClientRequest
 {
     internal ClientRequest(bool isQuery, ReadOnlyMemory<byte> payload) => (IsQuery, Payload) = (isQuery, payload);
@@ -29,4 +31,12 @@ public sealed class ClientRequest
 
     /// <summary>The state machine's result; empty unless it has succeeded.</summary>
     public ReadOnlyMemory<byte> Result { get; internal init; }
+
+    /// <summary>Returns a command or query without an outcome; <see langword="null"/> for other requests.</summary>
+    internal static ClientRequest? Of(ServerRequest request) => request switch
+    {
+        QueryRequest query => new(isQuery: true, query.Query),
+        ProposeRequest command => new(isQuery: false, command.Payload),
+        _ => null,
+    };
 }

@@ -14,7 +14,7 @@ public sealed class ClusterView<TMachine>
         Servers = [.. Enumerable.Range(0, cluster.Count).Select(server => new ServerView(cluster, server, health))];
         Leader = cluster.Leader is int leader && leader < Servers.Count ? Servers[leader] : null;
         (FailureTolerance, IsHealthy, Autopilot) = (health?.FailureTolerance, health?.Healthy, autopilot);
-        StateMachines = [.. run.Members.Select(cluster.StateMachineOf).Cast<TMachine>()];
+        StateMachines = [.. run.Members.Select(cluster.StateMachineOf).OfType<TMachine>()];
         Requests = run.History.Requests;
     }
 
@@ -34,12 +34,12 @@ public sealed class ClusterView<TMachine>
     public AutopilotConfig? Autopilot { get; }
 
     /// <summary>
-    /// The state machines of the running servers, except those outside the leader's configuration. They do not change during
-    /// the check.
+    /// The state machines of the running servers, except those outside the leader's configuration, and upgraded ones of
+    /// another type. They do not change during the check.
     /// </summary>
     public IReadOnlyList<TMachine> StateMachines { get; }
 
-    /// <summary>The schedule's commands and queries so far, in the order in which they were sent.</summary>
+    /// <summary>All commands and queries for the state machine so far, in the order in which they were sent.</summary>
     public IReadOnlyList<ClientRequest> Requests { get; }
 
     internal static async Task CheckAsync(ScheduleRun run, Action<ClusterView<TMachine>>? check)

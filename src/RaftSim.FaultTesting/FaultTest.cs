@@ -8,13 +8,16 @@ namespace RaftSim.Testing;
 
 /// <summary>
 /// A property of a replicated state machine under faults. Every run also checks that no acknowledged write is lost, that no read
-/// is stale, that all servers compute the same results, and that the cluster converges after healing.
+/// is stale, that all servers and a reference replica compute the same results, and that the cluster converges after healing.
 /// </summary>
 /// <typeparam name="TMachine">The state machine.</typeparam>
 /// <param name="createStateMachine">Creates a new state machine, at every start of every server.</param>
 public class FaultTest<TMachine>(Func<TMachine> createStateMachine)
     where TMachine : class, IStateMachine
 {
+    private const int SimulatedRunsMax = 1_000;
+    private const int RealRunsMax = 100;
+
     /// <summary>The kind of cluster that runs the schedules. Default: the simulator.</summary>
     public FaultTarget Target { get; init; } = FaultTarget.Simulator;
 
@@ -33,9 +36,38 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine)
     /// <summary>Checks the cluster when all faults have ended and all members have applied the same log.</summary>
     public Action<ClusterView<TMachine>>? AfterHealing { get; init; }
 
-    /// <summary>Returns the property for FsCheck that no generated schedule fails.</summary>
-    public Property ToProperty() =>
-        Prop.ForAll(Schedules.ToArbitrary(), schedule => RunAsync(schedule).GetAwaiter().GetResult());
+    /// <summary>What each operation must return. The history is checked against it after healing. Default: none.</summary>
+    public SequentialModel? Model { get; init; }
+
+    /// <summary>
+    /// Your client code. It gets each command and query of the schedule as text, makes any requests for it, and returns the
+    /// result that <see cref="Model"/> sees. If it throws <see cref="RaftRequestException"/> or is cancelled, the outcome is
+    /// unknown. Default: each is sent to the state machine as it is.
+    /// </summary>
+    public Func<FaultClient, string, Task<string>>? Client { get; init; }
+
+    /// <summary>
+    /// Creates the next version of the state machine, which <see cref="FaultStep.Upgrade"/> installs on a server, and healing on
+    /// all. Default: there is no upgrade.
+    /// </summary>
+    public Func<IStateMachine>? UpgradedStateMachine { get; init; }
+
+    /// <summary>
+    /// A job on the leader: returns the command for a fencing token, or an empty array for none. A server sends it every 200 ms
+    /// during its leadership session, even while it is paused. Default: no job.
+    /// </summary>
+    public Func<ulong, byte[]>? LeaderJob { get; init; }
+
+    /// <summary>Returns the property for FsCheck that no generated schedule fails. A failing one is shrunk.</summary>
+    public Property ToProperty() => Prop.ForAll(
+        Schedules.ToGenerator(CanApply).Select(static schedule => new GeneratedSchedule(schedule)).ToArbitrary(),
+        generated =>
+        {
+            if (TryRun(Target, generated.Schedule) is { } failure)
+            {
+                throw Shrink(failure).ToException();
+            }
+        });
 
     /// <summary>
     /// Runs one schedule, heals the cluster, and checks it. Throws <see cref="FaultTestException"/> if it fails.
@@ -43,41 +75,83 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine)
     public Task RunAsync(FaultSchedule schedule)
     {
         ArgumentNullException.ThrowIfNull(schedule);
-        return Task.Run(() => RunOnPoolAsync(schedule));
+        return Task.Run(async () =>
+        {
+            if (await TryRunAsync(Target, schedule) is { } failure)
+            {
+                throw failure.ToException();
+            }
+        });
     }
 
-    private async Task RunOnPoolAsync(FaultSchedule schedule)
+    private bool CanApply(FaultStepKind kind) => kind switch
     {
-        await using ClusterDriver cluster = Target.Create(new(schedule, createStateMachine, Configure));
+        FaultStepKind.Upgrade => UpgradedStateMachine is not null,
+        FaultStepKind.FillDisk or FaultStepKind.ClockJump => Target == FaultTarget.Simulator,
+        _ => true,
+    };
+
+    // The simulator shrinks faster and further than real nodes, if it has the same failure.
+    private ScheduleFailure Shrink(ScheduleFailure failure)
+    {
+        if (!failure.IsExact && TryRun(FaultTarget.Simulator, failure.Schedule) is { } simulated
+            && TryRun(Target, Shrink(simulated).Schedule) is { } confirmed)
+        {
+            return confirmed;
+        }
+
+        return ScheduleShrinker.Shrink(
+            failure, schedule => TryRun(failure.Target, schedule), failure.IsExact ? SimulatedRunsMax : RealRunsMax);
+    }
+
+    // The thread pool has no synchronization context, so the continuations of a simulated run are inline.
+    private ScheduleFailure? TryRun(FaultTarget target, FaultSchedule schedule) =>
+        Task.Run(() => TryRunAsync(target, schedule)).GetAwaiter().GetResult();
+
+    private async Task<ScheduleFailure?> TryRunAsync(FaultTarget target, FaultSchedule schedule)
+    {
+        await using ClusterDriver cluster = target.Create(new(schedule, createStateMachine, Configure)
+        {
+            CreateUpgraded = UpgradedStateMachine, LeaderJob = LeaderJob, Client = Client,
+        });
         ScheduleRun run = new(cluster);
-        string when = "at the start";
+        int? steps = 0;
         try
         {
             await run.StartAsync();
-            foreach ((int index, FaultStep step) in schedule.Steps.Index())
+            foreach (FaultStep step in schedule.Steps)
             {
-                when = $"at step {index + 1}, {step}";
+                steps++;
                 await step.Run(run);
                 await run.TickAsync();
                 await ClusterView<TMachine>.CheckAsync(run, AfterEachStep);
             }
 
-            when = "after healing";
+            steps = null;
             await new ConvergenceCheck(run).RunAsync();
+
+            // Before an upgrade, all new commands are refused.
+            CheckFailedException.ThrowIf(Model is null || UpgradedStateMachine is not null ? null : run.History.FindVacuity());
+            Model?.Check(run.Operations.History());
             await ClusterView<TMachine>.CheckAsync(run, AfterEachStep + AfterHealing);
+            return null;
         }
         catch (Exception cause)
         {
-            string replay = cluster is SimulatedCluster
-                ? "This replays it exactly, within one release of RaftSim"
-                : "Timing differs on real nodes, so this may not fail every time";
-            throw new FaultTestException(
-                schedule, $"On {Target}, {when}: {cause.Message}\n{replay}:\nawait test.RunAsync({schedule});", cause);
+            return new(target, schedule, steps, cause) { IsExact = cluster.IsSimulated };
         }
         finally
         {
-            run.Clients.Stop();
+            run.End();
         }
+    }
+
+    // FsCheck prints the argument of a failed property, which has hundreds of operations before it is shrunk.
+    private sealed class GeneratedSchedule(FaultSchedule schedule)
+    {
+        public FaultSchedule Schedule => schedule;
+
+        public override string ToString() => $"a schedule of {schedule.Steps.Count} steps; the exception has the shrunk one";
     }
 }
 

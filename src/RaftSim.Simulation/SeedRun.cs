@@ -329,7 +329,7 @@ internal sealed class SeedRun(SimWorld world)
         {
             world.RunUntil(() => Array.TrueForAll(
                 world.Servers, server => !(server.Apply?.LastApplied < world.Checkers.Results.Last)), _catchUpMax);
-            world.RunChecked(world.Checkers.Results.RunFinalCheck);
+            world.RunChecked(world.Commands.CompareReplicas);
         }
     }
 

@@ -1,8 +1,15 @@
 namespace RaftSim.Testing;
 
 /// <summary>A built-in check of a fault test has failed.</summary>
-internal sealed class CheckFailedException(string message) : Exception(message)
+/// <param name="describe">Returns the message. Most failures are discarded by shrinking, so it runs only on demand.</param>
+internal sealed class CheckFailedException(Func<string> describe) : Exception
 {
+    private readonly Lazy<string> _message = new(describe);
+
+    public CheckFailedException(string message) : this(() => message) { }
+
+    public override string Message => _message.Value;
+
     public static void ThrowIf(string? violation)
     {
         if (violation is not null)

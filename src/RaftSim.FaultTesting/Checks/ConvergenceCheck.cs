@@ -1,7 +1,4 @@
-using System.Buffers;
 using RaftSim.Autopilot;
-using RaftSim.Server;
-using RaftSim.Simulation;
 
 namespace RaftSim.Testing;
 
@@ -24,30 +21,30 @@ internal sealed class ConvergenceCheck(ScheduleRun run)
     /// <summary>Waits for convergence, stops the clients, and compares the states.</summary>
     public async Task RunAsync()
     {
+        for (int server = 0; server < _cluster.Count; server++)
+        {
+            await run.UpgradeAsync(server);
+        }
+
         await ConvergeAsync();
+        while (!run.Operations.AreDone)
+        {
+            int called = run.Operations.Calls;
+            await run.RequireAsync(
+                "a client did not complete its operation",
+                () => Task.FromResult(run.Operations.AreDone || run.Operations.Calls > called));
+        }
+
         await _cluster.CheckConvergedAsync(run);
-        run.Clients.Stop();
-        await run.RequireAsync("the servers did not apply the same log", HasSameStatesAsync);
+        run.End();
+        await run.RequireAsync("the servers did not apply the same log", HasSameLogsAsync);
+        _cluster.CompareReplicas();
     }
 
     // During an upgrade, servers of the new version may legitimately remain non-voters.
     private static bool HasPendingPromotion(AutopilotState health) =>
         health.Servers.Any(static one => one is { HasVotingRights: false, Server.NodeType: NodeType.Voter, Health.Healthy: true })
         && health.Servers.DistinctBy(static one => one.Server.Version, StringComparer.Ordinal).Count() == 1;
-
-    private static string ResultOf(IStateMachine machine, ReadOnlyMemory<byte> query)
-    {
-        ArrayBufferWriter<byte> result = new();
-        try
-        {
-            (machine.BeginQuery(query) ?? (writer => machine.Query(query, writer)))(result);
-            return Convert.ToHexString(result.WrittenSpan);
-        }
-        catch (Exception exception)
-        {
-            return exception.Message;
-        }
-    }
 
     private async Task<bool> HasConvergedAsync()
     {
@@ -80,8 +77,8 @@ internal sealed class ConvergenceCheck(ScheduleRun run)
         return Array.TrueForAll(members, server => _cluster.StateOf(server).ConfigurationIndex == configuration);
     }
 
-    // A request that was in flight may still be committed. The comparison counts only if no log has grown meanwhile.
-    private async Task<bool> HasSameStatesAsync()
+    // A request that was in flight may still be committed, so the logs must stay equal for a tick.
+    private async Task<bool> HasSameLogsAsync()
     {
         int[] members = run.Members;
         if (CommonIndex(members) is not { } index)
@@ -89,12 +86,8 @@ internal sealed class ConvergenceCheck(ScheduleRun run)
             return false;
         }
 
-        string? difference = null;
-        _cluster.WithStateMachines(() => difference = FindDifference(members));
         await run.TickAsync();
-        bool isStable = CommonIndex(members) == index;
-        CheckFailedException.ThrowIf(isStable ? difference : null);
-        return isStable;
+        return CommonIndex(members) == index;
     }
 
     private LogIndex? CommonIndex(int[] members) =>
@@ -102,28 +95,4 @@ internal sealed class ConvergenceCheck(ScheduleRun run)
             .SelectMany(static state => (LogIndex[])[state.LastIndex, state.Applied]).Distinct().ToArray() is [var only]
             ? only
             : null;
-
-    private string? FindDifference(int[] members)
-    {
-        const string Cause =
-            "after the same log: the state machine is not deterministic, or its snapshot lacks a part of the state";
-        IStateMachine first = _cluster.StateMachineOf(members[0]);
-        foreach (int server in members[1..])
-        {
-            IStateMachine other = _cluster.StateMachineOf(server);
-            if (run.History.Requests.FirstOrDefault(request => request.IsQuery && !string.Equals(
-                ResultOf(first, request.Payload), ResultOf(other, request.Payload), StringComparison.Ordinal)) is { } query)
-            {
-                return $"s{members[0]} and s{server} have different results for the query "
-                    + $"{ByteFormatter.Of(query.Payload.Span)} {Cause}";
-            }
-
-            if (first.GetStateChecksum() is { } checksum && checksum != (other.GetStateChecksum() ?? checksum))
-            {
-                return $"s{members[0]} and s{server} have different checksums {Cause}";
-            }
-        }
-
-        return null;
-    }
 }

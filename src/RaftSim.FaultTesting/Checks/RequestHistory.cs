@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using RaftSim.Server;
+using RaftSim.Simulation;
 
 namespace RaftSim.Testing;
 
@@ -15,9 +16,12 @@ namespace RaftSim.Testing;
 internal sealed class RequestHistory(ClusterDriver cluster)
 {
     private const string Prefix = "fault-test/";
+    private const int RefusalsMin = 10;
 
     private readonly Lock _gate = new();
     private readonly List<ClientRequest> _requests = [];
+    private readonly Dictionary<(LogIndex Session, ulong Number), int> _sessionCommands = [];
+    private readonly List<(ClientRequest Request, string Error)> _refusals = [];
     private readonly Dictionary<string, CounterValue> _counters = new(StringComparer.Ordinal);
     private readonly Dictionary<(string Counter, long Value), LogIndex> _writtenAt = [];
     private readonly HashSet<LogIndex> _acknowledged = [];
@@ -31,34 +35,62 @@ internal sealed class RequestHistory(ClusterDriver cluster)
     /// <summary>Called after each acknowledged write.</summary>
     public Action? Acknowledged { get; set; }
 
-    /// <summary>The commands and queries of the schedule.</summary>
+    /// <summary>The commands and queries for the state machine. The retries of a session's command count once.</summary>
     public IReadOnlyList<ClientRequest> Requests => Locked(() => _requests.ToArray());
 
-    /// <summary>Sends a command or query of the schedule, and records its outcome.</summary>
+    /// <summary>Returns what a response tells about its request.</summary>
+    public static RequestOutcome OutcomeOf(ServerReply reply) => reply switch
+    {
+        ErrorReply { Kind: ServerErrorKind.OutcomeUnknown } => RequestOutcome.Unknown,
+        ErrorReply => RequestOutcome.Failed,
+        _ => RequestOutcome.Succeeded,
+    };
+
+    /// <summary>Returns the state machine's result in a response.</summary>
+    public static ReadOnlyMemory<byte> ResultOf(ServerReply reply) =>
+        (reply as CommandReply)?.Result ?? (reply as QueryReply)?.Result ?? default;
+
+    /// <summary>Returns the distinct queries so far.</summary>
+    public byte[][] Queries() =>
+    [
+        .. Requests.Where(static request => request.IsQuery).Select(static request => request.Payload.ToArray())
+            .DistinctBy(Convert.ToHexString, StringComparer.Ordinal),
+    ];
+
+    /// <summary>Sends a request. If it is for the state machine, records it with its outcome.</summary>
     public void SendAndRecord(int server, ServerRequest request, Action<ServerReply> responded)
     {
-        ClientRequest sent =
-            request is QueryRequest query ? new(true, query.Query) : new(false, ((ProposeRequest)request).Payload);
-        int position = Locked(() =>
+        if (ClientRequest.Of(request) is not { } sent)
         {
-            _requests.Add(sent);
-            return _requests.Count - 1;
-        });
+            Send(server, request, responded);
+            return;
+        }
+
+        (int position, RequestOutcome earlier) = Locked(() => Add(sent, (request as ProposeRequest)?.Session));
         Send(server, request, reply =>
         {
-            Locked(() => _requests[position] = new(sent.IsQuery, sent.Payload)
+            // A failed retry says nothing about the attempts before it.
+            RequestOutcome outcome = OutcomeOf(reply) is var last && last == RequestOutcome.Failed ? earlier : last;
+            Locked(() => _requests[position] = new(sent.IsQuery, sent.Payload) { Outcome = outcome, Result = ResultOf(reply) });
+            if (reply is ErrorReply { Kind: ServerErrorKind.Refused } refusal)
             {
-                Outcome = reply switch
+                lock (_gate)
                 {
-                    ErrorReply { Kind: ServerErrorKind.OutcomeUnknown } => RequestOutcome.Unknown,
-                    ErrorReply => RequestOutcome.Failed,
-                    _ => RequestOutcome.Succeeded,
-                },
-                Result = (reply as CommandReply)?.Result ?? (reply as QueryReply)?.Result ?? default,
-            });
+                    _refusals.Add((sent, refusal.Text));
+                }
+            }
+
             responded(reply);
         });
     }
+
+    /// <summary>Describes a run in which all commands or all queries were refused.</summary>
+    public string? FindVacuity() => Locked(() => _refusals.GroupBy(static refusal => refusal.Request.IsQuery)
+        .Where(kind => kind.Skip(RefusalsMin - 1).Any()
+            && !_requests.Exists(request => request.IsQuery == kind.Key && request.Outcome == RequestOutcome.Succeeded))
+        .Select(static kind => $"every {(kind.Key ? "query" : "command")} was refused; "
+            + $"{ByteFormatter.Of(kind.First().Request.Payload.Span)}: {kind.First().Error}")
+        .FirstOrDefault());
 
     /// <summary>Adds 1 to a counter, if it still has the highest value observed in any response.</summary>
     public void Increment(int server, string counter, Action<ServerReply> responded)
@@ -96,14 +128,30 @@ internal sealed class RequestHistory(ClusterDriver cluster)
     private static long ValueOf(ReadOnlyMemory<byte>? bytes) =>
         bytes is { } set ? BinaryPrimitives.ReadInt64LittleEndian(set.Span) : 0;
 
+    // Returns the position of a request, and the outcome of its earlier attempts.
+    private (int Position, RequestOutcome Earlier) Add(ClientRequest sent, SessionNumber? session)
+    {
+        if (session is { } number && !_sessionCommands.TryAdd((number.Session, number.Number), _requests.Count))
+        {
+            int position = _sessionCommands[(number.Session, number.Number)];
+            (RequestOutcome earlier, _requests[position]) = (_requests[position].Outcome, sent);
+            return (position, earlier);
+        }
+
+        _requests.Add(sent);
+        return (_requests.Count - 1, RequestOutcome.Failed);
+    }
+
     private string? Check(ServerRequest request, ServerReply reply, ObservedState before)
     {
         switch (request, reply)
         {
             case (_, CommandReply command):
                 _lastCommand = LogIndex.Max(_lastCommand, command.Index);
-                return CheckWrite(command.Index, before);
-            case (_, QueryReply query) when query.Index < before.LastCommand:
+
+                // The response to a retry has the index of the first attempt.
+                return request is ProposeRequest { Session: not null } ? null : CheckWrite(command.Index, before);
+            case (QueryRequest { Stale: false }, QueryReply query) when query.Index < before.LastCommand:
                 return $"a read was stale: it saw index {query.Index} after a command at {before.LastCommand} was acknowledged";
             case (WriteRecordsRequest { Writes: [var write] }, WriteRecordsReply { Applied: true } written):
                 return CheckWrite(written.Index, before) ?? Observe(write.Name, new(ValueOf(write.Value), written.Index));

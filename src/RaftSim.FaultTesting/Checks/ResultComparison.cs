@@ -1,51 +1,87 @@
-using System.Collections.Concurrent;
-using RaftSim.Runtime;
 using RaftSim.Server;
 using RaftSim.Simulation;
+using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Testing;
 
 /// <summary>
-/// Checks State Machine Safety on real nodes: at each index, all servers apply the same command with the same result, which is
-/// also what its client received. Thread-safe.
+/// Checks State Machine Safety on real nodes: at each index, all servers apply the same command, which is also the one that its
+/// client has sent. It passes their results to the simulator's <see cref="ResultDeterminism"/>. Thread-safe.
 /// </summary>
-internal sealed class ResultComparison
+internal sealed class ResultComparison(ReplicaFactory replicas)
 {
-    private readonly ConcurrentDictionary<LogIndex, (string Source, byte[] Command, byte[] Result)> _first = new();
+    private readonly Lock _gate = new();
+    private readonly ResultDeterminism _results = new(replicas, static () => true);
     private volatile string? _violation;
 
     /// <summary>The first divergence; <see langword="null"/> if there is none.</summary>
     public string? Violation => _violation;
 
-    public IApplyObserver ObserverOf(string server) => new Observer(this, server);
-
-    public void Compare(string source, LogIndex index, ReadOnlyMemory<byte> command, ReadOnlyMemory<byte> result)
+    /// <summary>The applied entries.</summary>
+    public IReadOnlyList<AppliedResult> Log
     {
-        (string other, byte[] otherCommand, byte[] otherResult) =
-            _first.GetOrAdd(index, (source, command.ToArray(), result.ToArray()));
-        if (!command.Span.SequenceEqual(otherCommand))
+        get
         {
-            _violation ??= $"a write was lost: index {index} has the command {ByteFormatter.Of(otherCommand)} for {other}, "
-                + $"and {ByteFormatter.Of(command.Span)} for {source}";
-        }
-        else if (!result.Span.SequenceEqual(otherResult))
-        {
-            _violation ??= $"the command {ByteFormatter.Of(command.Span)} at index {index} has the result "
-                + $"{ByteFormatter.Of(otherResult)} for {other}, and {ByteFormatter.Of(result.Span)} for {source}: "
-                + "the state machine is not deterministic, or its snapshot lacks a part of the state";
+            lock (_gate)
+            {
+                return [.. _results.Log];
+            }
         }
     }
 
-    private sealed class Observer(ResultComparison comparison, string server) : IApplyObserver
+    /// <summary>Checks the response to a command or query.</summary>
+    public void RecordResponse(ServerObserver server, ServerRequest request, ServerReply reply) => Check(() =>
     {
-        public Lock Gate { get; } = new();
-
-        // Entries without a payload are internal, such as cluster time ticks.
-        public void Applied(in AppliedEntry entry, in ApplyResult result)
+        if ((request, reply) is (ProposeRequest command, CommandReply applied) && _results.Find(applied.Index) is { } first)
         {
-            if (!entry.Payload.IsEmpty && result.Outcome == ApplyOutcome.Applied)
+            RequireSameCommand(first, command.Payload, "a client");
+            _results.HandleApplied(first with { Result = applied.Result, Server = server.Number });
+        }
+        else if ((request, reply) is (QueryRequest query, QueryReply read))
+        {
+            _results.RecordQuery(new(server.Number, server.RestoredFrom, read.Index, query.Query, new(read.Result, "")));
+        }
+    });
+
+    /// <summary>Checks an entry that a server has applied.</summary>
+    public void RecordApplied(AppliedResult applied) => Check(() =>
+    {
+        if (_results.Find(applied.Entry.Index) is { } first)
+        {
+            RequireSameCommand(first, applied.Entry.Payload, $"s{applied.Server}");
+        }
+
+        _results.HandleApplied(applied);
+    });
+
+    /// <inheritdoc cref="ResultDeterminism.RunFinalCheck"/>
+    public void RunFinalCheck(IEnumerable<ServerReplica> servers, IReadOnlyList<byte[]> queries)
+    {
+        Check(() => _results.RunFinalCheck(servers, queries, extraCommands: []));
+        CheckFailedException.ThrowIf(_violation);
+    }
+
+    private void RequireSameCommand(AppliedResult first, ReadOnlyMemory<byte> command, string source)
+    {
+        if (!command.Span.SequenceEqual(first.Entry.Payload.Span))
+        {
+            _violation ??= $"a write was lost: index {first.Entry.Index} has the command "
+                + $"{ByteFormatter.Of(first.Entry.Payload.Span)} for s{first.Server}, "
+                + $"and {ByteFormatter.Of(command.Span)} for {source}";
+        }
+    }
+
+    private void Check(Action check)
+    {
+        lock (_gate)
+        {
+            try
             {
-                comparison.Compare(server, entry.Index, entry.Payload, result.Result);
+                check();
+            }
+            catch (ViolationException violation)
+            {
+                _violation ??= violation.Message;
             }
         }
     }

@@ -1,6 +1,7 @@
 using RaftSim.Autopilot;
 using RaftSim.Raft;
 using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Testing;
 
@@ -24,10 +25,28 @@ internal abstract class ClusterDriver(ClusterSetup setup) : IAsyncDisposable
     public AutopilotConfig InitialAutopilot => field ??= setup.ApplyTo(new(), 0).InitialAutopilot;
 
     /// <summary>The time between two writes of a background client.</summary>
-    public virtual int WriteIntervalMilliseconds => TickMilliseconds;
+    public virtual int WriteIntervalMilliseconds => ReadIntervalMilliseconds;
+
+    /// <summary>The time between two reads of a background client.</summary>
+    public virtual int ReadIntervalMilliseconds => TickMilliseconds;
 
     /// <summary>A command that background clients send in place of half their writes.</summary>
     public virtual ProposeRequest? BackgroundCommand => null;
+
+    /// <summary>Whether the cluster runs in virtual time, on the thread that calls it.</summary>
+    public abstract bool IsSimulated { get; }
+
+    /// <summary>The time since the start.</summary>
+    public abstract TimeSpan Elapsed { get; }
+
+    /// <summary>The entries that state machines have applied; <see langword="null"/> if they are not kept.</summary>
+    public abstract IReadOnlyList<AppliedResult>? AppliedLog { get; }
+
+    /// <summary>Sends the command of a leader job through its server.</summary>
+    public Action<int, byte[]> SendForJob { get; set; } = static (_, _) => { };
+
+    /// <summary>Returns the queries by which states are compared.</summary>
+    public Func<byte[][]> SampleQueries { get; set; } = static () => [];
 
     /// <summary>The number of servers that have ever started.</summary>
     public abstract int Count { get; }
@@ -62,7 +81,16 @@ internal abstract class ClusterDriver(ClusterSetup setup) : IAsyncDisposable
 
     public abstract Task CrashAsync(int server);
 
+    /// <summary>Crashes a server while it writes to its disk, if the target can, or else at once.</summary>
+    public virtual Task CrashDuringWriteAsync(int server) => CrashAsync(server);
+
+    /// <summary>Stops a server by an error of its disk, if the target can, or else by a crash.</summary>
+    public virtual Task FailDiskAsync(int server) => CrashAsync(server);
+
     public abstract Task StartAsync(int server);
+
+    /// <summary>Makes a server's next start use the upgraded state machine. Returns false if it has that already.</summary>
+    public abstract bool InstallUpgrade(int server);
 
     public abstract Task AddServerAsync();
 
@@ -85,6 +113,14 @@ internal abstract class ClusterDriver(ClusterSetup setup) : IAsyncDisposable
 
     public abstract void SetSyncLatency(int server, int milliseconds);
 
+    public virtual void FillDisk(int server)
+    {
+    }
+
+    public virtual void JumpWallClock(int server, int milliseconds)
+    {
+    }
+
     /// <summary>Heals all faults of the network and the disks.</summary>
     public abstract void Heal();
 
@@ -95,6 +131,9 @@ internal abstract class ClusterDriver(ClusterSetup setup) : IAsyncDisposable
 
     /// <summary>Runs further checks when the cluster has converged.</summary>
     public virtual Task CheckConvergedAsync(ScheduleRun run) => Task.CompletedTask;
+
+    /// <summary>Compares the state machines with reference replicas, when all have applied the log.</summary>
+    public abstract void CompareReplicas();
 
     public abstract ValueTask DisposeAsync();
 }

@@ -11,6 +11,15 @@ namespace RaftSim.Testing;
 internal sealed record ClusterSetup(
     FaultSchedule Schedule, Func<IStateMachine> CreateStateMachine, Action<RaftServerOptions>? Configure)
 {
+    /// <inheritdoc cref="FaultTest{TMachine}.UpgradedStateMachine"/>
+    public Func<IStateMachine>? CreateUpgraded { get; init; }
+
+    /// <inheritdoc cref="FaultTest{TMachine}.LeaderJob"/>
+    public Func<ulong, byte[]>? LeaderJob { get; init; }
+
+    /// <inheritdoc cref="FaultTest{TMachine}.Client"/>
+    public Func<FaultClient, string, Task<string>>? Client { get; init; }
+
     /// <summary>The maximum number of servers that the schedule can start.</summary>
     public int Capacity { get; init; } =
         Math.Min(

@@ -2,6 +2,9 @@ using System.Collections.Concurrent;
 using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
+using RaftSim.Simulation;
+using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Folders;
 
 namespace RaftSim.Testing;
 
@@ -10,14 +13,19 @@ internal class RealCluster : ClusterDriver
 {
     // One cluster with its clients keeps most of a core busy, and FsCheck may start many concurrently.
     private static readonly SemaphoreSlim _cores = new(Environment.ProcessorCount);
+    private static readonly TimeSpan _jobInterval = TimeSpan.FromMilliseconds(200);
 
     private readonly TransportFactory _transport;
     private readonly IRaftEngine? _engine;
     private readonly ServerAddress[] _addresses;
     private readonly ScratchDirectory _directory = new();
-    private readonly ConcurrentDictionary<string, IStateMachine> _machines = new(StringComparer.Ordinal);
+    private readonly TempDirectories _replicaDirectories = new();
+    private readonly ServerObserver[] _observers;
+    private readonly ConcurrentDictionary<string, int> _numbers = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<int, bool> _upgraded = new();
+    private readonly long _startedAt = TimeProvider.System.GetTimestamp();
     private readonly ConcurrentDictionary<Term, ServerAddress> _leaders = new();
-    private readonly ResultComparison _results = new();
+    private readonly ResultComparison _results;
     private readonly RaftInvariants _invariants = new();
     private readonly ConcurrentDictionary<int, TimeSpan> _syncLatencies = new();
     private LocalCluster? _cluster;
@@ -30,6 +38,8 @@ internal class RealCluster : ClusterDriver
     {
         (_transport, _engine) = (transport, engine);
         _addresses = [.. Enumerable.Range(0, setup.Capacity).Select(static _ => LoopbackAddresses.Next())];
+        _results = new(ReplicaFactory.Of(setup.CreateStateMachine, setup.CreateUpgraded, _replicaDirectories));
+        _observers = [.. Enumerable.Range(0, setup.Capacity).Select(server => new ServerObserver(server, _results))];
         Network = new(setup.Schedule.Seed) { Sent = RecordHeartbeat };
     }
 
@@ -37,7 +47,15 @@ internal class RealCluster : ClusterDriver
 
     public LocalCluster Nodes => _cluster ?? throw new InvalidOperationException("the cluster was not started");
 
+    public override bool IsSimulated => false;
+
+    public override TimeSpan Elapsed => TimeProvider.System.GetElapsedTime(_startedAt);
+
+    public override IReadOnlyList<AppliedResult> AppliedLog => _results.Log;
+
     public override int Count => Nodes.Servers.Count;
+
+    private IStateMachine Validator => field ??= Setup.CreateUpgraded!();
 
     public FaultyLink Link(int from, int to) => Network.Link(_addresses[from], _addresses[to]);
 
@@ -49,7 +67,8 @@ internal class RealCluster : ClusterDriver
         {
             Servers = Setup.Schedule.Servers,
             DataFolder = _directory.Path,
-            StateMachine = name => _machines[name] = Setup.CreateStateMachine(),
+            StateMachine = name => CreateStateMachine(NumberOf(name)),
+            LeaderJob = Setup.LeaderJob is null ? null : RunJobAsync,
             Configure = options => Configure(options, _created++),
         });
         await _cluster.StartAsync();
@@ -67,12 +86,16 @@ internal class RealCluster : ClusterDriver
 
     public override void Send(int server, ServerRequest request, Action<ServerReply> responded)
     {
-        Task<ServerReply> response = Nodes.Servers[server].RequestAsync(request);
+        ServerObserver observer = _observers[server];
+        bool isOlder = Setup.CreateUpgraded is not null && !observer.IsUpgraded;
+        Task<ServerReply> response = Nodes.Servers[server].RequestAsync(
+            isOlder ? KnownCommands.WithRequiredVersion(request, observer.Machine!, Validator) : request);
         _ = ThenAsync(response, () =>
         {
-            if ((request, response.Result) is (ProposeRequest command, CommandReply reply))
+            // An older version may know fewer queries.
+            if (!isOlder || request is not QueryRequest)
             {
-                _results.Compare("a client", reply.Index, command.Payload, reply.Result);
+                _results.RecordResponse(observer, request, response.Result);
             }
 
             responded(response.Result);
@@ -91,11 +114,11 @@ internal class RealCluster : ClusterDriver
                 status.ConfigurationIndex);
     }
 
-    public override IStateMachine StateMachineOf(int server) => _machines[Nodes.Servers[server].Name];
+    public override IStateMachine StateMachineOf(int server) => _observers[server].Machine!;
 
     public override void WithStateMachines(Action action)
     {
-        Lock[] gates = [.. Nodes.Servers.Select(static server => server.Options.ApplyObserver!.Gate)];
+        Lock[] gates = [.. _observers.Select(static observer => observer.Gate)];
         Array.ForEach(gates, static gate => gate.Enter());
         try
         {
@@ -110,6 +133,8 @@ internal class RealCluster : ClusterDriver
     public override Task CrashAsync(int server) => Nodes.Servers[server].KillAsync();
 
     public override Task StartAsync(int server) => Nodes.Servers[server].StartAsync();
+
+    public override bool InstallUpgrade(int server) => _upgraded.TryAdd(server, true);
 
     public override Task AddServerAsync() => Nodes.AddServerAsync();
 
@@ -158,22 +183,27 @@ internal class RealCluster : ClusterDriver
         () => Task.FromResult(run.Members.Select(server => _invariants.VotersOf(Nodes.Servers[server].Name))
             .Distinct(StringComparer.Ordinal).ToArray() is [{ Length: > 0 }]));
 
+    public override void CompareReplicas() => WithStateMachines(() => _results.RunFinalCheck(
+        Enumerable.Range(0, Count).Where(IsRunning).Select(server => _observers[server].AsReplica()), SampleQueries()));
+
     public override async ValueTask DisposeAsync()
     {
         Heal();
         await (_cluster?.DisposeAsync() ?? ValueTask.CompletedTask);
         _directory.Delete();
+        _replicaDirectories.CloseAll();
         _ = _hasCore ? _cores.Release() : 0;
     }
 
     protected virtual void Configure(RaftServerOptions options, int server)
     {
         Setup.ApplyTo(options, server);
+        _numbers[options.Name] = server;
         ServerAddress address = options.Address = _addresses[server];
         options.Transport = received => Network.Wrap(address, _transport(address, received));
         options.Engine = _engine;
         options.DataFolder = Path.Combine(_directory.Path, options.Name);
-        options.ApplyObserver = _results.ObserverOf(options.Name);
+        options.ApplyObserver = _observers[server];
         options.RoundObserver = node => _invariants.Observe(options.Name, node);
         options.BeforeSync = () => Task.Delay(_syncLatencies.GetValueOrDefault(server), TimeProvider.System).Wait();
     }
@@ -182,6 +212,25 @@ internal class RealCluster : ClusterDriver
     {
         await first.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         action();
+    }
+
+    // The user's settings may have renamed a server.
+    private int NumberOf(string name) => _numbers[name];
+
+    private IStateMachine CreateStateMachine(int server) => _upgraded.ContainsKey(server)
+        ? _observers[server].Start(Setup.CreateUpgraded!(), isUpgraded: true)
+        : _observers[server].Start(Setup.CreateStateMachine(), isUpgraded: false);
+
+    private async Task RunJobAsync(Tenure tenure, CancellationToken cancellation)
+    {
+        using PeriodicTimer timer = new(_jobInterval, TimeProvider.System);
+        while (await timer.WaitForNextTickAsync(cancellation))
+        {
+            if (Setup.LeaderJob!(tenure.FencingNumber) is { Length: > 0 } command)
+            {
+                SendForJob(NumberOf(tenure.Server), command);
+            }
+        }
     }
 
     // A server that was asked to leave may stop by itself at any moment.

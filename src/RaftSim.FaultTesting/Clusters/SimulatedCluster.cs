@@ -1,6 +1,7 @@
 using RaftSim.Raft;
 using RaftSim.Server;
 using RaftSim.Simulation;
+using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Testing;
 
@@ -10,11 +11,20 @@ internal class SimulatedCluster(ClusterSetup setup) : ClusterDriver(setup)
     // A sync of the simulator's disk takes about half a millisecond.
     private const int SyncsPerMillisecond = 2;
 
-    private readonly SortedSet<int> _slowDisks = [];
+    private readonly SortedSet<int> _faultyDisks = [];
     private SimWorld? _world;
     private int _added;
 
     public SimWorld World => _world ?? throw new InvalidOperationException("the cluster was not started");
+
+    public override bool IsSimulated => true;
+
+    public override TimeSpan Elapsed => World.Now.ToTimeSpan();
+
+    public override IReadOnlyList<AppliedResult>? AppliedLog => World.Checkers.Results?.Log;
+
+    // Background requests take most of a run's time, and never reach the user's state machine.
+    public override int ReadIntervalMilliseconds => World.HasUserMachine ? 10 * TickMilliseconds : TickMilliseconds;
 
     public override int Count => Setup.Schedule.Servers + _added;
 
@@ -23,6 +33,9 @@ internal class SimulatedCluster(ClusterSetup setup) : ClusterDriver(setup)
         _world = new(Setup.Schedule.Seed, Setup.Capacity, new SimOptions
         {
             StateMachine = Setup.CreateStateMachine,
+            UpgradedStateMachine = Setup.CreateUpgraded,
+            LeaderJob = Setup.LeaderJob,
+            SampleQueries = SampleQueries,
             Newcomers = Setup.Capacity - Setup.Schedule.Servers,
             NewcomersJoin = true,
             Configure = (server, simulated) => Setup.ApplyTo(new(), server)
@@ -31,6 +44,7 @@ internal class SimulatedCluster(ClusterSetup setup) : ClusterDriver(setup)
                 Name = simulated.Name, Peers = simulated.Peers, SegmentBytes = simulated.SegmentBytes,
             },
         });
+        _world.Checkers.Jobs?.Send = SendForJob;
         return Task.CompletedTask;
     }
 
@@ -61,7 +75,18 @@ internal class SimulatedCluster(ClusterSetup setup) : ClusterDriver(setup)
 
     public override Task CrashAsync(int server) => Do(() => World.Crash(server));
 
+    public override Task CrashDuringWriteAsync(int server) => Do(() => World.Disks.CrashAtIo(MarkFaulty(server), operations: 2));
+
+    public override Task FailDiskAsync(int server) => Do(() => World.FailNext(MarkFaulty(server), SimDiskFault.SyncFailure));
+
     public override Task StartAsync(int server) => Do(() => World.Restart(server));
+
+    public override bool InstallUpgrade(int server)
+    {
+        InstalledCode code = World.At(server).Code;
+        (bool wasInstalled, code.IsNewInstalled) = (code.IsNewInstalled, true);
+        return !wasInstalled;
+    }
 
     public override Task AddServerAsync() => Do(() =>
     {
@@ -91,25 +116,31 @@ internal class SimulatedCluster(ClusterSetup setup) : ClusterDriver(setup)
 
     public override void ResetConnections(int one, int other) => World.ResetLink(one, other);
 
-    public override void SetSyncLatency(int server, int milliseconds)
-    {
-        _slowDisks.Add(server);
-        World.SlowDisk(server, Math.Max(1, milliseconds * SyncsPerMillisecond));
-    }
+    public override void SetSyncLatency(int server, int milliseconds) =>
+        World.SlowDisk(MarkFaulty(server), Math.Max(1, milliseconds * SyncsPerMillisecond));
+
+    public override void FillDisk(int server) => World.FillDisk(MarkFaulty(server), isFull: true);
+
+    public override void JumpWallClock(int server, int milliseconds) =>
+        World.Clocks.JumpWallClock(server, Duration.Milliseconds(milliseconds));
 
     public override void Heal()
     {
-        foreach (int server in _slowDisks)
+        foreach (int server in _faultyDisks)
         {
-            World.SlowDisk(server, 1);
+            World.Disks.Heal(World.At(server));
         }
 
-        _slowDisks.Clear();
+        _faultyDisks.Clear();
         World.Network.Options = LinkOptions.Calm;
         World.Heal();
     }
 
     public override void RecordLeave(int server) => World.Membership.RecordLeave(server);
+
+    // The simulator's own state machine has its own checkers.
+    public override void CompareReplicas() =>
+        World.RunChecked(World.Checkers.Results is null ? static () => { } : World.Commands.CompareReplicas);
 
     public override ValueTask DisposeAsync()
     {
@@ -121,5 +152,11 @@ internal class SimulatedCluster(ClusterSetup setup) : ClusterDriver(setup)
     {
         action();
         return Task.CompletedTask;
+    }
+
+    private int MarkFaulty(int server)
+    {
+        _faultyDisks.Add(server);
+        return server;
     }
 }

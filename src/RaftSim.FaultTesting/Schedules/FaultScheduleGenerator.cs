@@ -6,11 +6,20 @@ namespace RaftSim.Testing;
 /// <summary>Generates fault schedules for FsCheck, and shrinks those that fail.</summary>
 public sealed class FaultScheduleGenerator
 {
+    private const int ClientsMax = 5;
+    private const int OperationsMax = 48;
+
     // Shorter than an election timeout, longer than one, and long enough for autopilot to prune a server.
     private static readonly Gen<int> _milliseconds = Gen.Elements(50, 100, 200, 200, 700, 1_500);
 
     // From inside the header of one message to after several messages.
     private static readonly Gen<int> _cutBytes = Gen.OneOf(Gen.Choose(0, 500), Gen.Choose(0, 5_000));
+
+    // A leader resumes after its successor has begun to work, and still believes that it leads.
+    private static readonly FaultStep[] _deposedLeader =
+        [FaultStep.Wait(200), FaultStep.Pause(FaultStep.Leader, 1_500), FaultStep.Wait(1_500)];
+
+    private bool _namesKinds;
 
     /// <summary>The number of servers at the start. Default: 3, and sometimes 5.</summary>
     public Gen<int> Servers { get; set; } = Gen.Elements(3, 3, 5);
@@ -18,23 +27,18 @@ public sealed class FaultScheduleGenerator
     /// <summary>The largest number of steps; a schedule has at least half as many. Positive; default 20.</summary>
     public int StepsMax { get; set; } = 20;
 
-    /// <summary>Commands for the state machine. Default: <see langword="null"/>, for none.</summary>
+    /// <summary>Commands for the state machine, or for the client code. Default: <see langword="null"/>, for none.</summary>
     public Gen<byte[]>? Commands { get; set; }
 
-    /// <summary>Queries for the state machine. Default: <see langword="null"/>, for none.</summary>
+    /// <summary>Queries for the state machine, or for the client code. Default: <see langword="null"/>, for none.</summary>
     public Gen<byte[]>? Queries { get; set; }
 
-    /// <summary>The relative frequency of each kind of step. A kind with the weight 0 does not occur.</summary>
-    public IDictionary<FaultStepKind, int> Weights { get; } = Enum.GetValues<FaultStepKind>().ToDictionary(
-        static kind => kind,
-        static kind => kind switch
-        {
-            FaultStepKind.Command => 12,
-            FaultStepKind.Wait => 5,
-            FaultStepKind.Query or FaultStepKind.Restart or FaultStepKind.Heal => 3,
-            FaultStepKind.Crash or FaultStepKind.Partition => 2,
-            _ => 1,
-        });
+    /// <summary>
+    /// The relative frequency of each kind of step. A kind with the weight 0 does not occur. Without crashes there are no power
+    /// and disk faults either, unless their weights are changed or <see cref="Only"/> names them.
+    /// </summary>
+    public IDictionary<FaultStepKind, int> Weights { get; } =
+        Enum.GetValues<FaultStepKind>().ToDictionary(static kind => kind, DefaultWeightOf);
 
     /// <summary>Steps that only this repository's tests have, with their weights.</summary>
     internal IList<(int Weight, Gen<FaultStep> Steps)> CustomSteps { get; } = [];
@@ -47,29 +51,43 @@ public sealed class FaultScheduleGenerator
             Weights[other] = 0;
         }
 
+        _namesKinds = true;
         return this;
     }
 
     /// <summary>
     /// Returns the generator with its shrinker. Throws <see cref="InvalidOperationException"/> for invalid settings.
     /// </summary>
-    public Arbitrary<FaultSchedule> ToArbitrary()
+    public Arbitrary<FaultSchedule> ToArbitrary() => Arb.From(ToGenerator(static _ => true), ScheduleShrinker.CandidatesOf);
+
+    /// <summary>Returns the generator for the kinds of step that can apply in a test.</summary>
+    internal Gen<FaultSchedule> ToGenerator(Func<FaultStepKind, bool> canApply)
     {
-        if (Validate() is { } error)
+        if (Validate(canApply) is { } error)
         {
             throw new InvalidOperationException(error);
         }
 
-        Gen<FaultSchedule> schedules =
+        return
             from servers in Servers
             from seed in Gen.Choose(1, 999_999)
             from count in Gen.Choose((StepsMax + 1) / 2, StepsMax)
-            from steps in Gen.Frequency(WeightedSteps(servers)).ArrayOf(count)
-            from start in Gen.Frequency((3, Gen.Constant<FaultStep[]>([])), (1, MissedChanges(servers)))
+            from steps in Gen.Frequency(WeightedSteps(servers, canApply)).ArrayOf(count)
+            from start in Gen.Frequency(
+                (5, Gen.Constant<FaultStep[]>([])), (2, MissedChanges(servers)), (1, Gen.Constant(_deposedLeader)))
             let fits = start.Length <= count && Array.TrueForAll(start, step => IsAllowed(step.Kind))
             select new FaultSchedule(servers, (ulong)seed, fits ? [.. start, .. steps[start.Length..]] : steps);
-        return Arb.From(schedules, Shrink);
     }
+
+    private static int DefaultWeightOf(FaultStepKind kind) => kind switch
+    {
+        FaultStepKind.Clients => 12,
+        FaultStepKind.Command or FaultStepKind.Upgrade => 6,
+        FaultStepKind.Wait => 5,
+        FaultStepKind.Query or FaultStepKind.Restart or FaultStepKind.Heal => 3,
+        FaultStepKind.Crash or FaultStepKind.Pause or FaultStepKind.Partition => 2,
+        _ => 1,
+    };
 
     // A server misses two membership changes. Its first messages afterwards are cut off, and then it can reach only one other
     // server. Independent steps almost never come in this order.
@@ -85,39 +103,18 @@ public sealed class FaultScheduleGenerator
             FaultStep.RefuseConnections(other, lagging), FaultStep.Wait(1_500),
         };
 
-    // Removes half of the steps, then quarters, and so on. After that, it simplifies what remains.
-    private static IEnumerable<FaultSchedule> Shrink(FaultSchedule schedule)
-    {
-        FaultStep[] steps = [.. schedule.Steps];
-        for (int size = (steps.Length + 1) / 2; size > 0; size /= 2)
-        {
-            for (int start = 0; start < steps.Length; start += size)
-            {
-                yield return new(schedule.Servers, schedule.Seed, [.. steps[..start], .. steps.Skip(start + size)]);
-            }
-        }
+    private bool IsAllowed(FaultStepKind kind) => Weights.TryGetValue(kind, out int weight) && weight > 0
+        && (kind is not (FaultStepKind.CrashDuringWrite or FaultStepKind.PowerLoss or FaultStepKind.FailDisk
+            or FaultStepKind.FillDisk) || _namesKinds || weight != DefaultWeightOf(kind) || IsAllowed(FaultStepKind.Crash));
 
-        if (schedule.Servers > 3)
-        {
-            yield return new(3, schedule.Seed, steps);
-        }
-
-        foreach ((int at, FaultStep routed) in steps.Index().Where(static step => step.Item.ViaLeader is not null))
-        {
-            yield return new(schedule.Servers, schedule.Seed, [.. steps[..at], routed.ViaLeader!, .. steps[(at + 1)..]]);
-        }
-    }
-
-    private bool IsAllowed(FaultStepKind kind) => Weights.TryGetValue(kind, out int weight) && weight > 0;
-
-    private string? Validate()
+    private string? Validate(Func<FaultStepKind, bool> canApply)
     {
         if (Weights.FirstOrDefault(static weight => weight.Value < 0) is { Value: < 0 } negative)
         {
             return $"{nameof(Weights)}[{negative.Key}] {negative.Value}: must not be negative";
         }
 
-        if (!WeightedSteps(1).Any())
+        if (!WeightedSteps(1, canApply).Any())
         {
             return $"{nameof(Weights)}: must allow a step; commands and queries also need their generators";
         }
@@ -125,11 +122,30 @@ public sealed class FaultScheduleGenerator
         return StepsMax < 1 ? $"{nameof(StepsMax)} {StepsMax}: must be positive" : null;
     }
 
-    private IEnumerable<(int Weight, Gen<FaultStep> Steps)> WeightedSteps(int servers) =>
-        from pair in Weights.OrderBy(static weight => weight.Key)
+    private IEnumerable<(int Weight, Gen<FaultStep> Steps)> WeightedSteps(int servers, Func<FaultStepKind, bool> canApply) =>
+        from pair in Weights.Where(weight => canApply(weight.Key) && IsAllowed(weight.Key))
+            .OrderBy(static weight => weight.Key)
             .Select(weight => (Weight: weight.Value, Steps: StepsOf(weight.Key, servers)!)).Concat(CustomSteps)
         where pair is { Weight: > 0, Steps: not null }
         select pair;
+
+    // The weights of commands and queries also give their shares among the operations of clients, unless Only omits both.
+    private Gen<FaultStep>? Clients(int servers)
+    {
+        FaultStepKind[] kinds = [FaultStepKind.Command, FaultStepKind.Query];
+        bool hasShares = !_namesKinds || kinds.Any(IsAllowed);
+        (int Weight, Gen<FaultStep> Steps)[] operations =
+        [
+            .. kinds.Where(kind => !hasShares || IsAllowed(kind))
+                .Select(kind => (Weight: hasShares ? Weights[kind] : DefaultWeightOf(kind), Steps: StepsOf(kind, servers)!))
+                .Where(static share => share.Steps is not null),
+        ];
+        return operations.Length == 0 ? null :
+            from clients in Gen.Choose(2, ClientsMax)
+            from count in Gen.Choose(OperationsMax / 4, OperationsMax)
+            from steps in Gen.Frequency(operations).ArrayOf(count).ArrayOf(clients)
+            select FaultStep.Clients(steps);
+    }
 
     private Gen<FaultStep>? StepsOf(FaultStepKind kind, int servers)
     {
@@ -141,6 +157,13 @@ public sealed class FaultScheduleGenerator
             FaultStepKind.Wait => _milliseconds.Select(FaultStep.Wait),
             FaultStepKind.Command => Commands?.Zip(any, static (command, server) => FaultStep.Command(command).Via(server)),
             FaultStepKind.Query => Queries?.Zip(any, static (query, server) => FaultStep.Query(query).Via(server)),
+            FaultStepKind.Clients => Clients(servers),
+            FaultStepKind.CrashDuringWrite => any.Select(FaultStep.CrashDuringWrite),
+            FaultStepKind.PowerLoss => Gen.Constant(FaultStep.PowerLoss()),
+            FaultStepKind.FailDisk => any.Select(FaultStep.FailDisk),
+            FaultStepKind.FillDisk => any.Select(FaultStep.FillDisk),
+            FaultStepKind.ClockJump => any.Zip(Gen.Elements(-3_600_000, -2_000, 2_000, 3_600_000), FaultStep.ClockJump),
+            FaultStepKind.Upgrade => any.Select(FaultStep.Upgrade),
             FaultStepKind.Crash => any.Select(FaultStep.Crash),
             FaultStepKind.Restart => any.Select(FaultStep.Restart),
             FaultStepKind.Pause => any.Zip(_milliseconds, FaultStep.Pause),

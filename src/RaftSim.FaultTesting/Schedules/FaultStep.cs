@@ -20,6 +20,9 @@ public sealed class FaultStep
     private FaultStep(FaultStepKind kind, Func<ScheduleRun, Task> run, params string[] arguments)
         : this($"FaultStep.{kind}({string.Join(", ", arguments)})", run) => Kind = kind;
 
+    private FaultStep(string code, FaultStepKind kind, ServerRequest request) =>
+        (_code, Kind, Request, Run) = (code, kind, request, run => run.SendAsync(this));
+
     /// <summary>Creates a step that only this repository's tests have. It counts as a wait.</summary>
     internal FaultStep(string code, Func<ScheduleRun, Task> run) => (_code, Run) = (code, run);
 
@@ -34,9 +37,43 @@ public sealed class FaultStep
     /// <summary>The same request without <see cref="Via"/>; <see langword="null"/> if the step has no route.</summary>
     internal FaultStep? ViaLeader { get; private init; }
 
+    /// <summary>The server through which the request is sent.</summary>
+    internal int Server { get; private init; } = Leader;
+
+    /// <summary>The length of a wait.</summary>
+    internal int Milliseconds { get; private init; }
+
+    /// <summary>The steps of each client; <see langword="null"/> unless this is <see cref="Clients"/>.</summary>
+    internal FaultStep[][]? Operations { get; private init; }
+
+    /// <summary>The code of the step in one line.</summary>
+    internal string Summary => Operations is null ? _code : $"FaultStep.{Kind}(…)";
+
     /// <summary>Waits for a time.</summary>
     public static FaultStep Wait(int milliseconds) =>
-        new(FaultStepKind.Wait, run => run.WaitAsync(milliseconds), Print(milliseconds));
+        new(FaultStepKind.Wait, run => run.WaitAsync(milliseconds), Print(milliseconds)) { Milliseconds = milliseconds };
+
+    /// <summary>
+    /// Starts concurrent clients, which continue during the next steps. Each makes one call every 19 ms, or later if the previous
+    /// one has not returned.
+    /// </summary>
+    /// <param name="clients">The steps of each client: commands, queries and waits.</param>
+    public static FaultStep Clients(params FaultStep[][] clients)
+    {
+        ArgumentNullException.ThrowIfNull(clients);
+        FaultStep[][] copies = [.. clients.Select(static steps => steps.ToArray())];
+        if (copies.SelectMany(static steps => steps).FirstOrDefault(
+            static step => step is { Request: null, Kind: not FaultStepKind.Wait }) is { } other)
+        {
+            throw new ArgumentException($"{other.Summary}: a client has only commands, queries and waits", nameof(clients));
+        }
+
+        string code = string.Join(',', copies.Select(static steps => $"\n        [{string.Join(", ", steps.AsEnumerable())}]"));
+        return new(FaultStepKind.Clients, Do(run => Array.ForEach(copies, steps => run.Operations.Start(steps))), code)
+        {
+            Operations = copies,
+        };
+    }
 
     /// <summary>
     /// Sends a command to the state machine through the leader, and waits up to 300 ms for its response. It is not retried.
@@ -59,6 +96,34 @@ public sealed class FaultStep
     /// <summary>Restarts a server. If it is running, it is crashed first.</summary>
     public static FaultStep Restart(int server) =>
         new(FaultStepKind.Restart, run => run.RestartAsync(run.Resolve(server)), PrintServer(server));
+
+    /// <summary>Crashes a server in the middle of its next writes to disk. Real nodes crash at once.</summary>
+    public static FaultStep CrashDuringWrite(int server) => new(
+        FaultStepKind.CrashDuringWrite, run => run.IfRunningAsync(run.Resolve(server), run.Cluster.CrashDuringWriteAsync),
+        PrintServer(server));
+
+    /// <summary>Crashes all servers at once, and restarts them. On the simulator they lose what they had not synced.</summary>
+    public static FaultStep PowerLoss() => new(FaultStepKind.PowerLoss, static run => run.LosePowerAsync());
+
+    /// <summary>Fails the next sync of a server's disk, which stops the server. Real nodes crash at once.</summary>
+    public static FaultStep FailDisk(int server) => new(
+        FaultStepKind.FailDisk, run => run.IfRunningAsync(run.Resolve(server), run.Cluster.FailDiskAsync), PrintServer(server));
+
+    /// <summary>Fills a server's disk until <see cref="Heal"/>. It applies only to the simulator.</summary>
+    public static FaultStep FillDisk(int server) =>
+        new(FaultStepKind.FillDisk, Do(run => run.Cluster.FillDisk(run.Resolve(server))), PrintServer(server));
+
+    /// <summary>Sets a server's wall clock forward, or back if the time is negative. It applies only to the simulator.</summary>
+    public static FaultStep ClockJump(int server, int milliseconds) => new(
+        FaultStepKind.ClockJump, Do(run => run.Cluster.JumpWallClock(run.Resolve(server), milliseconds)),
+        PrintServer(server), milliseconds.ToString(CultureInfo.InvariantCulture));
+
+    /// <summary>
+    /// Installs <see cref="FaultTest{TMachine}.UpgradedStateMachine"/> on a server, and restarts it if it runs. Servers that join
+    /// later have it, too.
+    /// </summary>
+    public static FaultStep Upgrade(int server) =>
+        new(FaultStepKind.Upgrade, run => run.UpgradeAsync(run.Resolve(server)), PrintServer(server));
 
     /// <summary>Pauses the process of a server, as a long garbage collection does. The next steps run meanwhile.</summary>
     public static FaultStep Pause(int server, int milliseconds) => new(
@@ -110,7 +175,7 @@ public sealed class FaultStep
             PrintServer(server), Print(milliseconds));
     }
 
-    /// <summary>Ends all partitions, refusals, latency, loss and slow syncs.</summary>
+    /// <summary>Ends all partitions, refusals, latency, loss and disk faults.</summary>
     public static FaultStep Heal() => new(FaultStepKind.Heal, Do(static run => run.Cluster.Heal()));
 
     /// <summary>Restarts a server that has left, or else starts a new joining server, up to nine in all.</summary>
@@ -139,18 +204,16 @@ public sealed class FaultStep
     {
         FaultStep plain = ViaLeader ?? this;
         ServerRequest request = Request ?? throw new InvalidOperationException($"{this}: only a command or query has a route");
-        return server == Leader ? plain : new(
-            $"{plain}.Via({PrintServer(server)})", run => run.SendAsync(run.Resolve(server), request))
-        {
-            Kind = Kind, Request = request, ViaLeader = plain,
-        };
+        return server == Leader
+            ? plain
+            : new($"{plain}.Via({PrintServer(server)})", Kind, request) { ViaLeader = plain, Server = server };
     }
 
     /// <summary>Returns the C# expression that creates this step.</summary>
     public override string ToString() => _code;
 
     private static FaultStep ForRequest(FaultStepKind kind, ServerRequest request, byte[] payload) =>
-        new(kind, run => run.SendAsync(run.Resolve(Leader), request), PrintPayload(payload)) { Request = request };
+        new($"FaultStep.{kind}({PrintPayload(payload)})", kind, request);
 
     // A server has no link to itself.
     private static Func<ScheduleRun, Task> OnLink(int from, int to, Action<ClusterDriver, int, int> action) => Do(run =>

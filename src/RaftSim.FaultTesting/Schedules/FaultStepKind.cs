@@ -59,4 +59,25 @@ public enum FaultStepKind
 
     /// <inheritdoc cref="FaultStep.SlowSync"/>
     SlowSync,
+
+    /// <inheritdoc cref="FaultStep.Clients"/>
+    Clients,
+
+    /// <inheritdoc cref="FaultStep.CrashDuringWrite"/>
+    CrashDuringWrite,
+
+    /// <inheritdoc cref="FaultStep.PowerLoss"/>
+    PowerLoss,
+
+    /// <inheritdoc cref="FaultStep.FailDisk"/>
+    FailDisk,
+
+    /// <inheritdoc cref="FaultStep.FillDisk"/>
+    FillDisk,
+
+    /// <inheritdoc cref="FaultStep.ClockJump"/>
+    ClockJump,
+
+    /// <inheritdoc cref="FaultStep.Upgrade"/>
+    Upgrade,
 }

@@ -20,12 +20,23 @@ internal sealed class ScheduleRun
     private readonly HashSet<int> _mayHaveLeft = [];
     private readonly SortedSet<int> _left = [];
     private long _now;
+    private bool _isUpgrading;
+    private volatile bool _hasEnded;
 
     public ScheduleRun(ClusterDriver cluster)
     {
         Cluster = cluster;
         History = new(cluster);
         Clients = new(cluster, History);
+        Operations = new(this);
+        cluster.SampleQueries = History.Queries;
+        cluster.SendForJob = (server, command) =>
+        {
+            if (!HasEnded)
+            {
+                Operations.SendForJob(server, command);
+            }
+        };
     }
 
     public ClusterDriver Cluster { get; }
@@ -33,6 +44,11 @@ internal sealed class ScheduleRun
     public RequestHistory History { get; }
 
     public BackgroundClients Clients { get; }
+
+    public ScheduledClients Operations { get; }
+
+    /// <summary>Whether no client may send further requests.</summary>
+    public bool HasEnded => _hasEnded;
 
     /// <summary>The running servers, except those outside the leader's configuration.</summary>
     public int[] Members
@@ -66,6 +82,13 @@ internal sealed class ScheduleRun
         Array.ForEach(Members, Clients.Start);
     }
 
+    /// <summary>Stops all clients and the leader job.</summary>
+    public void End()
+    {
+        _hasEnded = true;
+        Clients.Stop();
+    }
+
     /// <summary>Resolves a step's server number against the current cluster.</summary>
     public int Resolve(int server) => server == FaultStep.Leader
         ? Cluster.Leader ?? Enumerable.Range(0, Cluster.Count).FirstOrDefault(Cluster.IsRunning)
@@ -77,6 +100,7 @@ internal sealed class ScheduleRun
         await Cluster.TickAsync();
         _now += ClusterDriver.TickMilliseconds;
         CheckFailedException.ThrowIf(History.Violation);
+        CheckFailedException.ThrowIf(Operations.Failure);
         ResumeWhere(until => until <= _now);
     }
 
@@ -110,8 +134,12 @@ internal sealed class ScheduleRun
     }
 
     /// <summary>Sends a command or query of the schedule.</summary>
-    public Task SendAsync(int server, ServerRequest request) =>
-        ResponseOfAsync(responded => History.SendAndRecord(server, request, responded), StepWaitMilliseconds);
+    public Task SendAsync(FaultStep operation)
+    {
+        TaskCompletionSource done = new();
+        Operations.Start([operation], done.SetResult);
+        return WaitUntilAsync(() => done.Task.IsCompleted, StepWaitMilliseconds);
+    }
 
     /// <summary>Sends a request. Returns <see langword="null"/> if it is still in flight at the timeout.</summary>
     public Task<ServerReply?> RequestAsync(int server, ServerRequest request, int milliseconds = StepWaitMilliseconds) =>
@@ -151,6 +179,30 @@ internal sealed class ScheduleRun
         await CrashAsync(server);
         await StartAsync(server);
     }
+
+    /// <summary>Crashes all servers at once, and starts them again.</summary>
+    public async Task LosePowerAsync()
+    {
+        int[] running = [.. Enumerable.Range(0, Cluster.Count).Where(Cluster.IsRunning)];
+        await Task.WhenAll(running.Select(CrashAsync));
+        foreach (int server in running)
+        {
+            await StartAsync(server);
+        }
+    }
+
+    /// <summary>Installs the upgraded state machine, if there is one, and restarts the server if it runs.</summary>
+    public Task UpgradeAsync(int server)
+    {
+        _isUpgrading = Cluster.Setup.CreateUpgraded is not null;
+        return _isUpgrading && Cluster.InstallUpgrade(server) && Cluster.IsRunning(server)
+            ? RestartAsync(server)
+            : Task.CompletedTask;
+    }
+
+    /// <summary>Injects a fault into a server, unless it is down.</summary>
+    public Task IfRunningAsync(int server, Func<int, Task> fault) =>
+        Cluster.IsRunning(server) ? fault(server) : Task.CompletedTask;
 
     public Task PauseAsync(int server, int milliseconds) =>
         Cluster.IsRunning(server)
@@ -210,6 +262,7 @@ internal sealed class ScheduleRun
         }
         else if (Cluster.Count < Cluster.Setup.Capacity)
         {
+            _ = _isUpgrading && Cluster.InstallUpgrade(Cluster.Count);
             await Cluster.AddServerAsync();
             Clients.Start(Cluster.Count - 1);
         }

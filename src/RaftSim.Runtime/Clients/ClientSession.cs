@@ -234,7 +234,9 @@ public sealed class ClientSession : IAsyncDisposable
                     return final;
                 }
 
-                await Task.Delay(call.Backoff.ToTimeSpan(), _time, cancellationToken).ConfigureAwait(false);
+                // A cancelled Task.Delay would continue on the thread pool, outside a fault test's simulation.
+                await Task.Delay(call.Backoff.ToTimeSpan(), _time, CancellationToken.None).WaitAsync(cancellationToken)
+                    .ConfigureAwait(false);
             }
         }
         finally

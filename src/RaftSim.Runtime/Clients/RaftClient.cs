@@ -22,6 +22,9 @@ public sealed class RaftClient(IOperator server)
     /// <summary>Cancels all watches, which would otherwise block the application's shutdown.</summary>
     internal CancellationToken Stopping { get; init; }
 
+    /// <summary>Changes the settings of every session that it opens, in a fault test.</summary>
+    internal Func<ClientSessionOptions, ClientSessionOptions>? ConfigureSession { get; init; }
+
     /// <summary>Whether a watch continues on a server that has no leader.</summary>
     internal bool AllowsStaleWatch { get; init; }
 
@@ -250,6 +253,7 @@ public sealed class RaftClient(IOperator server)
     public async Task<ClientSession> OpenSessionAsync(
         ClientSessionOptions? options = null, CancellationToken cancellationToken = default)
     {
+        options = ConfigureSession?.Invoke(options ?? new()) ?? options;
         (ClientSession? session, ErrorReply? error) =
             await ClientSession.TryOpenAsync([_server], options, cancellationToken).ConfigureAwait(false);
         return session ?? throw RaftRequestException.Of(error!);

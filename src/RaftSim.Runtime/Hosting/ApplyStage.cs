@@ -286,7 +286,13 @@ internal sealed class ApplyStage : IApplyStage
         }
         else
         {
-            Report(op.Number, _runner.CarryOut(op));
+            SnapshotOpResult? result = _runner.CarryOut(op);
+            if (op.Kind is SnapshotOpKind.CommitRestore or SnapshotOpKind.Open && result is { Error.Length: 0 })
+            {
+                Observer?.Restored(result.Checkpoint?.Last.Index ?? op.Through);
+            }
+
+            Report(op.Number, result);
         }
     }
 

@@ -10,4 +10,7 @@ internal interface IApplyObserver
 
     /// <summary>Called on the apply thread after each entry.</summary>
     void Applied(in AppliedEntry entry, in ApplyResult result);
+
+    /// <summary>Called on the apply thread when a snapshot or an on-disk state has replaced the state.</summary>
+    void Restored(LogIndex through);
 }

@@ -64,7 +64,11 @@ internal sealed class WorldCheckers(SimWorld world)
         Order = new CommandOrder(
             () => world.Now,
             () => Array.TrueForAll(world.Servers, one => one.Options.ClockDriftPpmMax >= world.Options.DriftPpmMax));
-        Results = world.HasUserMachine ? new ResultDeterminism(world) : null;
+        Results = world.HasUserMachine
+            ? new(
+                ReplicaFactory.Of(world.Options.StateMachine, world.Options.UpgradedStateMachine, world.StateDirectories.Scratch),
+                () => world.Commands.AreUserSupplied)
+            : null;
         _all.AddRange(world.Has(
             Profile.Checked) ? [new ServerRegistry(world.Membership.GroundTruthOf), new SingleVotePerTerm(world.IsClone)] : []);
         _all.AddRange(world.Has(Profile.RecordOnly) ? [History, Elections, Times] : []);

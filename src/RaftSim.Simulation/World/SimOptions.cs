@@ -89,6 +89,11 @@ public sealed record SimOptions
     /// <summary>Wraps or replaces the simulated transport of a server, by its number. Default: leaves it unchanged.</summary>
     internal Func<int, ITransport, ITransport> TransportOf { get; init; } = static (_, transport) => transport;
 
+    /// <summary>
+    /// Returns the queries by which states are compared, in a world whose script sends the user's commands without a workload.
+    /// </summary>
+    internal Func<IEnumerable<byte[]>>? SampleQueries { get; init; }
+
     /// <summary>Creates additional checkers that need their world.</summary>
     internal Func<SimWorld, IChecker[]> CheckersOf { get; init; } = static _ => [];
 

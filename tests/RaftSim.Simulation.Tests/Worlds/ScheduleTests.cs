@@ -57,7 +57,8 @@ public sealed class ScheduleTests
 
         Exception failure = Assert.ThrowsAny<Exception>(() => test.ToProperty().Check(Property.Config));
 
-        Assert.Contains("state-machine-safety", failure.Message, StringComparison.Ordinal);
+        Assert.Matches("replied to command \"x\" at index \\d+ with .+, but server \\d with ", failure.Message);
+        Assert.DoesNotContain("SimWorld", failure.ToString().Split("\n   at ")[0], StringComparison.Ordinal);
         Assert.Matches(
             @"await test\.RunAsync\(new FaultSchedule\(servers: 3, seed: \d+,\n"
                 + """\[\n(    FaultStep\.Command\("x"\),\n){3}\]\)\);""",

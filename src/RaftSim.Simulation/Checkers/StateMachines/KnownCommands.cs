@@ -24,6 +24,16 @@ internal static class KnownCommands
         }
     }
 
+    /// <summary>
+    /// Gives a command for an old server its required version, as if an upgraded server had forwarded it. Nothing else protects
+    /// an old version that accepts commands which it does not know.
+    /// </summary>
+    public static ServerRequest WithRequiredVersion(ServerRequest request, IStateMachine older, IStateMachine newest) =>
+        request is ProposeRequest propose && RejectionReason(older, propose.Payload) is null
+        && RejectionReason(newest, propose.Payload) is null
+            ? propose with { RequiredVersion = newest.RequiredVersion(propose.Payload) }
+            : request;
+
     /// <summary>Checks an entry before a server applies it.</summary>
     public static void Require(SimServer server, IStateMachine machine, IStateMachine newest, in AppliedEntry entry)
     {

@@ -8,9 +8,18 @@ internal sealed class UserCommands(SimWorld world)
 {
     private const int CommandAttemptsMax = 1_000;
     private const int CommandsPerFatal = 100;
+    private const int SampleQueriesMax = 64;
+    private const int ExtraCommands = 64;
+
+    // The first seeds from which the comparison of replicas generates its queries and its extra commands.
+    private const ulong FirstQuerySeed = 1UL << 32;
+    private const ulong FirstCommandSeed = 1UL << 33;
 
     /// <summary>Whether the workload generates commands for a user-supplied state machine.</summary>
     public bool HasCustomCommands => CustomWorkload is not null;
+
+    /// <summary>Whether the commands are the user's, from a workload or a script.</summary>
+    public bool AreUserSupplied => HasCustomCommands || world.Options.SampleQueries is not null;
 
     // WithWorkload may set only the request rate, and leave the payloads to the options.
     private Workload? CustomWorkload =>
@@ -61,6 +70,30 @@ internal sealed class UserCommands(SimWorld world)
 
     /// <summary>Returns the workload's query for a number; <see langword="null"/> if it makes no queries.</summary>
     public byte[]? MakeQuery(ulong number) => CustomWorkload!.Query is { } query ? Make(query, "query", number) : null;
+
+    /// <summary>Returns the queries by which states are compared.</summary>
+    public byte[][] SampleQueries() =>
+    [
+        .. world.Options.SampleQueries?.Invoke()
+            ?? Enumerable.Range(0, SampleQueriesMax).Select(i => MakeQuery(FirstQuerySeed + (ulong)i)).OfType<byte[]>(),
+    ];
+
+    /// <summary>Compares the running servers with reference replicas, after the faults.</summary>
+    public void CompareReplicas()
+    {
+        ServerReplica[] servers = [.. world.Servers.Select(static server => server.Apply?.AsReplica()).OfType<ServerReplica>()];
+        byte[][] queries = SampleQueries();
+        IEnumerable<int> extra = Enumerable.Range(0, HasCustomCommands ? ExtraCommands : 0);
+        ResultDeterminism results = world.Checkers.Results!;
+        results.RunFinalCheck(servers, queries, extra.Select(i => MakeCommand(FirstCommandSeed + (ulong)i)));
+        if (HasCustomCommands && queries.Length > 0 && results.Log.Count > 0
+            && Array.Find(servers, server => server.Applied >= results.Last) is { } current
+            && Array.TrueForAll(queries, query => current.Query(query).Result is null))
+        {
+            throw WorkloadError(
+                $"none of {queries.Length} queries succeeds; {ByteFormatter.Of(queries[0])}: {current.Query(queries[0]).Error}");
+        }
+    }
 
     public ServerRequest Translate(int server, ServerRequest request, bool mayBeMalformed)
     {

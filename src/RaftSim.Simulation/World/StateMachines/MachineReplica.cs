@@ -1,31 +1,22 @@
+using System.Globalization;
 using RaftSim.Server;
 
 namespace RaftSim.Simulation;
 
 /// <summary>A standalone state machine replica that belongs to no server, but is run in the same way as theirs.</summary>
-internal sealed class MachineReplica
+internal sealed class MachineReplica(IStateMachine machine)
 {
     private const int ChunkBytes = 256;
 
-    private readonly StateMachineRunner _runner;
+    private readonly StateMachineRunner _runner = SimApplyStage.RunnerOf(new SessionMachine(machine));
 
-    /// <summary>Creates an empty state machine of the newest version.</summary>
-    public MachineReplica(SimWorld world)
-    {
-        Machine = world.StateDirectories.Scratch.Open(world.Versions.NewestMachine());
-        _runner = SimApplyStage.RunnerOf(new SessionMachine(Machine));
-    }
-
-    public IStateMachine Machine { get; }
+    public IStateMachine Machine => machine;
 
     /// <summary>The number of log entries that it has applied.</summary>
     public int AppliedCount { get; set; }
 
     /// <summary>The last entry that it has applied.</summary>
     public AppliedEntry LastEntry { get; private set; }
-
-    /// <summary>Whether it was restored from a snapshot.</summary>
-    public bool IsRestored { get; private set; }
 
     /// <summary>Applies an entry; returns the result.</summary>
     public ReadOnlyMemory<byte> Apply(in AppliedEntry entry)
@@ -38,22 +29,26 @@ internal sealed class MachineReplica
     public QueryResult Query(ReadOnlyMemory<byte> query) => _runner.Query(query);
 
     /// <summary>
-    /// Restores another replica from a snapshot of this one. An action runs before the snapshot is read. Returns the error
-    /// message, or an empty string. Does nothing if the state machine takes no snapshots.
+    /// Restores another replica from a snapshot of this one, unless the state machine takes no snapshots. The error is empty if
+    /// there was none.
     /// </summary>
-    public string CopyTo(MachineReplica target, Action beforeReading)
+    /// <param name="target">The other replica.</param>
+    /// <param name="beforeReading">Runs between the capture and the reading of the snapshot.</param>
+    /// <param name="savingCulture">The culture in which the snapshot is taken. It is loaded in the current one.</param>
+    /// <param name="commits">Whether the restore is committed, or else abandoned.</param>
+    public (bool IsRestored, string Error) CopyTo(
+        MachineReplica target, Action? beforeReading, CultureInfo savingCulture, bool commits = true)
     {
+        CultureInfo loadingCulture = CultureInfo.CurrentCulture;
+        AppliedEntry last = LastEntry;
+        string error = "";
         Persist();
-        SnapshotOpResult captured = _runner.CarryOut(new(1, SnapshotOpKind.Capture))!;
-        if (captured.Length < 0)
+        if (Step(this, SnapshotOpKind.Capture, default) < 0)
         {
-            return "";
+            return (false, "");
         }
 
-        target.LastEntry = LastEntry;
-        target.IsRestored = true;
-        string error = captured.Error;
-        if (error.Length == 0)
+        if (error.Length == 0 && beforeReading is not null)
         {
             beforeReading();
             Persist();
@@ -67,13 +62,17 @@ internal sealed class MachineReplica
             Step(target, SnapshotOpKind.Restore, chunk.AsMemory(0, read));
         }
 
-        Step(target, SnapshotOpKind.CommitRestore, default);
+        Step(target, commits ? SnapshotOpKind.CommitRestore : SnapshotOpKind.AbandonRestore, default);
         _runner.CarryOut(new(1, SnapshotOpKind.Release));
-        return error;
+        target.LastEntry = commits ? last : target.LastEntry;
+        return (true, error);
 
         int Step(MachineReplica replica, SnapshotOpKind kind, Memory<byte> buffer)
         {
-            SnapshotOpResult? result = error.Length == 0 ? replica._runner.CarryOut(new(1, kind, default, buffer)) : null;
+            CultureInfo.CurrentCulture = replica == this ? savingCulture : loadingCulture;
+            SnapshotOp op = new(1, kind, last.Index + last.IndexShift, buffer);
+            SnapshotOpResult? result = error.Length == 0 ? replica._runner.CarryOut(op) : null;
+            CultureInfo.CurrentCulture = loadingCulture;
             error = result?.Error ?? error;
             return result?.Length ?? 0;
         }

@@ -26,6 +26,12 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
 
     private StatesOnDisk.CheckpointMetadata CheckpointMetadata => new(machine.SessionCount, machine.Checksums.Running);
 
+    // An older version may know fewer queries.
+    private ResultDeterminism? ComparedResults =>
+        world.Commands.AreUserSupplied && (world.Options.UpgradedStateMachine is null || server.Code.RunsNew)
+            ? world.Checkers.Results
+            : null;
+
     /// <summary>Creates a runner like that of a real server, except that checker and invariant violations fail the run.</summary>
     public static StateMachineRunner RunnerOf(SessionMachine machine, string directory = "") => new(
         machine,
@@ -54,6 +60,9 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
 
     /// <summary>Queries the current state immediately, bypassing the queue.</summary>
     public QueryResult QueryNow(ReadOnlyMemory<byte> query) => _runner.Query(query);
+
+    /// <summary>Returns the state machine for a comparison.</summary>
+    public ServerReplica AsReplica() => new(server.Number, RestoredIndex, LastApplied, Machine, _runner.Query);
 
     /// <summary>Releases the snapshots of the state machine, and disposes it if it keeps its state on disk.</summary>
     public void Close() => _runner.Close();
@@ -237,14 +246,14 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
         }
 
         world.Checkers.StatesOnDisk?.Opened(server.Number, index, CheckpointMetadata);
-        world.Checkers.Results?.HandleOpened(server.Number, this);
+        ComparedResults?.HandleOpened(AsReplica(), world.Commands.SampleQueries());
     }
 
     private void BeginQuery(ulong number, ReadOnlyMemory<byte> query)
     {
         // A concurrent query is evaluated twice. The checkers see the result that is computed immediately.
         QueryResult outcome = _runner.BeginQuery(query, out Func<QueryResult>? finish) ?? _runner.Query(query);
-        world.Checkers.Results?.HandleQueried(server.Number, RestoredIndex, LastApplied, query, outcome);
+        ComparedResults?.HandleQueried(new(server.Number, RestoredIndex, LastApplied, query, outcome));
         if (outcome.Result is { } result)
         {
             world.Observer.Observe(server, query, LastApplied, result);

@@ -29,6 +29,9 @@ internal sealed class SimJobs
         ScheduleNext();
     }
 
+    /// <summary>Sends a job's command through its server, if not the world itself.</summary>
+    public Action<int, byte[]>? Send { get; set; }
+
     /// <summary>Stops the jobs from sending commands, so that the servers can converge. The jobs keep running.</summary>
     public void StopCommands() => _areCommandsStopped = true;
 
@@ -103,7 +106,7 @@ internal sealed class SimJobs
         run.IsActive = ++run.Commands < CommandsPerRun;
         if (CommandFor(token) is { Length: > 0 } command)
         {
-            _world.Propose(server, command);
+            (Send ?? ((through, payload) => _world.Propose(through, payload)))(server, command);
         }
     }
 

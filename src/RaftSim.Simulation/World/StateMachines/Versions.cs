@@ -46,13 +46,9 @@ internal sealed class Versions(SimWorld world)
         return machine;
     }
 
-    // An old version that accepts commands which it does not know can only be protected by the upgraded server that forwards
-    // them. So such a command gets its required version, as if an upgraded server had forwarded it.
     public ServerRequest WithRequiredVersion(SimServer target, ServerRequest request) =>
-        world.Options.UpgradedStateMachine is not null && request is ProposeRequest propose && !target.Code.RunsNew
-        && target.Apply is { } stage && KnownCommands.RejectionReason(stage.Machine, propose.Payload) is null
-        && KnownCommands.RejectionReason(Validator, propose.Payload) is null
-            ? propose with { RequiredVersion = Validator.RequiredVersion(propose.Payload) }
+        world.Options.UpgradedStateMachine is not null && !target.Code.RunsNew && target.Apply is { } stage
+            ? KnownCommands.WithRequiredVersion(request, stage.Machine, Validator)
             : request;
 
     // Handles a server that has stopped because its state machine is too old; returns false for any other cause. In a run, the

@@ -19,7 +19,7 @@ internal sealed class BackgroundClients(ClusterDriver cluster, RequestHistory hi
     public void Start(int server)
     {
         Repeat(cluster.WriteIntervalMilliseconds, 0, (round, responded) => Write(server, round, responded));
-        Repeat(ClusterDriver.TickMilliseconds, 0, (_, responded) => history.Read(server, responded));
+        Repeat(cluster.ReadIntervalMilliseconds, 0, (_, responded) => history.Read(server, responded));
     }
 
     public void Stop() => _isStopped = true;

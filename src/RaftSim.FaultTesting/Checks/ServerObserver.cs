@@ -1,0 +1,44 @@
+using RaftSim.Runtime;
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Testing;
+
+/// <summary>Follows the state machine of one real server through its restarts.</summary>
+internal sealed class ServerObserver(int number, ResultComparison comparison) : IApplyObserver
+{
+    private LogIndex _applied;
+
+    public Lock Gate { get; } = new();
+
+    public int Number => number;
+
+    /// <summary>The state machine of the latest start.</summary>
+    public IStateMachine? Machine { get; private set; }
+
+    /// <summary>Whether that is the upgraded version.</summary>
+    public bool IsUpgraded { get; private set; }
+
+    /// <summary>The last entry in the snapshot that it was last restored from; 0 for none.</summary>
+    public LogIndex RestoredFrom { get; private set; }
+
+    /// <summary>Records a start of the server, and returns its state machine.</summary>
+    public IStateMachine Start(IStateMachine machine, bool isUpgraded)
+    {
+        (IsUpgraded, RestoredFrom, _applied) = (isUpgraded, default, default);
+        return Machine = machine;
+    }
+
+    public void Applied(in AppliedEntry entry, in ApplyResult result)
+    {
+        _applied = entry.Index;
+        comparison.RecordApplied(
+            new(entry, result.Result, SessionMachine.IsForMachine(entry, result), number, RestoredFrom, IsUpgraded));
+    }
+
+    public void Restored(LogIndex through) => _applied = RestoredFrom = through;
+
+    /// <summary>Returns the state machine for a comparison. The caller holds <see cref="Gate"/>.</summary>
+    public ServerReplica AsReplica() =>
+        new(number, RestoredFrom, _applied, Machine!, new StateMachineRunner(new(Machine!)).Query);
+}

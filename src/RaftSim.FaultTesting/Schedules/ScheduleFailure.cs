@@ -1,0 +1,36 @@
+using RaftSim.Simulation;
+
+namespace RaftSim.Testing;
+
+/// <summary>The failure of one run of a schedule.</summary>
+/// <param name="Target">Where it ran.</param>
+/// <param name="Schedule">The schedule.</param>
+/// <param name="Steps">The number of steps that had begun; <see langword="null"/> if it failed after healing.</param>
+/// <param name="Cause">The exception.</param>
+internal sealed record ScheduleFailure(FaultTarget Target, FaultSchedule Schedule, int? Steps, Exception Cause)
+{
+    /// <summary>Whether it ran on the simulator.</summary>
+    public bool IsExact { get; init; }
+
+    /// <summary>The schedule without the steps that never ran.</summary>
+    public FaultSchedule Reached => new(Schedule.Servers, Schedule.Seed, Schedule.Steps.Take(Steps ?? int.MaxValue));
+
+    /// <summary>Returns the exception for the user.</summary>
+    public FaultTestException ToException()
+    {
+        // The simulator's own message ends with a replay line for a world, which this user does not have.
+        Exception cause = Cause is SimulationFailedException { Result.Violation: { } violation }
+            ? new CheckFailedException($"{violation.Checker}: {violation.Explanation}")
+            : Cause;
+        string when = Steps switch
+        {
+            null => "after healing",
+            0 => "at the start",
+            int step => $"at step {step}, {Schedule.Steps[step - 1].Summary}",
+        };
+        string replay = IsExact
+            ? "This replays it exactly, within one release of RaftSim"
+            : "Timing differs on real nodes, so this may not fail every time";
+        return new(Schedule, $"On {Target}, {when}: {cause.Message}\n{replay}:\nawait test.RunAsync({Schedule});", cause);
+    }
+}

@@ -1,0 +1,150 @@
+namespace RaftSim.Testing;
+
+/// <summary>Shrinks a failing schedule: its steps, then its clients and their operations, then what remains.</summary>
+internal static class ScheduleShrinker
+{
+    // Sequential steps are slower than a client's operations.
+    private const int SequentialMax = 24;
+    private const int PairedStepsMax = 16;
+
+    /// <summary>Returns simpler schedules, the boldest first.</summary>
+    public static IEnumerable<FaultSchedule> CandidatesOf(FaultSchedule schedule)
+    {
+        FaultStep[] steps = [.. schedule.Steps];
+        if (schedule.Servers > 3)
+        {
+            yield return new(3, schedule.Seed, steps);
+        }
+
+        // A state machine's bugs need no fault.
+        FaultStep[] requests = [.. steps.Where(static step => step.Request is not null || step.Kind == FaultStepKind.Clients)];
+        IEnumerable<FaultStep[]> candidates = (requests.Length < steps.Length ? [requests] : Array.Empty<FaultStep[]>())
+            .Concat(RangesOf(steps.Length).Select(range => Replace(steps, range)))
+            .Concat(steps.SelectMany((step, at) => Simplify(step).Select(simpler => Replace(steps, at..(at + 1), simpler))))
+            .Concat(WithoutPairs(steps));
+        foreach (FaultStep[] candidate in candidates)
+        {
+            yield return new(schedule.Servers, schedule.Seed, candidate);
+        }
+    }
+
+    /// <summary>
+    /// Returns the failure of the smallest schedule that it finds. Unlike FsCheck's search, it does not try the same removals
+    /// again after each success.
+    /// </summary>
+    /// <param name="failure">The first failure.</param>
+    /// <param name="run">Runs a schedule, and returns its failure or <see langword="null"/>.</param>
+    /// <param name="runsMax">The most runs.</param>
+    public static ScheduleFailure Shrink(ScheduleFailure failure, Func<FaultSchedule, ScheduleFailure?> run, int runsMax)
+    {
+        (int next, bool hasShrunk) = (0, false);
+        while (runsMax > 0)
+        {
+            if (CandidatesOf(failure.Reached).ElementAtOrDefault(next) is not { } candidate)
+            {
+                if (!hasShrunk)
+                {
+                    break;
+                }
+
+                (next, hasShrunk) = (0, false);
+                continue;
+            }
+
+            runsMax--;
+            (failure, next, hasShrunk) = run(candidate) is { } smaller ? (smaller, next, true) : (failure, next + 1, hasShrunk);
+        }
+
+        return failure;
+    }
+
+    // Halves, then quarters, and so on.
+    private static IEnumerable<Range> RangesOf(int count)
+    {
+        for (int size = (count + 1) / 2; size > 0; size = size == 1 ? 0 : (size + 1) / 2)
+        {
+            for (int start = 0; start < count; start += size)
+            {
+                yield return start..Math.Min(start + size, count);
+            }
+        }
+    }
+
+    // One command may undo another, so that neither can be removed alone.
+    private static IEnumerable<FaultStep[]> WithoutPairs(FaultStep[] steps) =>
+        from first in Enumerable.Range(0, steps.Length <= PairedStepsMax ? steps.Length : 0)
+        from second in Enumerable.Range(0, first)
+        select steps.Where((_, at) => at != first && at != second).ToArray();
+
+    private static T[] Replace<T>(T[] items, Range range, params T[] replacement) =>
+        [.. items.Take(range.Start.Value), .. replacement, .. items.Skip(range.End.Value)];
+
+    private static IEnumerable<FaultStep[]> Simplify(FaultStep step)
+    {
+        if (step.Operations is not { } clients)
+        {
+            return step.ViaLeader is { } plain ? [[plain]] : [];
+        }
+
+        FaultStep[] sequential = [.. clients.SelectMany(static steps => steps).Where(static one => one.Request is not null)];
+        return (sequential.Length <= SequentialMax ? [sequential] : Array.Empty<FaultStep[]>())
+            .Concat(sequential.Length is > 2 and <= SequentialMax ? RacesOf(clients) : []).Concat(
+            Simplify(clients).Select(static simpler => (FaultStep[])
+                [FaultStep.Clients([.. simpler.Where(static steps => steps.Any(static one => one.Request is not null))])]));
+    }
+
+    // Most races need two concurrent operations. The others can run before and after them, where time does not matter.
+    private static IEnumerable<FaultStep[]> RacesOf(FaultStep[][] clients)
+    {
+        (FaultStep Step, int Client, int Time)[] timed =
+        [
+            .. clients.SelectMany(static (steps, client) =>
+                    steps.Select((step, at) => (Step: step, Client: client, Time: LengthOf(steps[..at]))))
+                .Where(static one => one.Step.Request is not null).OrderBy(static one => one.Time),
+        ];
+        return
+            from second in Enumerable.Range(0, timed.Length)
+            from first in Enumerable.Range(0, second)
+            where timed[first].Client != timed[second].Client
+                && timed[second].Time - timed[first].Time <= ScheduledClients.IntervalMilliseconds
+            let steps = Array.ConvertAll(timed, static one => one.Step)
+            select (FaultStep[])
+            [
+                .. steps[..first], FaultStep.Clients([steps[first]], [steps[second]]), .. steps[(first + 1)..second],
+                .. steps[(second + 1)..],
+            ];
+    }
+
+    private static int LengthOf(FaultStep[] steps) =>
+        steps.Sum(static step => step.Request is null ? step.Milliseconds : ScheduledClients.IntervalMilliseconds);
+
+    private static IEnumerable<FaultStep[][]> Simplify(FaultStep[][] clients)
+    {
+        int longest = clients.Select(static steps => steps.Length).DefaultIfEmpty().Max();
+
+        // Removing the same steps from all clients keeps the others concurrent.
+        return RangesOf(clients.Length > 1 ? longest : 0)
+            .Select(range => clients.Select(steps => Replace(steps, range)).ToArray())
+            .Concat(RangesOf(clients.Length > 1 ? clients.Length : 0).Select(range => Replace(clients, range)))
+            .Concat(clients.SelectMany((steps, at) =>
+                SimplifyClient(steps).Select(simpler => Replace(clients, at..(at + 1), simpler))));
+    }
+
+    // A wait in place of removed operations keeps the later ones at their times, where they meet the same faults.
+    private static IEnumerable<FaultStep[]> SimplifyClient(FaultStep[] steps)
+    {
+        foreach (Range range in RangesOf(steps.Length))
+        {
+            yield return Replace(steps, range);
+            if (range.End.Value < steps.Length && steps[range] is not [{ Request: null }])
+            {
+                yield return Replace(steps, range, FaultStep.Wait(LengthOf(steps[range])));
+            }
+        }
+
+        foreach ((int at, FaultStep step) in steps.Index().Where(static one => one.Item.ViaLeader is not null))
+        {
+            yield return Replace(steps, at..(at + 1), step.ViaLeader!);
+        }
+    }
+}

@@ -1,0 +1,45 @@
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.ServiceBugs;
+using RaftSim.Testing;
+
+namespace RaftSim.Integration.Tests.Faults;
+
+/// <summary>Tests the example service with its model and client code on real nodes.</summary>
+[TestGroup(TestGroup.Bursty)]
+public sealed class ServiceBugTests
+{
+    [Theory]
+    [InlineData(Engines.Builtin)]
+    [InlineData(Engines.DotNext)]
+    public Task The_correct_service_passes(string engine) =>
+        StoreTest.Of(Bug.None, TargetOf(engine)).ToProperty().CheckAsync(Repeats.Of(quick: 2, full: 100));
+
+    // A command fails while there is no leader, so each has several chances.
+    [Theory]
+    [InlineData(Engines.Builtin, nameof(Bug.CultureParsing), "deposit 1.5", "in the current culture")]
+    [InlineData(Engines.DotNext, nameof(Bug.SnapshotOmitsField), "lease a 0", "the snapshot lacks a part of the state")]
+    [InlineData(Engines.DotNext, nameof(Bug.GuidInApply), "lease a 0", "random numbers")]
+    public async Task A_reference_replica_finds_a_bug(string engine, string bug, string command, string cause)
+    {
+        FaultSchedule schedule = new(3, 1, [FaultStep.Clients([.. Enumerable.Repeat(FaultStep.Command(command), 20)])]);
+
+        FaultTestException failure = await Assert.ThrowsAsync<FaultTestException>(
+            () => StoreTest.Of(Enum.Parse<Bug>(bug), TargetOf(engine)).RunAsync(schedule));
+
+        Assert.Contains(cause, failure.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(Engines.Builtin)]
+    [InlineData(Engines.DotNext)]
+    public async Task The_model_finds_a_wrong_result_and_the_simulator_shrinks_it(string engine)
+    {
+        Search search = await Quick.OnThreadAsync(() => Search.Run(Bug.WrongResult, TargetOf(engine), schedules: 30, seed: 1));
+
+        Assert.Matches(
+            "^On .* nodes, after healing: the history of the key \"queue\" is not linearizable", search.Failure?.Message);
+    }
+
+    private static FaultTarget TargetOf(string engine) =>
+        engine is Engines.Builtin ? FaultTarget.Builtin(TestTransports.Tcp) : FaultTarget.DotNext(TestTransports.Tcp);
+}
