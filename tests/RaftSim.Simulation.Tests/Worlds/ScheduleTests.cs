@@ -65,6 +65,19 @@ public sealed class ScheduleTests
             failure.Message);
     }
 
+    // The leader sends the entry that adds s3 to s3 alone, and is deposed. So s3 must not take that entry for its admission.
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public Task A_joining_server_asks_again_when_its_admission_is_lost(ulong seed) => new FaultTest
+    {
+        AfterHealing = static cluster => Assert.Equal([0, 1, 2, 3], cluster.Leader!.Voters),
+    }.RunAsync(new(3, seed,
+    [
+        FaultStep.TransferLeadership(0), FaultStep.Wait(200), FaultStep.Partition(1, 2), FaultStep.Join(), FaultStep.Wait(1_500),
+    ]));
+
     [Fact]
     public void A_schedule_replays_exactly()
     {

@@ -59,7 +59,8 @@ internal sealed class JoinCoordinator(
             _contacts.Clear();
         }
 
-        if (IsMember)
+        // The next leader may overwrite an uncommitted admission, and would never hear of this server.
+        if (IsMember && self.Raft.SettledConfiguration.Contains(self.Id))
         {
             joinState.RecordAdmitted();
         }

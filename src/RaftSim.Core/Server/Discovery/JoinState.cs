@@ -12,7 +12,7 @@ internal sealed class JoinState(ThisServer self)
     private MonoTime? _formerClusterHeardAt;
     private MonoTime _checkedAt;
 
-    /// <summary>Whether this server has decided to join. This lasts until a leader has it in its configuration.</summary>
+    /// <summary>Whether this server has decided to join. This lasts until its admission is committed.</summary>
     public bool IsJoining { get; private set; }
 
     /// <summary>The intent to put in announcements.</summary>
