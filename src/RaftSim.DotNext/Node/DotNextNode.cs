@@ -325,9 +325,12 @@ internal sealed class DotNextNode : IAsyncDisposable
             await ((IPersistentState)Log).UpdateTermAsync(1, resetLastVote: false, token).ConfigureAwait(false);
         }
 
-        TermAwareCluster cluster = TermAwareCluster.WithShortTimeout(
-            _settings.For(name, Members, standby: role == StartRole.StandBy, listens: true),
-            configuration => new(configuration) { AuditTrail = Log, FailureDetectorFactory = (_, member) => Track(member)! });
+        RaftCluster.NodeConfiguration configuration =
+            _settings.For(name, Members, standby: role == StartRole.StandBy, listens: true);
+        double factor = StaggeredTimeout.FactorOf(name, MayCampaignAs(name) ? Members.List.Names : []);
+        TermAwareCluster cluster = TermAwareCluster.WithTimeoutNear(
+            _options.ElectionTimeout.ToTimeSpan() * factor,
+            () => new(configuration) { AuditTrail = Log, FailureDetectorFactory = (_, member) => Track(member)! });
         cluster.LeaderChanged += (_, _) => _services.Wake();
 
         // The node is stored before it starts, because it may become leader before that call returns.

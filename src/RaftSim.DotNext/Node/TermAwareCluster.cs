@@ -7,26 +7,15 @@ namespace RaftSim.DotNext;
 /// <param name="configuration">The configuration.</param>
 internal sealed class TermAwareCluster(RaftCluster.NodeConfiguration configuration) : RaftCluster(configuration)
 {
-    // In lower election timeouts. Each node draws its timeout from 1 to 2.
-    private const double FirstTimeoutMax = 1.35;
+    // Enough to come within about 2 % of any timeout.
+    private const int Draws = 50;
 
     /// <summary>
-    /// Creates a node whose election timeout is in the lower part of its range. A voter refuses votes until its own timeout, so
-    /// a failover takes the longest timeout in a majority. A node whose campaign fails draws again from the whole range, which
-    /// a slow network needs to avoid split votes.
+    /// Creates a node with about this election timeout. It cannot be set: each node draws its own. The others are never started,
+    /// and hold no resources.
     /// </summary>
-    public static TermAwareCluster WithShortTimeout(
-        NodeConfiguration configuration, Func<NodeConfiguration, TermAwareCluster> create)
-    {
-        // The timeout cannot be set. A node that was never started holds no resources.
-        TermAwareCluster node;
-        do
-        {
-            node = create(configuration);
-        }
-        while (node.ElectionTimeout.TotalMilliseconds > configuration.LowerElectionTimeout * FirstTimeoutMax);
-        return node;
-    }
+    public static TermAwareCluster WithTimeoutNear(TimeSpan timeout, Func<TermAwareCluster> create) =>
+        Enumerable.Range(0, Draws).Select(_ => create()).MinBy(node => (node.ElectionTimeout - timeout).Duration())!;
 
     /// <summary>Adopts a term and steps down, unless the node has a higher one (dissertation §3.3).</summary>
     public async Task ObserveTermAsync(long term, CancellationToken token)
