@@ -134,7 +134,7 @@ public sealed partial class AutopilotDriver
         _ => EventAction.TransferLeadership,
     };
 
-    private static (string Do, string Doing, string Done) VerbForms(AutopilotActionKind kind) => kind switch
+    internal static (string Do, string Doing, string Done) VerbForms(AutopilotActionKind kind) => kind switch
     {
         AutopilotActionKind.Promote => ("promote", "promoting", "promoted"),
         AutopilotActionKind.Demote => ("demote", "demoting", "demoted"),

@@ -19,8 +19,9 @@ public static partial class AutopilotEngine
         }
 
         ObservedServer[] sorted = [.. servers.OrderBy(static server => new ServerId(server.Name))];
-        AutopilotInputs inputs = InputsOf(sorted, config ?? AutopilotConfig.Default);
-        AutopilotPromoter promoter = new();
+        config ??= AutopilotConfig.Default;
+        List<string> refusals = config.DisableUpgradeMigration ? [] : [.. InvalidVersions(sorted)];
+        AutopilotInputs inputs = InputsOf(sorted, refusals.Count > 0 ? config with { DisableUpgradeMigration = true } : config);
         AutopilotState previous = new()
         {
             Servers =
@@ -30,7 +31,8 @@ public static partial class AutopilotEngine
                         Health = new(true, inputs.Now + (Duration.Zero - observed.HealthyFor)) }),
             ],
         };
-        AutopilotState state = ComputeState(inputs, previous, promoter).State!;
+        RoundPreview round = new(inputs, previous);
+        AutopilotState state = round.State;
         SortedDictionary<string, string> unhealthy = new(StringComparer.Ordinal);
         foreach (AutopilotServerState server in state.Servers.Where(static server => !server.Health.Healthy))
         {
@@ -42,14 +44,36 @@ public static partial class AutopilotEngine
             return new(state, unhealthy, [], ["planned nothing: fewer than a quorum of the voters are alive"]);
         }
 
-        // Pruning counts the voters as they are, so it waits for a round without promotions, demotions or transfers.
-        ReconcilePlan reconcile = Reconcile(inputs, state, promoter);
-        ReconcilePlan pruning = reconcile.Actions.Count > 0 ? ReconcilePlan.Empty : PruneDeadServers(inputs, state, promoter);
-        return new(
-            state, unhealthy,
-                [.. reconcile.Actions.Concat(pruning.Actions).DistinctBy(static action => (action.Kind, action.Name))],
-            [.. reconcile.Refusals.Concat(pruning.Refusals).Select(static refusal => refusal.Reason)]);
+        // Pruning waits for a round without promotions, demotions or transfers.
+        List<AutopilotAction> changes = Recheck(round.PlanChanges(), round, refusals);
+        return new(state, unhealthy, changes.Count > 0 ? changes : Recheck(round.PlanRemovals(), round, refusals), refusals);
     }
+
+    // Returns the actions that a real round would issue, and adds the others to the refusals.
+    private static List<AutopilotAction> Recheck(ReconcilePlan plan, RoundPreview round, List<string> refusals)
+    {
+        List<AutopilotAction> issued = [];
+        refusals.AddRange(plan.Refusals.Select(static refusal => refusal.Reason));
+        foreach (AutopilotAction action in plan.Actions.DistinctBy(static action => (action.Kind, action.Name)))
+        {
+            if (round.TryApply(action, out DecisionReason refusal))
+            {
+                issued.Add(action);
+            }
+            else
+            {
+                refusals.Add($"did not {AutopilotDriver.VerbForms(action.Kind).Do} {action.Name}: {refusal.Text}");
+            }
+        }
+
+        return issued;
+    }
+
+    // An invalid version sorts first, so a migration would take that server for an old one.
+    private static IEnumerable<string> InvalidVersions(ObservedServer[] servers) =>
+        from server in servers
+        where server.Version.Length > 0 && !UpgradeVersion.Parse(server.Version).IsValid
+        select $"planned no upgrade migration: Version \"{server.Version}\" of {server.Name} must be a version such as 1.2.3";
 
     private static string? Validate(IReadOnlyList<ObservedServer> servers)
     {

@@ -1,3 +1,4 @@
+using FsCheck.Xunit;
 using RaftSim.Autopilot;
 
 namespace RaftSim.Core.Tests.Autopilot;
@@ -79,6 +80,68 @@ public sealed class AssessmentTests
         static string ProblemOf(ObservedServer[] servers) =>
             Assert.Throws<ArgumentException>(() => AutopilotEngine.Assess(servers)).Message;
     }
+
+    [Fact]
+    public void A_read_replica_keeps_its_vote_while_the_quorum_needs_it()
+    {
+        AutopilotAssessment assessment =
+            AutopilotEngine.Assess([_three[0], _three[1] with { IsReadReplica = true }, new("c", false)]);
+
+        Assert.Equal("RemoveFailed c", ActionsOf(assessment));
+        Assert.StartsWith("did not demote b: only 1 of the 2", Assert.Single(assessment.Refusals), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void An_invalid_version_is_reported_and_starts_no_migration()
+    {
+        AutopilotAssessment assessment = AutopilotEngine.Assess([.. _three, new("d", true) { Version = "banana" }]);
+
+        Assert.Empty(assessment.Actions);
+        Assert.Contains("Version \"banana\" of d must be", Assert.Single(assessment.Refusals), StringComparison.Ordinal);
+    }
+
+    [Property(Replay = "1,7", QuietOnSuccess = true, MaxTest = 3_000)]
+    public void Executing_the_actions_keeps_a_live_majority_and_ends(FsCheck.DoNotSize<ulong> seed)
+    {
+        Prng random = new(seed.Item);
+        List<ObservedServer> servers = [.. Enumerable.Range(0, 2 + (int)random.Below(8)).Select(number => Draw(random, number))];
+        AutopilotConfig config = AutopilotConfig.Default with
+        {
+            EnableRedundancyZones = random.Chance(1, 2),
+            CleanupDeadServers = random.Chance(3, 4),
+            MinQuorum = random.Below(4),
+        };
+        for (int round = 0; AutopilotEngine.Assess(servers, config).Actions is [_, ..] actions; round++)
+        {
+            Assert.True(round < 20, string.Join('\n', servers));
+            foreach (AutopilotAction action in actions)
+            {
+                servers = [.. servers.Select(server => After(action, server)).OfType<ObservedServer>()];
+                List<ObservedServer> voters = servers.FindAll(static server => server.IsVoter);
+                Assert.True(2 * voters.Count(static voter => voter.IsAlive) > voters.Count, $"{action}");
+            }
+        }
+    }
+
+    private static ObservedServer Draw(Prng random, int number) => new($"s{number}", number == 0 || random.Chance(3, 4))
+    {
+        IsLeader = number == 0,
+        IsVoter = number == 0 || random.Chance(2, 3),
+        IsReadReplica = random.Chance(1, 6),
+        LastContact = Duration.Seconds(number > 0 && random.Chance(1, 8) ? 1 : 0),
+        HealthyFor = Duration.Seconds((long)random.Below(40)),
+        Version = $"{1 + random.Below(2)}.0.0",
+        Zone = random.Chance(1, 6) ? "" : $"z{random.Below(3)}",
+    };
+
+    private static ObservedServer? After(AutopilotAction action, ObservedServer server) => action.Kind switch
+    {
+        AutopilotActionKind.TransferLeadership => server with { IsLeader = server.Name == action.Name },
+        _ when server.Name != action.Name => server,
+        AutopilotActionKind.Promote => server with { IsVoter = true },
+        AutopilotActionKind.Demote => server with { IsVoter = false },
+        _ => null,
+    };
 
     private static string ActionsOf(AutopilotAssessment assessment) =>
         string.Join(", ", assessment.Actions.Select(static action => $"{action.Kind} {action.Name}"));
