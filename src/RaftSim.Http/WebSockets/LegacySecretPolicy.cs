@@ -33,6 +33,7 @@ internal sealed class LegacySecretPolicy
     private readonly Dictionary<ServerAddress, bool> _isUpgraded = [];
     private readonly List<ServerAddress> _connectedByLegacySecret = [];
     private ServerAddress _leader;
+    private long _leaderNamedAt;
     private long? _firstRefusalAt;
 
     public LegacySecretPolicy(RaftServerOptions options, Func<ServerStatus> status, ILogger logger)
@@ -74,6 +75,7 @@ internal sealed class LegacySecretPolicy
         lock (_gate)
         {
             _leader = address;
+            _leaderNamedAt = _options.SystemTime.GetTimestamp();
         }
     }
 
@@ -140,9 +142,18 @@ internal sealed class LegacySecretPolicy
             if (rounds > (HasLegacyConnection() ? ReadmissionRounds : 0))
             {
                 Retire();
-                await Task.WhenAll(others.Select(transport.ProbeAsync)).ConfigureAwait(false);
+                await Task.WhenAll(others.Select(member => NotifyAsync(member, transport))).ConfigureAwait(false);
                 return;
             }
+        }
+    }
+
+    // Open connections can last for months, so the next handshake is not left to chance.
+    private async Task NotifyAsync(ServerAddress member, TcpTransport transport)
+    {
+        while (Members().Contains(member) && !await transport.ProbeAsync(member).ConfigureAwait(false))
+        {
+            await Task.Delay(_probeInterval, _options.SystemTime, transport.Closing).ConfigureAwait(false);
         }
     }
 
@@ -177,7 +188,11 @@ internal sealed class LegacySecretPolicy
         bool isInitialContact = members.Length == 0
             && _firstRefusalAt is { } refusedAt && _options.SystemTime.GetElapsedTime(refusedAt) >= _contactDelay
             && _options.Peers.Select(static peer => peer.Address).Concat(_options.Join).Any(address.IsSameAs);
-        return isInitialContact || members.Any(address.IsSameAs) || (_status().Leader.IsNone && address.IsSameAs(_leader))
+
+        // A former leader may have been removed, and its address reused.
+        bool isLeader = _status().Leader.IsNone && address.IsSameAs(_leader)
+            && _options.SystemTime.GetElapsedTime(_leaderNamedAt) <= _options.FailureTimeout.ToTimeSpan();
+        return isInitialContact || isLeader || members.Any(address.IsSameAs)
             || _connectedByLegacySecret.Contains(address.Normalized);
     }
 

@@ -2,6 +2,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using RaftSim.Http;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Raft;
@@ -16,6 +17,8 @@ public sealed class LegacySecretTests
     private static readonly string _credential = Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(WebHosts.Secret)));
     private static readonly ServerAddress _member = new("Member:1");
     private static readonly ServerAddress _other = new("other:1");
+
+    private readonly FakeTimeProvider _time = new();
 
     private ServerStatus _status = new() { Configuration = new([new(new("m"), _member, default, Suffrage.Voter, default)]) };
 
@@ -104,6 +107,10 @@ public sealed class LegacySecretTests
         Assert.False(policy.AllowsAfterRefusal(_other));
 
         policy.RecordLeader(_other);
+        _time.Advance(TimeSpan.FromMinutes(1));
+        Assert.False(policy.AllowsAfterRefusal(_other));
+
+        policy.RecordLeader(_other);
         Assert.True(policy.AllowsAfterRefusal(_other));
         _status = _status with { Leader = new("m") };
         Assert.False(policy.AllowsAfterRefusal(_other));
@@ -124,5 +131,5 @@ public sealed class LegacySecretTests
     private static async Task<HttpStatusCode> PresentAsync(WebHosts hosts, int server) =>
         (await hosts.UpgradeAsync(server, WebSocketHeaders.LegacySecret, _credential)).Status;
 
-    private LegacySecretPolicy NewPolicy() => new(new(), () => _status, NullLogger.Instance);
+    private LegacySecretPolicy NewPolicy() => new(new() { SystemTime = _time }, () => _status, NullLogger.Instance);
 }
