@@ -1,3 +1,4 @@
+using System.Globalization;
 using RaftSim.Autopilot;
 using RaftSim.Raft;
 
@@ -98,8 +99,32 @@ internal sealed class AutopilotRunner(
         }
     }
 
+    // A stopped server counts as healthy until the failure timeout. If too few of the resulting voters run, the change could
+    // neither commit nor be undone.
+    private string? QuorumLossReason(AutopilotAction action, MonoTime now)
+    {
+        if (action.Kind is not (AutopilotActionKind.Promote or AutopilotActionKind.Demote))
+        {
+            return null;
+        }
+
+        bool isPromotion = action.Kind == AutopilotActionKind.Promote;
+        Configuration configuration = self.Raft.Configuration;
+        int voters = configuration.VoterCount + (isPromotion ? 1 : -1);
+        int responsive = 1 + self.Raft.GetProgress().Count(other => now - other.LastContact <= self.Options.ElectionTimeout
+            && (other.Server == action.Server ? isPromotion : configuration.IsVoter(other.Server)));
+        return responsive >= AutopilotEngine.Quorum(voters) ? null : string.Create(
+            CultureInfo.InvariantCulture, $"only {responsive} of the resulting {voters} voters respond, which is not a majority");
+    }
+
     private void Execute(AutopilotAction action, MonoTime now)
     {
+        if (QuorumLossReason(action, now) is { } reason)
+        {
+            autopilot.Driver.ActionCompleted(action.Id, false, reason, now);
+            return;
+        }
+
         ProposeOutcome outcome = action.Kind switch
         {
             AutopilotActionKind.Promote => changes.Propose(SuffrageChange(ConfigurationChangeKind.Promote, action), now),
