@@ -31,6 +31,7 @@ kind: PodDisruptionBudget
 metadata:
   name: raftsim
 spec:
+  # This counts ready pods, with or without a vote. It only lets them stop one at a time; the preStop hook checks the quorum.
   maxUnavailable: 1
   selector:
     matchLabels: { app.kubernetes.io/name: raftsim }
@@ -52,6 +53,8 @@ spec:
     spec:
       # The variables for a service of this name would look like settings.
       enableServiceLinks: false
+      # How long the preStop hook can hold a pod.
+      terminationGracePeriodSeconds: 600
       automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true
@@ -71,6 +74,8 @@ spec:
             - name: POD
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
+            # For commands in the pod. The service responds if this server does not.
+            - { name: NOMAD_ADDR, value: "http://127.0.0.1:4646,http://raftsim:4646" }
           args:
             - server
             - --name=$(POD)
@@ -85,6 +90,11 @@ spec:
           ports:
             - { name: http, containerPort: 4646 }
             - { name: raft, containerPort: 4647 }
+          lifecycle:
+            preStop:
+              exec:
+                # The kubelet stops a pod whose hook has failed, so errors are retried, too.
+                command: [sh, -c, 'until raftsim operator safe-to-stop -wait 1m $POD; do sleep 5; done']
           # A restart cannot bring back a majority, so only readiness depends on the other servers.
           startupProbe:
             httpGet: { path: /v1/regions, port: http }

@@ -38,6 +38,7 @@ public static class OperatorEndpoints
         endpoints.ServiceProvider.GetService<IHostApplicationLifetime>()?.ApplicationStopped.Register(metrics.Dispose);
         RouteGroupBuilder group = endpoints.MapGroup("");
         new OperatorApi(api, bodies).MapTo(group);
+        new SafeToStopApi(api).MapTo(group);
         new SnapshotApi(api).MapTo(group);
         new AgentApi(api).MapTo(group);
         new MembershipApi(api).MapTo(group);

@@ -10,7 +10,9 @@ internal sealed class WaitConditions(ScenarioCluster cluster)
     /// The condition after a server has started. Other servers may list one that is not running, so it is queried directly.
     /// </summary>
     public string Started(string server) => $"{ListPeers}, sent to {server}, shows it as a voter"
-        + (cluster.Config.EnableRedundancyZones && cluster.Product != Product.Nomad ? ", or as its zone's standby" : "");
+        + (cluster.Config.EnableRedundancyZones && cluster.Product != Product.Nomad
+            ? ", or as its zone's standby, and 'raftsim operator safe-to-stop' passes for the next one"
+            : "");
 
     /// <summary>The condition after a server has stopped permanently.</summary>
     public string Removed(string server) => $"{ListPeers} no longer lists {server}";

@@ -25,8 +25,8 @@ internal sealed record ApiResponse(int Status, string ErrorMessage, string Body 
     /// <summary>Whether a write attempt may have been applied without being acknowledged.</summary>
     public bool IsOutcomeUnknown { get; init; }
 
-    /// <summary>Whether the body holds the requested result. The health report of an unhealthy cluster has status 429.</summary>
-    public bool HasResult => Status is 200 || (Status is 429 && BodyContains("\"Healthy\""));
+    /// <summary>Whether the body holds the requested result. A negative health or stop check has status 429.</summary>
+    public bool HasResult => Status is 200 || (Status is 429 && BodyContains("\"Healthy\"", "\"SafeToStop\""));
 
     /// <summary>Whether the request was definitely not executed, and may succeed later or on another server.</summary>
     public bool IsSafeToRetry => Status is NotSent or 408 || (Status is 429 && !HasResult) || (Status is 500 && BodyContains(

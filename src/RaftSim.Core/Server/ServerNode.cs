@@ -30,6 +30,7 @@ public sealed class ServerNode
     private readonly Shutdown _shutdown;
     private readonly DurableLog _log;
     private readonly StatusReports _reports;
+    private readonly StatsProbe _probe;
     private readonly Applier _applier;
     private readonly Snapshots _snapshots;
     private readonly Discovery _discovery;
@@ -101,6 +102,7 @@ public sealed class ServerNode
         _shutdown = new Shutdown(_self, _events, clients, leave);
         _log = new DurableLog(_self, _events, _shutdown, ids, disk);
         _reports = new StatusReports(_self, _members, _outbox, _log, new LocalChecksums(_self, _events, apply));
+        _probe = new StatsProbe(_self, _members, _outbox, _reports);
 
         InDoubtWrites inDoubt = new(_self, clients.Pending);
         _applier = new Applier(_self, _events, clients, inDoubt, apply);
@@ -121,7 +123,8 @@ public sealed class ServerNode
         _queries = new Queries(ids, clients, _applier);
         _followerReads = new FollowerReads(_self, ids, _members, _outbox, clients.Pending, _applier, _queries);
         RequestTable table = new(
-            _self, clients, _reports, _applier, _snapshots.Exports, compatibility, _discovery, _leadership, _reads, _queries);
+            _self, clients, _reports, _applier, _snapshots.Exports, compatibility, _discovery, _leadership, _reads, _queries,
+            _probe);
         _requests = new RequestRouter(
             _self, _events, ids, _outbox, clients, leave, _log, _applier, inDoubt, compatibility, _reads, table,
             _followerReads);
@@ -333,6 +336,7 @@ public sealed class ServerNode
                 _reports.RespondWithStats(envelope, (StatsRequest)body!, now);
                 break;
             case ServerMessageKind.StatsReply:
+                _probe.Record(envelope, (StatsReply)body!, now);
                 _leadership.Autopilot.HandleStats(envelope, (StatsReply)body!, now);
                 break;
             case ServerMessageKind.Forward:

@@ -53,7 +53,7 @@ internal sealed class RaftHealthCheck(ServerHost server, TimeSpan timeout) : IHe
         return new(error is null ? HealthStatus.Healthy : context.Registration.FailureStatus, error, data: data);
     }
 
-    // A rolling update stops the next server when this one is ready. If this one is not a voter by then, quorum may be lost.
+    // An orchestrator that knows only readiness should at least wait for a pending promotion. A standby must be able to serve.
     private async Task<string?> CheckSuffrageAsync(RaftConfigurationReply configuration, CancellationToken cancellation)
     {
         ServerId localId = server.Status.Id;
@@ -81,9 +81,9 @@ public static class RaftHealthCheckExtensions
     /// <summary>
     /// Adds a readiness check for the server that <see cref="RaftServerExtensions"/> has added. It is healthy while a leader with
     /// a quorum responds to this server, and this server has applied everything that was committed when the check began. The
-    /// server must also be a voter, unless autopilot keeps it as a non-voter. So a load balancer excludes a partitioned server,
-    /// and a rolling update waits until a restarted server counts toward quorum again. The check also fails if the server's state
-    /// has diverged from the majority's. Do not use it for liveness: a restart does not restore a lost quorum.
+    /// server must also be a voter, unless autopilot keeps it as a non-voter. So a load balancer excludes a partitioned server.
+    /// The check also fails if the server's state has diverged from the majority's. It does not say that another server may stop:
+    /// <c>/v1/operator/safe-to-stop</c> does. Do not use it for liveness: a restart does not restore a lost quorum.
     /// </summary>
     /// <param name="builder">The application's health checks.</param>
     /// <param name="name">The name of the check.</param>

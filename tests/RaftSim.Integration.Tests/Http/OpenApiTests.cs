@@ -18,6 +18,7 @@ public sealed class OpenApiTests
 {
     private const string DocumentPath = "/v1/openapi.json";
     private const string Variable = "/v1/var/{path}";
+    private const string SafeToStop = "/v1/operator/safe-to-stop";
     private static readonly string[] _methods = ["GET", "PUT", "POST", "DELETE"];
 
     [Fact]
@@ -89,6 +90,7 @@ public sealed class OpenApiTests
             await described.CheckAsync(api, 400, "PUT", "/v1/operator/raft/transfer-leadership", "?id=x");
             await described.CheckAsync(
                 api, 200, "POST", "/v1/operator/raft/transfer-leadership", $"?address={others[0].Address}");
+            await described.CheckAsync(api, 429, "GET", SafeToStop, "?server=s1&server=s2");
             await described.CheckAsync(api, 500, "DELETE", "/v1/operator/raft/peer", "?id=x");
         }
 
@@ -125,7 +127,8 @@ public sealed class OpenApiTests
                     // These paths return an error if access control is off.
                     bool isOff = status == 200 && path.StartsWith("/v1/acl/", StringComparison.Ordinal)
                         && path is not "/v1/acl/token/self";
-                    await CheckAsync(api, isOff ? 400 : status, "GET", path, query);
+                    bool lacksParameter = status == 200 && path is SafeToStop;
+                    await CheckAsync(api, isOff || lacksParameter ? 400 : status, "GET", path, query);
                 }
             }
         }

@@ -2,6 +2,7 @@
 import contextlib
 import http.client
 import json
+import os
 import re
 import shutil
 import signal
@@ -82,6 +83,14 @@ def stop(*pods, loses_volume=False):
             shutil.rmtree(f"volume{pod}")
 
 
+def run_pre_stop_hook(pod):
+    *shell, line = POD["lifecycle"]["preStop"]["exec"]["command"]
+    addresses = next(variable["value"] for variable in POD["env"] if variable["name"] == "NOMAD_ADDR")
+    addresses = addresses.replace("127.0.0.1", f"{NETWORK}{pod}").replace("//raftsim:", f"//{NETWORK}{min(running)}:")
+    variables = os.environ | {"POD": f"raftsim-{pod}", "NOMAD_ADDR": addresses, "PROGRAM": PROGRAM}
+    subprocess.run([*shell, line.replace("raftsim", 'dotnet "$PROGRAM"')], env=variables, timeout=180, check=True)
+
+
 def voters():
     reply = ask(max(running), "/v1/operator/raft/configuration")
     return reply and sum(server["Voter"] for server in json.loads(reply)["Servers"])
@@ -104,10 +113,12 @@ def play_set(line):
     start(line, 3, 4, 5)
     settle("it grows")
     for pod in sorted(running, reverse=True):
+        run_pre_stop_hook(pod)
         stop(pod)
         start(line, pod)
         settle(f"pod {pod} is updated")
     for pod in (0, 1, 2):
+        run_pre_stop_hook(pod)
         stop(pod, loses_volume=True)
         settle(f"pod {pod} is forgotten")
     start(line, 0, 1, 2)

@@ -7,10 +7,9 @@ import shutil
 import signal
 import subprocess
 import sys
-import time
 from pathlib import Path
 
-PROGRAM, PAGE, ENGINE, NETWORK = sys.argv[1:]
+PROGRAM, PAGE, ENGINE, NETWORK, PART = sys.argv[1:]
 MANUAL = " ".join(Path(PAGE).read_text().split())
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not re.match(r"(?i)(nomad|raftsim|otel)_|.*_proxy$", name)}
 running = {}
@@ -55,8 +54,8 @@ def shell(line):
 def do(line, server=None):
     """Runs a command that the manual must have. Its server 4, or pod 2, stands for the given one."""
     assert line in MANUAL, f"the manual lacks: {line}"
-    line = line.removeprefix("kubectl exec raftsim-0 -- ").replace("/var/lib/raftsim", "s1").replace("10.0.0.1", hosts[1])
-    line = re.sub(r"10\.0\.0\.4|raftsim-2\.raftsim-peers", hosts.get(server, ""), line)
+    line = line.removeprefix("kubectl exec raftsim-0 -- ").replace("raftsim-1.raftsim-peers", "10.0.0.4")
+    line = line.replace("10.0.0.1", hosts[min(running)]).replace("10.0.0.4", hosts.get(server, ""))
     shell(re.sub(r"\b(s[24]|raftsim-2)\b", f"s{server}", line))
 
 
@@ -64,11 +63,20 @@ def ready(server):
     do("curl --fail --retry 120 --retry-delay 1 --retry-all-errors http://10.0.0.4:4646/ready", server)
 
 
+def stop_safely(server, **how):
+    do("raftsim operator safe-to-stop -wait 5m s2", server)
+    stop(server, **how)
+
+
 def check(what):
     """Requires that exactly the running servers vote, and that all writes are there. It waits for nothing."""
     configuration = json.loads(shell(f"curl --silent --fail http://{hosts[min(running)]}:4646/v1/operator/raft/configuration"))
     voters = sorted(server["Address"] for server in configuration["Servers"] if server["Voter"])
     assert voters == sorted(f"{hosts[server]}:4647" for server in running), f"{ENGINE}: {what}: the voters are {voters}"
+    check_writes(what)
+
+
+def check_writes(what):
     written.append(f"step/{len(written):02}")
     shell(f"raftsim var put {written[-1]} k=v")
     assert shell("raftsim var list -out terse step/").split() == written, f"{ENGINE}: {what}: a write is lost"
@@ -98,11 +106,12 @@ def grow_and_shrink():
 
 def replace_and_move():
     for server in (1, 2, 3):
-        stop(server, wipes=True)
+        stop_safely(server, wipes=True)
         start(server, join())
         ready(server)
     check("all disks are replaced")
     for server in (1, 2, 3):
+        do("curl --fail --retry 300 --retry-delay 1 'http://10.0.0.1:4646/v1/operator/safe-to-stop?server=s2'", server)
         stop(server)
         hosts[server] = f"{NETWORK}{server + 10}"
         start(server, peers(1, 2, 3))
@@ -133,33 +142,77 @@ def recover():
 
 
 def shrink_pods():
-    """The kubelet restarts a server that has left. The scaling comes when it is back, or at once."""
-    do("kubectl exec raftsim-0 -- raftsim operator autopilot set-config -min-quorum=1 -server-stabilization-time=1h")
-    for pod, is_back in ((3, False), (2, True)):
-        do("kubectl exec raftsim-0 -- raftsim server leave -address http://raftsim-2.raftsim-peers:4646", pod)
-        running.pop(pod).wait()
-        start(pod, f"{peers(1, 2, 3)} {join()}")
-        end = time.monotonic() + 120
-        while is_back and f"{hosts[pod]}:4647" not in shell("raftsim operator raft list-peers"):
-            assert time.monotonic() < end, "it never returned"
-        stop(pod, wipes=True)
-        do("kubectl exec raftsim-0 -- raftsim server force-leave raftsim-2", pod)
-    do("kubectl exec raftsim-0 -- raftsim operator autopilot set-config -server-stabilization-time=10s")
+    """Scaling runs the preStop hook, and then stops the pod."""
+    do("kubectl exec raftsim-0 -- raftsim operator autopilot set-config -min-quorum=2")
+    stop_safely(3)
+    do("kubectl exec raftsim-0 -- raftsim server force-leave raftsim-2", 3)
+    assert not is_safe_to_stop(2)
+    do("kubectl exec raftsim-0 -- raftsim server leave -address http://raftsim-1.raftsim-peers:4646", 2)
+    running.pop(2).wait()
     check("three pods shrink to one")
     assert shell("raftsim operator raft list-peers").count(":4647") == 1
 
 
-signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-try:
+def is_safe_to_stop(*servers):
+    query = "&".join(f"server=s{server}" for server in servers)
+    url = f"http://{hosts[max(running)]}:4646/v1/operator/safe-to-stop?{query}"
+    return json.loads(shell(f"curl --silent {url}"))["SafeToStop"]
+
+
+def form(options):
     for founder in (1, 2, 3):
-        start(founder, f"{peers(1, 2, 3)} --min-quorum 3")
+        start(founder, f"{peers(1, 2, 3)} {options(founder)}")
     for founder in (1, 2, 3):
         ready(founder)
     check("the cluster forms")
+
+
+def play_membership():
+    form(lambda _: "--min-quorum 3")
     grow_and_shrink()
     replace_and_move()
     recover()
     shrink_pods()
+
+
+def play_upgrade(has_zones):
+    """Three upgrades by replacing machines. Server N + 10 replaces server N, and server 4 is a read replica."""
+    def options(server):
+        zone = f"--enable-redundancy-zones --redundancy-zone z{server % 10}" if has_zones else ""
+        role = "--non-voting-server" if server % 10 == 4 else zone
+        return f"--enable-custom-upgrades --upgrade-version {1 + server // 10} {role}"
+
+    def add(servers):
+        for server in servers:
+            start(server, f"{join()} {options(server)}")
+        for server in servers:
+            ready(server)
+
+    form(options)
+    add([4])
+    add([11, 12])
+    assert not is_safe_to_stop(1, 2), "ready servers without a vote count as voters"
+    add([13, 14])
+    line = "raftsim operator safe-to-stop -wait 5m -address http://10.0.0.4:4646 s1 s2 s3"
+    assert line in MANUAL
+    shell(f"{line.replace('10.0.0.4', hosts[11])} s4")
+    stop(1, 2, 3, 4)
+    check_writes("all machines are replaced at once")
+    for size in (2, 1):
+        old = sorted(running)
+        for batch in (old[first:first + size] for first in range(0, len(old), size)):
+            add([server + 10 for server in batch])
+            for server in batch:
+                stop_safely(server)
+                check_writes(f"s{server} is replaced, in batches of {size}")
+
+
+signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+try:
+    if PART == "membership":
+        play_membership()
+    else:
+        play_upgrade(has_zones=PART == "zones")
 finally:
     for left in running.values():
         left.kill()

@@ -18,6 +18,7 @@ internal static class OperatorCommand
     {
         RaftPeerCommands.Create(terminal),
         SnapshotCommands.Create(terminal),
+        SafeToStopCommand.Create(terminal),
         RollingRestartCommand.Create(terminal),
         new Command("autopilot", "Inspects and configures autopilot.")
         {

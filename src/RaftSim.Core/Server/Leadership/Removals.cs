@@ -185,7 +185,7 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, ClientR
         int alive = removed.Id != self.Id && configuration.IsVoter(self.Id) ? 1 : 0;
         foreach (ProgressStatus other in self.Raft.GetProgress())
         {
-            bool isAlive = other.LastContact is { } lastContact && lastContact > RequestedAt(pending);
+            bool isAlive = other.LastContact is { } lastContact && lastContact > pending.ReceivedAt;
             alive += isAlive && other.Server != removed.Id && configuration.IsVoter(other.Server) ? 1 : 0;
         }
 
@@ -202,11 +202,11 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, ClientR
     private bool HasFailed(PendingRequest pending, in ConfiguredServer server, MonoTime now)
     {
         string name = members.DisplayName(server.Id);
-        MonoTime requestedAt = RequestedAt(pending);
+        MonoTime requestedAt = pending.ReceivedAt;
         MonoTime? respondedAt = members.Table.Find(server.Id, server.Disk, members.AddressOf(server))?.AnsweredAt;
         if (server.Id == self.Id || respondedAt > requestedAt)
         {
-            string alive = $"{name} is alive, and only a failed server can be forced to leave: stop it first";
+            string alive = $"{name} is alive, and only a failed server can be forced to leave: use raftsim server leave";
             clients.Complete(pending, new ErrorReply(ServerErrorKind.Refused, alive));
             return false;
         }
@@ -215,6 +215,4 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, ClientR
         return now - MonoTime.Max(requestedAt, members.LeaderSince) >= self.Options.ElectionTimeout
             || !members.IsAlive(server, now);
     }
-
-    private MonoTime RequestedAt(PendingRequest pending) => pending.HoldUntil + (self.Options.RpcHoldTimeout * -1);
 }

@@ -59,24 +59,29 @@ internal sealed class StatusReports(
     /// </summary>
     public void RespondWithStats(in Envelope envelope, StatsRequest request, MonoTime now)
     {
-        RaftStatus status = self.Raft.Status;
-        if (envelope.From == status.Leader && request.Round != 0)
+        if (envelope.From == self.Raft.Leader && request.Round != 0)
         {
             members.Roster.Apply(request.Roster, now);
             checksums.Poll(request.Verdict, now);
         }
 
+        outbox.Respond(envelope, Lane.Datagram, ServerMessage.Of(DescribeStats(request.Round, now)));
+    }
+
+    /// <summary>Returns this server's stats.</summary>
+    public StatsReply DescribeStats(ulong round, MonoTime now)
+    {
+        RaftStatus status = self.Raft.Status;
         Duration contact = status.LeaderContact is { } heard ? now - heard : new Duration(-1);
         contact = status.Role == RaftRole.Leader ? Duration.Zero : contact;
         ServerStats stats = new(contact, status.LastTerm, status.LastIndex) { Divergence = checksums.Latest.Divergence };
-        outbox.Respond(envelope, Lane.Datagram, ServerMessage.Of(
-            new StatsReply(request.Round, stats)
-            {
-                Checksums = checksums.Latest.Samples,
-                IsDiskFull = log.IsDiskFull,
-                FreeBytes = self.FreeBytes(),
-                RosterVersion = members.Roster.Version,
-            }));
+        return new(round, stats)
+        {
+            Checksums = checksums.Latest.Samples,
+            IsDiskFull = log.IsDiskFull,
+            FreeBytes = self.FreeBytes(),
+            RosterVersion = members.Roster.Version,
+        };
     }
 
     /// <summary>Whether a server's disk was full when it last reported.</summary>

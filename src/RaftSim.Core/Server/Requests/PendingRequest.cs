@@ -46,8 +46,8 @@ internal sealed class PendingRequest(in CommandId command, ServerRequest request
     /// <summary>The current stage.</summary>
     public PendingStage Stage { get; set; }
 
-    /// <summary>The time until which the request may wait for a leader.</summary>
-    public MonoTime HoldUntil { get; init; }
+    /// <summary>When this server received the request.</summary>
+    public MonoTime ReceivedAt { get; init; }
 
     /// <summary>The deadline after which the outcome is reported as unknown.</summary>
     public MonoTime Deadline { get; init; }

@@ -35,7 +35,7 @@ internal sealed class RequestRouter(
         {
             RequestId = requestId,
             IsLeave = request is LeaveRequest,
-            HoldUntil = now + self.Options.RpcHoldTimeout,
+            ReceivedAt = now,
             Deadline = now + self.Options.RequestTimeout,
         };
         Invariant.Require(clients.Pending.TryAdd(pending));
@@ -50,7 +50,7 @@ internal sealed class RequestRouter(
         PendingRequest pending = new(forwarded.Command, forwarded.Request)
         {
             ForwardedBy = new ForwardOrigin(envelope.From, envelope.FromDisk, envelope.FromAddress, forwarded.Term),
-            HoldUntil = now + self.Options.RpcHoldTimeout,
+            ReceivedAt = now,
             Deadline = now + self.Options.RequestTimeout,
         };
         if (!forwarded.Request.IsRepeatable && !MayAccept(forwarded))
@@ -340,7 +340,7 @@ internal sealed class RequestRouter(
     private MonoTime WaitDeadline(PendingRequest pending)
     {
         bool isSentQuery = pending.Request.IsStateRead && !pending.SentTo.IsNone;
-        MonoTime hold = isSentQuery ? pending.SentAt + self.Options.RpcHoldTimeout : pending.HoldUntil;
+        MonoTime hold = (isSentQuery ? pending.SentAt : pending.ReceivedAt) + self.Options.RpcHoldTimeout;
 
         // With a custom engine, a leader that is to be removed transfers leadership first, which may exceed the hold timeout.
         bool awaitsSuccessor = pending.Request is RemoveServerRequest

@@ -8,7 +8,7 @@ namespace RaftSim.Server;
 internal sealed class RequestTable(
     ThisServer self, ClientRequests clients, StatusReports reports, Applier applier, SnapshotExports exports,
         Compatibility compatibility,
-    Discovery discovery, Leadership leadership, Reads reads, Queries queries)
+    Discovery discovery, Leadership leadership, Reads reads, Queries queries, StatsProbe probe)
 {
     /// <summary>Returns why a request is refused before anything is done; <see langword="null"/> if it is not.</summary>
     public ErrorReply? RejectionReason(ServerRequest request, MonoTime now) => request switch
@@ -27,6 +27,13 @@ internal sealed class RequestTable(
     {
         switch (pending.Request)
         {
+            case GetAgentRequest { Probe: { } targets }:
+                if (probe.Continue(targets, pending.ReceivedAt, now) is { } results)
+                {
+                    clients.Complete(pending, reports.DescribeAgent(now) with { ProbeResults = results });
+                }
+
+                break;
             case GetAgentRequest:
                 clients.Complete(pending, reports.DescribeAgent(now));
                 break;

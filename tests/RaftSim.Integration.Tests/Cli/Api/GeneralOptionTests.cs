@@ -75,7 +75,7 @@ public sealed class GeneralOptionTests : IAsyncLifetime, IDisposable
         string arguments = command.Split(' ')[^1] switch
         {
             "what-if" => $"--stop leader --from {address}",
-            "join" or "force-leave" => "s1",
+            "join" or "force-leave" or "safe-to-stop" => "s1",
             "remove-peer" or "transfer-leadership" => "-peer-id=s1",
             "restore" => "old.snap",
             "rolling-restart" => "/bin/sh",

@@ -168,6 +168,20 @@ internal sealed class RollingRestart(
     {
         ClusterObservation cluster = await CheckHealthyAsync();
         RequireMajority(cluster);
+        if ((AllowsOutage && cluster.Voters < VotersMin) || InOrder(cluster) is not [var next, ..])
+        {
+            return cluster;
+        }
+
+        // Until the first server is upgraded from 0.4.0, none has the check, and the ones above must do.
+        foreach (RestartServer server in servers)
+        {
+            if (await server.Api.CheckStopAsync(cluster.ByName(next.Label.Node).Id, cancellation) is { } verdict)
+            {
+                return verdict.IsSafe ? cluster : throw new UsageException($"{next.Name} is not safe to stop: {verdict.Reason}");
+            }
+        }
+
         return cluster;
     }
 

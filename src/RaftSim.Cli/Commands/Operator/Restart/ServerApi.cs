@@ -1,5 +1,6 @@
 using RaftSim.Cli.Api;
 using RaftSim.Client;
+using RaftSim.Server;
 
 namespace RaftSim.Cli.Commands.Restart;
 
@@ -54,6 +55,13 @@ internal sealed class ServerApi(EndpointClient client, EndpointClient? plaintext
         return response.Status is 200 or 415
             ? response.Body.Split('\n').FirstOrDefault(static line => line.StartsWith(StartMetric, StringComparison.Ordinal))
             : throw ToException(response);
+    }
+
+    /// <summary>Returns whether a server may stop; <see langword="null"/> if this release does not have the check.</summary>
+    public async Task<StopVerdict?> CheckStopAsync(string id, CancellationToken cancellation)
+    {
+        ApiResponse response = await SendAsync(HttpMethod.Get, StopCheck.PathFor(id), cancellation);
+        return StopCheck.Read(response) ?? (response.Status is 200 or 404 ? null : throw ToException(response));
     }
 
     /// <summary>Transfers leadership to a server. Returns the failure reason, or <see langword="null"/> on success.</summary>

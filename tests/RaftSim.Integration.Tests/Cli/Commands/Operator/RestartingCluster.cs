@@ -62,6 +62,9 @@ internal sealed class RestartingCluster(string folder) : TimeProvider, IAsyncDis
 
     public bool RefusesTransfers { get; set; }
 
+    /// <summary>The server that is not safe to stop, if any.</summary>
+    public string? Needed { get; set; }
+
     public bool HasMetrics { get; set; } = true;
 
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
@@ -106,6 +109,12 @@ internal sealed class RestartingCluster(string folder) : TimeProvider, IAsyncDis
             return Task.CompletedTask;
         }
 
+        if (asked.IsOld && context.Request.Path == "/v1/operator/safe-to-stop")
+        {
+            context.Response.StatusCode = 404;
+            return Task.CompletedTask;
+        }
+
         object? body;
         lock (_gate)
         {
@@ -141,6 +150,7 @@ internal sealed class RestartingCluster(string folder) : TimeProvider, IAsyncDis
             stats = new { raft = new { applied_index = $"{asked.Applied}" } },
         },
         "metrics" => HasMetrics ? $"# HELP process_start_time_seconds\nprocess_start_time_seconds {asked.Starts}\n" : "",
+        "safe-to-stop" => new { Reason = "a reason", SafeToStop = request.Query["server"] != $"id-{Needed}" },
         "peers" => Servers.Select(static server => server.Address),
         "transfer-leadership" => Transfer($"{request.Query["id"]}"["id-".Length..]),
         _ => new

@@ -63,6 +63,17 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
         Assert.Contains(text, await RunAsync(exit, "s2"), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("-allow-outage")]
+    public async Task A_server_that_is_not_safe_to_stop_is_not_restarted(string arguments)
+    {
+        _cluster.Servers[0].IsOld = true;
+        _cluster.Needed = "s3";
+        Assert.Contains("s3 is not safe to stop: a reason", await RunAsync(1, arguments), StringComparison.Ordinal);
+        Assert.Equal("s2", Steps);
+    }
+
     [Fact]
     public async Task The_order_follows_the_leader()
     {

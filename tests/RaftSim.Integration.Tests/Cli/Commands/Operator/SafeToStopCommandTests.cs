@@ -1,0 +1,69 @@
+using Microsoft.AspNetCore.Builder;
+using RaftSim.Http;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Integration.Tests.Http;
+using RaftSim.Runtime;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary>Tests <c>raftsim operator safe-to-stop</c> and its endpoint.</summary>
+public sealed class SafeToStopCommandTests
+{
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task Servers_that_wait_for_a_migration_do_not_replace_voters(string engine)
+    {
+        await using LocalCluster cluster = await Quick.StartAsync(engine: engine, configure: static options =>
+        {
+            options.Version = options.Name is "s4" or "s5" ? "2.0.0" : "1.0.0";
+            options.FailureTimeout = Duration.Seconds(3_600);
+        });
+        await Quick.SettledAsync(cluster);
+        await cluster.AddServerAsync();
+        LocalServer standby = await cluster.AddServerAsync();
+        await Quick.HealthAsync(cluster, standby, static state => state is { Healthy: true, Servers.Count: 5 });
+        await using WebApplication api = await ServeAsync(standby);
+
+        Assert.Equal(
+            "Safe to stop s3, s4, s5: 2 of 3 voters would be available, and the quorum is 2\n",
+            await RunAsync(api, 0, "-wait 80s s3 s4 s5"));
+        await RequireRefusalAsync(api, "s2 s3", "s4.global is not a voter; s5.global is not a voter");
+
+        // Autopilot does not notice this within the test.
+        await cluster.Servers[2].KillAsync();
+        await RequireRefusalAsync(api, "s2", "s3.global does not respond");
+        await cluster.Servers[2].StartAsync();
+        await RunAsync(api, 0, "-wait 80s s2");
+    }
+
+    [Theory]
+    [InlineData(true, "s1 s9", "\"s9\": no such server; the servers are s1, s2, s3")]
+    [InlineData(true, "-wait soon s1", "--wait \"soon\": must be a duration")]
+    [InlineData(false, "s1", "Not safe to stop s1: No cluster leader")]
+    public async Task A_failure_is_one_line(bool hasLeader, string arguments, string message)
+    {
+        await using WebApplication api = await ServeAsync(new FakeOperator { Servers = 3, HasLeader = hasLeader });
+
+        string error = await RunAsync(api, 1, arguments);
+
+        Assert.Contains(message, Assert.Single(error.TrimEnd().Split('\n')), StringComparison.Ordinal);
+    }
+
+    private static async Task<WebApplication> ServeAsync(IOperator server)
+    {
+        WebApplication api = OperatorWebHost.Create(server, "127.0.0.1:0");
+        await api.StartAsync();
+        return api;
+    }
+
+    // Every attempt must be refused, but an election gives another reason.
+    private static Task<string> RequireRefusalAsync(WebApplication api, string servers, string reason) =>
+        Quick.RetryAsync(() => RunAsync(api, 1, servers), error => !error.Contains(reason, StringComparison.Ordinal));
+
+    private static async Task<string> RunAsync(WebApplication api, int exit, string arguments)
+    {
+        (string output, string error) = await InProcess.EndAsync(
+            exit, ".", null, ["operator", "safe-to-stop", "-address", api.Urls.Single(), .. arguments.Split(' ')]);
+        return output + error;
+    }
+}
