@@ -51,6 +51,17 @@ test("The page of a killed server works, and can restart it", () => withLab(url 
   // Reading the variables fails while the leader is being replaced.
 }, /status of 500/)));
 
+test("A killed server is shown as down at once", () => withLab(url => withPage(url, Looks.light, async page => {
+  for (const name of ["s1", "s2"]) {
+    await says(page, "act", "Nothing to do");
+    const start = page.getByRole("button", { name: `Start ${name}` });
+    await page.getByRole("button", { name: `Kill ${name}` }).click();
+    assert.doesNotMatch(await page.getByRole("row").filter({ has: start }).innerText(), /leader|\bhealthy|alive/);
+    assert.notEqual(await page.textContent("#act"), "Nothing to do");
+    await start.click();
+  }
+}, /status of 500/), "--failure-timeout", "1h"));
+
 test("Over HTTPS the page accepts a token, is live, and links to the other servers", async () => {
   const file = join(folder, "secure.json");
   await writeFile(file, JSON.stringify({ Tokens: [{ Name: "admin", Secret: "admin-admin-admin-admin", Type: "management" }] }));

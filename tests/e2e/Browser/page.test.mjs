@@ -23,8 +23,11 @@ test("The page reports lost servers, without errors or accessibility problems", 
   }
 
   await open(servers[0], Looks.light, async page => {
+    await says(page, "tolerance", "1");
+    assert.match(await page.textContent("#term"), /^[1-9]\d*$/);
     await servers[2].stop();
     await says(page, "headline", "One more failure stops the cluster");
+    await says(page, "tolerance", "0");
     await says(page, "detail", "s3 has been unhealthy");
     await says(page, "detail", "is marked as failed");
     await checkAccess(page);
@@ -39,6 +42,21 @@ test("The page reports lost servers, without errors or accessibility problems", 
     await says(page, "headline", "One more failure stops the cluster");
   });
 }, "--cleanup-dead-servers", "false"));
+
+test("The page says whether a server is safe to stop, and why not", () => withCluster(3, servers =>
+  withPage(`${servers[0].url}/ui/`, Looks.light, async page => {
+    const check = async () => {
+      await page.getByRole("button", { name: "Safe to stop? s2" }).click();
+      await page.waitForSelector("#question[open]");
+      const text = await page.innerText("#question");
+      await page.getByRole("button", { name: "Close", exact: true }).click();
+      return text;
+    };
+    await until(async () => /s2 is safe to stop now\s+2 of 3 voters/.test(await check()));
+    await servers[2].stop();
+    assert.match(await check(), /s2 is not safe to stop now/);
+    await until(async () => (await check()).includes("s3 does not respond"));
+  }, /status of (429|500)/), "--cleanup-dead-servers", "false"));
 
 test("Invalid input is reported beside its field and changes nothing", () => withCluster(3, async servers => {
   const before = await settingsOf(servers[0]);

@@ -25,7 +25,7 @@ export function costOfRemoval(now, server) {
     costs.push(`${server.Name} is the leader. Writes pause for about a second, until another is elected.`);
   }
   if (server.Answers) {
-    costs.push(`${server.Name} is running. Stop it first: if --peers lists it, it rejoins as a non-voter.`);
+    costs.push(`${server.Name} is running, and rejoins if --peers lists it. "raftsim server leave" removes and stops it.`);
   }
   return costs;
 }

@@ -2,6 +2,7 @@
 
 import { byId, make, say, show } from "./dom.js";
 import { ask } from "./feed.js";
+import { majorityOf } from "./verdict.js";
 
 const Actions = {
   running: [["kill", "Kill"], ["pause", "Pause"], ["cut-off", "Cut off"]],
@@ -15,6 +16,27 @@ const Refresh = 2_000;
 let servers = [];
 
 export const labOf = () => servers;
+
+/** Corrects the leader's report, which calls a halted server healthy until the failure timeout. */
+export function withLabStates(now, time) {
+  const haltOf = server => servers.find(one => one.Name === server.Name && one.State !== "running");
+  const sinceOf = halt => time - (performance.now() - halt.SeenAt);
+
+  // A single voter keeps its quorum when it is cut off.
+  const isHalted = server => haltOf(server)
+    && !(haltOf(server).State === "cut-off" && server.Votes && now.Servers.every(other => other === server || !other.Votes));
+  const all = now.Servers.map(server => !isHalted(server) ? server : {
+    ...server, Answers: false, Healthy: false, Cause: "NotAlive", Reason: `it is ${haltOf(server).State.replace("-", " ")}`,
+    Since: Math.min(sinceOf(haltOf(server)), server.Healthy === false ? server.Since : Infinity),
+  });
+  const voters = all.filter(server => server.Votes);
+  const spare = voters.filter(server => server.Healthy).length - majorityOf(voters.length);
+  const leader = now.Servers.find(server => server.Id === now.Leader && isHalted(server));
+  return {
+    ...now, Servers: all, FailureTolerance: Math.max(0, Math.min(now.FailureTolerance, spare)),
+    ...leader ? { Leader: "", NoLeaderSince: sinceOf(haltOf(leader)) } : {},
+  };
+}
 
 /** Where the page of another server is; null if that is not known. */
 export function pageOf(name) {
@@ -37,7 +59,10 @@ export async function openLab(changed) {
 function take(reply, changed) {
   if (reply.ok) {
     const lab = JSON.parse(reply.text);
-    servers = lab.Servers;
+    servers = lab.Servers.map(server => ({
+      ...server,
+      SeenAt: servers.find(one => one.Name === server.Name && one.State === server.State)?.SeenAt ?? performance.now(),
+    }));
     show(byId("add"), lab.CanAdd);
     changed();
   }

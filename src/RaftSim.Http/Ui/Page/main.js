@@ -4,7 +4,7 @@ import { showCommits } from "./commits.js";
 import { costOfJoin } from "./cost.js";
 import { blame, byId, say, show } from "./dom.js";
 import { ask, follow, setToken, token } from "./feed.js";
-import { openLab } from "./lab.js";
+import { openLab, withLabStates } from "./lab.js";
 import { steadily } from "./order.js";
 import { showEvents, showHour, tickEvents } from "./past.js";
 import { confirm } from "./question.js";
@@ -78,7 +78,8 @@ function tick() {
 }
 
 function showPresent() {
-  const verdict = lostAt === null ? judge(now, time()) : {
+  const view = withLabStates(now, time());
+  const verdict = lostAt === null ? judge(view, time()) : {
     tone: "old", act: "Not live", title: `No connection to ${now.Server}`, since: lostAt,
     detail: `The data below is from ${clockText(now.Time, time())}.`,
     advice: `Check that ${now.Server} is running, or open the page of another server.`,
@@ -97,8 +98,11 @@ function showPresent() {
   say(byId("spoken"), `${verdict.act}. ${verdict.title}${from}.`);
   say(byId("link"), lostAt === null ? "live" : "not live");
   byId("link").className = lostAt === null ? "link" : "link lost";
-  byId("all").classList.toggle("old", lostAt !== null || now.Silence !== "" || !now.Leader);
-  showServers(now, time(), access, lostAt !== null);
+  byId("all").classList.toggle("old", lostAt !== null || now.Silence !== "" || !view.Leader);
+  const isReported = lostAt === null && !now.Silence && view.Leader !== "" && now.KnownAt !== null;
+  say(byId("tolerance"), isReported ? String(view.FailureTolerance) : "–");
+  say(byId("term"), String(now.Term));
+  showServers(view, time(), access, lostAt !== null);
   showCommits(lostAt === null ? now.Commits : null);
   showHour(past, time(), lostAt === null ? time() : now.Time);
   tickEvents(time());

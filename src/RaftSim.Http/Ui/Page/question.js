@@ -1,8 +1,11 @@
 // Asks before something is done, says what it costs, and shows how it went.
 
-import { byId, make, say } from "./dom.js";
+import { byId, make, say, show } from "./dom.js";
 
 let act = null;
+
+/** Shows an answer, which needs no decision. */
+export const inform = (title, text) => confirm(title, [text], "", null);
 
 /** Opens the question. `perform` does it and answers with what went wrong; empty if nothing did. */
 export function confirm(title, costs, yes, perform) {
@@ -11,6 +14,8 @@ export function confirm(title, costs, yes, perform) {
   say(byId("question-error"), "");
   byId("question-cost").replaceChildren(...costs.map(cost => make("li", { textContent: cost })));
   byId("question-yes").disabled = false;
+  show(byId("question-yes"), perform !== null);
+  say(byId("question-no"), perform === null ? "Close" : "Cancel");
   act = perform;
   byId("question").showModal();
   byId("question-no").focus();

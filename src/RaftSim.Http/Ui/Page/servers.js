@@ -5,7 +5,7 @@ import { arrange, byId, make, say, show } from "./dom.js";
 import { ask } from "./feed.js";
 import { labActions, labOf, pageOf } from "./lab.js";
 import { inOrder } from "./order.js";
-import { confirm } from "./question.js";
+import { confirm, inform } from "./question.js";
 import { goneText } from "./verdict.js";
 import { clockText, count, groupsOf, plainText, shortListText, spanText } from "./words.js";
 
@@ -31,10 +31,11 @@ function makeRow(id) {
     address: make("span", { className: "small address" }), state: make("span", { className: "state" }),
     reason: make("span", { className: "small reason" }), outlook: make("span", { className: "small outlook" }),
     lead: make("button", { type: "button", textContent: "Make leader" }),
+    check: make("button", { type: "button", textContent: "Safe to stop?" }),
     remove: make("button", { type: "button", textContent: "Remove…" }), lab: make("span", { className: "lab" }) };
   name.append(row.name, row.badge, row.here, row.address);
   health.append(row.state, row.reason, row.outlook);
-  actions.append(row.lead, row.remove, row.lab);
+  actions.append(row.check, row.lead, row.remove, row.lab);
   return row;
 }
 
@@ -58,6 +59,9 @@ function fill(row, server, now, time, access) {
   say(row.log, logText(server, now));
   say(row.contact, isKnown && !isLeader ? contactText(server) : "");
   offer(row.lead, access.MayManage && !isLeader && server.Votes && server.Answers && isKnown);
+  offer(row.check, server.Answers && isKnown);
+  row.check.setAttribute("aria-label", `Safe to stop? ${server.Name}`);
+  row.check.onclick = () => checkStop(server, now.Region);
   offer(row.remove, access.MayManage && isKnown);
   row.lead.setAttribute("aria-label", `Make leader: ${server.Name}`);
   row.remove.setAttribute("aria-label", `Remove… ${server.Name}`);
@@ -67,6 +71,16 @@ function fill(row, server, now, time, access) {
   row.remove.onclick = () => confirm(`Remove ${server.Name}?`, costOfRemoval(now, server), `Remove ${server.Name}`,
     () => send("DELETE", `../v1/operator/raft/peer?id=${encodeURIComponent(server.Id)}`));
   labActions(row.lab, server.Name);
+}
+
+async function checkStop(server, region) {
+  const reply = await ask("GET", `../v1/operator/safe-to-stop?server=${encodeURIComponent(server.Id)}`);
+  const verdict = reply.headers?.get("Content-Type")?.startsWith("application/json")
+    ? JSON.parse(reply.text)
+    : { SafeToStop: false, Reason: reply.status === 0 ? "This server does not respond" : reply.text };
+  if (!byId("question").open) {
+    inform(`${server.Name} is ${verdict.SafeToStop ? "safe" : "not safe"} to stop now`, `${plainText(verdict.Reason, region)}.`);
+  }
 }
 
 // A button that has the focus, or gets it back from an open question, stays while an election is under way.

@@ -13,7 +13,7 @@ const Fields = [
   ["MinQuorum", "Minimum voters left by cleanup", whyNoNumber],
   ["CleanupDeadServers", "Remove dead servers"],
   ["EnableRedundancyZones", "One voter for each redundancy zone"],
-  ["DisableUpgradeMigration", "No automatic upgrades"],
+  ["DisableUpgradeMigration", "Do not move the votes to servers of a newer version"],
   ["EnableCustomUpgrades", "Use custom upgrade versions"],
 ];
 

@@ -9,7 +9,7 @@ const Steps = {
   demoting: ["is demoting the old servers", "Autopilot continues automatically."],
   "leader-transfer": ["is transferring leadership to a new server", "Autopilot continues automatically."],
   "await-new-servers": ["has replaced all voters, but has fewer servers than before", "Start more servers of the new version."],
-  "await-server-removal": ["is done", "Stop and remove the old servers"],
+  "await-server-removal": ["is done", "Check that each old server is safe to stop, and remove it"],
 };
 
 export function showUpgrade(now) {
