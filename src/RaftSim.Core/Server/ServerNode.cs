@@ -416,6 +416,7 @@ public sealed class ServerNode
         while (!_self.IsFailed
             && (RunLeaderDuties(now) || _leaderSessions.Advance(now) || _skips.Advance(now) || resolvedInDoubt));
 
+        _discovery.Joining.CompleteIfAdmitted();
         _followerReads.Advance(now);
         _snapshots.RunDueWork(now);
         _log.Flush(_snapshots.NeedsMetadataSnapshot);

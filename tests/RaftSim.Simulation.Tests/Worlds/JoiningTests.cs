@@ -25,6 +25,22 @@ public sealed class JoiningTests
     }
 
     [Fact]
+    public void A_server_that_is_removed_right_after_its_admission_stays_out()
+    {
+        SimWorld world = World(1, new());
+        int leader = world.AwaitLeader();
+        world.Admit();
+        world.Await(
+            () => world.Standing(3) is not null && world.Status(3).Commit >= world.Status(leader).ConfigurationIndex,
+            "admission");
+
+        world.Ask<DoneReply>(leader, new RemoveServerRequest(world.Node(3).Id.Value, null));
+        world.RunFor(Duration.Seconds(20));
+
+        Assert.Null(world.Standing(3));
+    }
+
+    [Fact]
     public void A_member_invites_a_server_that_waits()
     {
         SimWorld world = World(5, new(), (options, _) => options with { Join = [], WaitToJoin = true });

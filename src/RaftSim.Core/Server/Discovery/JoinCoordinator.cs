@@ -49,20 +49,23 @@ internal sealed class JoinCoordinator(
     }
 
     /// <summary>
-    /// Stops requesting admission once this server is a member. No client waits for the startup join, so this also logs why that
-    /// join is failing.
+    /// Stops requesting admission as soon as it is committed. Earlier, the next leader could overwrite it, and would never hear
+    /// of this server. Later, the requests would undo an operator's removal.
     /// </summary>
+    public void CompleteIfAdmitted()
+    {
+        if (joinState.IsJoining && IsMember && self.Raft.SettledConfiguration.Contains(self.Id))
+        {
+            joinState.RecordAdmitted();
+        }
+    }
+
+    /// <summary>Times out a rejoin. No client waits for the startup join, so this also logs why that is failing.</summary>
     public void Tick(MonoTime now)
     {
         if (joinState.TryAbortRejoin(now))
         {
             _contacts.Clear();
-        }
-
-        // The next leader may overwrite an uncommitted admission, and would never hear of this server.
-        if (IsMember && self.Raft.SettledConfiguration.Contains(self.Id))
-        {
-            joinState.RecordAdmitted();
         }
 
         _startupJoin = self.HasEmptyLog ? _startupJoin : null;
