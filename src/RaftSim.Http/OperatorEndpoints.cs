@@ -3,6 +3,8 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using RaftSim.Http.Access;
 using RaftSim.Runtime;
@@ -37,7 +39,8 @@ public static class OperatorEndpoints
         MetricsApi metrics = new(api, options);
         endpoints.ServiceProvider.GetService<IHostApplicationLifetime>()?.ApplicationStopped.Register(metrics.Dispose);
         RouteGroupBuilder group = endpoints.MapGroup("");
-        new OperatorApi(api, bodies).MapTo(group);
+        ILoggerFactory loggers = endpoints.ServiceProvider.GetService<ILoggerFactory>() ?? NullLoggerFactory.Instance;
+        new OperatorApi(api, bodies, loggers.CreateLogger(typeof(OperatorEndpoints))).MapTo(group);
         new SafeToStopApi(api).MapTo(group);
         new SnapshotApi(api).MapTo(group);
         new AgentApi(api).MapTo(group);

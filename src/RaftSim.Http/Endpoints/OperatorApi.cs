@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.Logging;
 using RaftSim.Autopilot;
 using RaftSim.Http.Access;
 using RaftSim.Http.Go;
@@ -10,8 +11,10 @@ using static RaftSim.Http.ApiPipeline;
 namespace RaftSim.Http;
 
 /// <summary>The operator API's handlers: validate the parameters in Nomad's order, call the server, and respond.</summary>
-internal sealed class OperatorApi(ApiPipeline api, BodyReader bodies)
+internal sealed partial class OperatorApi(ApiPipeline api, BodyReader bodies, ILogger logger)
 {
+    private const int LoggedNameLengthMax = 64;
+
     // The response to a wrong method on most of these paths, where other APIs use status 405.
     private static readonly ApiResult NotFound = ApiResult.Error(StatusCodes.Status404NotFound, "Invalid method");
 
@@ -181,14 +184,19 @@ internal sealed class OperatorApi(ApiPipeline api, BodyReader bodies)
             Json(request, json => json.Bool(reply.Applied))).ConfigureAwait(false);
     }
 
-    private static (AutopilotConfig Config, ApiResult? Failure) DecodeConfiguration(Body body)
+    private (AutopilotConfig Config, ApiResult? Failure) DecodeConfiguration(Body body)
     {
         if (body.Failure is not null)
         {
             return (AutopilotConfig.Default, body.Failure);
         }
 
-        bool isDecoded = AutopilotConfigurationPayload.TryDecode(body.Bytes.Span, out AutopilotConfig config, out string error);
+        bool isDecoded = AutopilotConfigurationPayload.TryDecode(
+            body.Bytes.Span, out AutopilotConfig config, out string error,
+            name => LogUnknownField(logger, GoText.Quote(name[..Math.Min(name.Length, LoggedNameLengthMax)])));
         return (config, isDecoded ? null : body.DecodingFailed(error));
     }
+
+    [LoggerMessage(250, LogLevel.Warning, "The field {Name} in a PUT of the autopilot configuration is unknown, and is ignored")]
+    private static partial void LogUnknownField(ILogger logger, string name);
 }

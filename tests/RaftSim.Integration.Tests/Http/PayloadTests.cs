@@ -2,7 +2,9 @@ using System.Text;
 using System.Text.Json;
 using FsCheck;
 using FsCheck.Fluent;
+using Microsoft.Extensions.DependencyInjection;
 using RaftSim.Autopilot;
+using RaftSim.Integration.Tests.Transport;
 using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Http;
@@ -14,7 +16,13 @@ public sealed class PayloadTests
     private const string Path = "/v1/operator/autopilot/configuration";
     private const string Prefix = "Error parsing autopilot config: ";
 
-    private static readonly AutopilotConfig Zero = new();
+    private static readonly AutopilotConfig Defaults = new()
+    {
+        CleanupDeadServers = true,
+        LastContactThreshold = Duration.Milliseconds(200),
+        MaxTrailingLogs = 250,
+        ServerStabilizationTime = Duration.Seconds(10),
+    };
 
     // A body that is not JSON is refused with the error of Go's decoder.
     [Theory]
@@ -109,7 +117,7 @@ public sealed class PayloadTests
     [InlineData("{\"ServerStabilizationTime\":\"y\",\"LastContactThreshold\":\"x\"}", "time: invalid duration \"x\"")]
     public Task Other_mistakes_are_refused_with_the_error_text_of_Go(string body, string reason) => Refuses(body, reason);
 
-    // Everything that Go's decoder tolerates is accepted, and missing members become zero.
+    // Everything that Go's decoder tolerates is accepted.
     [Theory]
     [InlineData("{}")]
     [InlineData("null")]
@@ -118,11 +126,27 @@ public sealed class PayloadTests
     [InlineData("\n{ } trailing \0 bytes")]
     [InlineData("{\"Nope\":{\"MinQuorum\":[1,{\"a\":\"}\\\"\"}]},\"\":0}")]
     [InlineData("{\"MinQuorum\":null,\"CleanupDeadServers\":null,\"LastContactThreshold\":null,\"CreateIndex\":null}")]
-    [InlineData("{\"LastContactThreshold\":\"\",\"ServerStabilizationTime\":\"0\"}")]
+    [InlineData("{\"LastContactThreshold\":\"\",\"ServerStabilizationTime\":\"\"}")]
     [InlineData("{\"CreateIndex\":99999,\"ModifyIndex\":18446744073709551615}")]
     [InlineData("{\"MinQuorum\":5,\"MinQuorum\":0}")]
-    [InlineData("{\"CleanupDeadServers\":true,\"cleanupdeadservers\":false}")]
-    public Task Omitted_fields_are_zero(string body) => Accepts(body, Zero);
+    [InlineData("{\"CleanupDeadServers\":false,\"cleanupdeadservers\":true}")]
+    public Task Omitted_fields_take_their_defaults(string body) => Accepts(body, Defaults);
+
+    [Fact]
+    public Task An_explicit_zero_or_false_stays() => Accepts(
+        """{"cleanupDeadServers":false,"LastContactThreshold":"0s","MaxTrailingLogs":0,"ServerStabilizationTime":"0"}""", new());
+
+    [Fact]
+    public async Task A_misspelled_field_is_logged()
+    {
+        ListeningLogger log = new();
+        await using ApiServer api = await ApiServer.StartAsync(
+            new FakeOperator(), static _ => { }, add: services => services.AddSingleton(log.AsProvider()));
+
+        await api.SendAsync("PUT", Path, """{"ModifyIndex":4,"min_quorum":3}""");
+
+        await log.LineWithAsync("Warning: The field \"min_quorum\" in a PUT of the autopilot configuration is unknown");
+    }
 
     [Theory]
     [InlineData("{\"MAXTRAILINGLOGS\":7}")]
@@ -131,7 +155,7 @@ public sealed class PayloadTests
     [InlineData("{\"MaxTrailingLogs\":1,\"maxTrailingLogs\":7}")]
     [InlineData("{\"MaxTrailingLogs\":7,\"MaxTrailingLogs\":null}")]
     [InlineData(" {\t\"MaxTrailingLogs\"\r\n:\n7 } ")]
-    public Task Names_match_whatever_their_case(string body) => Accepts(body, Zero with { MaxTrailingLogs = 7 });
+    public Task Names_match_whatever_their_case(string body) => Accepts(body, Defaults with { MaxTrailingLogs = 7 });
 
     // Values are stored unchanged, however unusual, because Nomad does not check them.
     [Fact]
@@ -167,7 +191,7 @@ public sealed class PayloadTests
     public Task Nesting_is_bounded(int depth, string? reason)
     {
         string body = "{\"a\":" + new string('[', depth) + new string(']', depth) + "}";
-        return reason is null ? Accepts(body, Zero) : Refuses(body, reason);
+        return reason is null ? Accepts(body, Defaults) : Refuses(body, reason);
     }
 
     [Fact]

@@ -103,7 +103,9 @@ def settings():
             '{"CleanupDeadServers":"true"}', '{"ModifyIndex":"x"}', '{"cleanup_dead_servers":true}',
             '{"EnableRedundancyZones":true,"EnableCustomUpgrades":true,"DisableUpgradeMigration":true}'):
         yield put(CONFIG, body)
-        yield get(CONFIG)
+        yield get(CONFIG if body.startswith(SETTINGS) else CONFIG + "?after-omitted-fields")
+    yield put(CONFIG, '{"CleanupDeadServers":false,"LastContactThreshold":"0s","MaxTrailingLogs":0,"ServerStabilizationTime":"0"}')
+    yield get(CONFIG)
     yield put(CONFIG, SETTINGS)
     yield Request("GET", CONFIG, keeps={"cas": "ModifyIndex"})
     for query in ("cas=0", "cas=1", "cas=<cas>", "cas=<cas>", "cas=abc", "cas=", "cas=-1", "region=mars", "pretty"):

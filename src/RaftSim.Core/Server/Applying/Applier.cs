@@ -366,7 +366,7 @@ internal sealed class Applier
     {
         if (isWritten && State.ModifyIndex > _self.RecoveredThrough)
         {
-            // As in Nomad, a body that contains only unknown names is not an error.
+            // Up to 0.4.0, a server forwards this for a body that contains only unknown names.
             bool isEmpty = State.Autopilot == new AutopilotConfig();
             ReasonCode reason = isEmpty ? ReasonCode.EverySettingZero : ReasonCode.None;
             string warning = isEmpty ? ": every setting is now zero or false; names that do not exist were ignored" : "";

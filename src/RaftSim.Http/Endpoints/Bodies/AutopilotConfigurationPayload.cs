@@ -7,8 +7,8 @@ namespace RaftSim.Http.Bodies;
 /// <summary>
 /// The payload of <c>PUT …/autopilot/configuration</c>, decoded like Go's encoding/json: names are case-insensitive, the last
 /// duplicate wins, and members that are <c>null</c> or unknown are ignored, as is everything after the first value. The payload
-/// is a complete new configuration, so a missing member becomes zero. Values are not validated. Source: Nomad
-/// api/operator_autopilot.go; error messages: Go encoding/json.
+/// is a complete new configuration, so a missing member takes its documented default, where Nomad stores zero. Values are not
+/// validated. Source: Nomad api/operator_autopilot.go; error messages: Go encoding/json.
 /// </summary>
 internal sealed class AutopilotConfigurationPayload
 {
@@ -17,26 +17,32 @@ internal sealed class AutopilotConfigurationPayload
 
     private string _lastContactThreshold = "";
     private string _serverStabilizationTime = "";
-    private bool _cleanupDeadServers;
-    private ulong _maxTrailingLogs;
+    private bool _cleanupDeadServers = AutopilotConfig.Default.CleanupDeadServers;
+    private ulong _maxTrailingLogs = AutopilotConfig.Default.MaxTrailingLogs;
     private ulong _minQuorum;
     private bool _enableRedundancyZones;
     private bool _disableUpgradeMigration;
     private bool _enableCustomUpgrades;
     private string _error = "";
+    private string? _unknownName;
 
     private AutopilotConfigurationPayload() { }
 
     /// <summary>Decodes a body. If this fails, returns false and the reason, without a prefix.</summary>
-    public static bool TryDecode(ReadOnlySpan<byte> body, out AutopilotConfig config, out string error)
+    /// <param name="body">The body.</param>
+    /// <param name="config">The configuration.</param>
+    /// <param name="error">The reason.</param>
+    /// <param name="onUnknown">Gets the first unknown name of a valid body.</param>
+    public static bool TryDecode(
+        ReadOnlySpan<byte> body, out AutopilotConfig config, out string error, Action<string>? onUnknown = null)
     {
-        config = new();
+        config = AutopilotConfig.Default;
         if (!GoJsonSyntax.TryFindValue(body, out ReadOnlySpan<byte> value, out error))
         {
             return false;
         }
 
-        // A body of null sets nothing, so the configuration is all zeros.
+        // A body of null sets nothing, so every setting has its default.
         if (GoJsonReader.KindOf(value) is "null")
         {
             return true;
@@ -52,6 +58,11 @@ internal sealed class AutopilotConfigurationPayload
         payload.Read(new GoJsonReader(value));
         config = payload.ToConfig();
         error = payload._error;
+        if (error.Length == 0 && payload._unknownName is { } name)
+        {
+            onUnknown?.Invoke(name);
+        }
+
         return error.Length == 0;
     }
 
@@ -93,6 +104,9 @@ internal sealed class AutopilotConfigurationPayload
                 case "MODIFYINDEX":
                     ReadUInt("ModifyIndex", "uint64", members.Value, ref ignored);
                     break;
+                default:
+                    _unknownName ??= members.Name;
+                    break;
             }
         }
     }
@@ -100,8 +114,8 @@ internal sealed class AutopilotConfigurationPayload
     // Durations are read last, so a wrong type in any member is reported before an invalid duration.
     private AutopilotConfig ToConfig() => new()
     {
-        LastContactThreshold = ToDuration(_lastContactThreshold),
-        ServerStabilizationTime = ToDuration(_serverStabilizationTime),
+        LastContactThreshold = ToDuration(_lastContactThreshold, AutopilotConfig.Default.LastContactThreshold),
+        ServerStabilizationTime = ToDuration(_serverStabilizationTime, AutopilotConfig.Default.ServerStabilizationTime),
         CleanupDeadServers = _cleanupDeadServers,
         MaxTrailingLogs = _maxTrailingLogs,
         MinQuorum = _minQuorum,
@@ -110,10 +124,10 @@ internal sealed class AutopilotConfigurationPayload
         EnableCustomUpgrades = _enableCustomUpgrades,
     };
 
-    // An empty string is a duration of zero here, although Go's parser itself would refuse it.
-    private Duration ToDuration(string text)
+    // As in Nomad, an empty string counts as omitted, although Go's parser itself would refuse it.
+    private Duration ToDuration(string text, Duration ifOmitted)
     {
-        Duration duration = default;
+        Duration duration = ifOmitted;
         if (text.Length > 0 && !Duration.TryParse(text, out duration, out string reason))
         {
             Fail(reason);

@@ -156,7 +156,7 @@ public sealed class AutopilotSettingsTests : IDisposable
         Assert.Equal(2, written["MinQuorum"]!.GetValue<int>());
 
         (JsonNode kept, _) = await RunAsync(
-            """{"CleanupDeadServers":true,"LastContactThreshold":"3s"}""", ["--min-quorum", "4", "--max-trailing-logs", "9"]);
+            """{"MaxTrailingLogs":0,"LastContactThreshold":"3s"}""", ["--min-quorum", "4", "--max-trailing-logs", "9"]);
         Assert.Equal(2, kept["MinQuorum"]!.GetValue<int>());
         Assert.Equal(250, kept["MaxTrailingLogs"]!.GetValue<int>());
 
