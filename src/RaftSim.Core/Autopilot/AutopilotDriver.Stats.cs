@@ -9,6 +9,7 @@ public sealed partial class AutopilotDriver
 
     private readonly SortedSet<ServerId> _departed = [];
     private readonly StallDetector _stalls;
+    private readonly PublishedStatsTracker _published = new();
 
     // Not reset between runs, so that a stale reply from an earlier run is recognized.
     private ulong _round;
@@ -31,6 +32,9 @@ public sealed partial class AutopilotDriver
 
     private List<ServerId> _toQuery = [];
     private bool _stateUpdated;
+
+    /// <summary>The latest state as clients get it; <see langword="null"/> before the first one of this run.</summary>
+    internal AutopilotState? PublishedState => State is null ? null : _published.Publish(State);
 
     /// <summary>
     /// Handles a server's stats reply. It is ignored if its round is closed or if it matches no outstanding request.
@@ -162,6 +166,7 @@ public sealed partial class AutopilotDriver
             return;
         }
 
+        _published.Record(outcome.State, _fetchedStats.ContainsKey, _departed, view.Commit, _roundStart, now);
         State = outcome.State;
         _departed.Clear();
         _stateLogEnd = _roundLogEnd;
@@ -219,6 +224,7 @@ public sealed partial class AutopilotDriver
         _fetchedStats.Clear();
         _departed.Clear();
         _stalls.Clear();
+        _published.Clear();
         _toQuery = [];
         _roundOpen = false;
         _pendingReplies = 0;

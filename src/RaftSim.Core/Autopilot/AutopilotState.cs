@@ -145,6 +145,9 @@ public sealed record AutopilotServerState
     /// <summary>What it last reported.</summary>
     public ServerStats Stats { get; init; }
 
+    /// <summary>What the API shows, if that differs from <see cref="Stats"/>: see <see cref="PublishedStatsTracker"/>.</summary>
+    internal ServerStats? PublishedStats { get; init; }
+
     /// <summary>Its health.</summary>
     public ServerHealth Health { get; init; }
 

@@ -141,6 +141,7 @@ internal static class AutopilotMap
         Server = To(server.Server),
         State = EnumMap.To(server.State),
         Stats = To(server.Stats),
+        PublishedStats = server.PublishedStats is { } published ? To(published) : null,
         Healthy = server.Health.Healthy,
         StableSince = server.Health.StableSince.UnixNanos,
     };
@@ -150,6 +151,7 @@ internal static class AutopilotMap
         Server = From(server.Server),
         State = EnumMap.From(server.State),
         Stats = From(server.Stats),
+        PublishedStats = server.PublishedStats is { } published ? From(published) : null,
         Health = new(server.Healthy, new(server.StableSince)),
     };
 

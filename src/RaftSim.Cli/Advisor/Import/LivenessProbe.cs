@@ -6,7 +6,7 @@ namespace RaftSim.Cli.Advisor;
 /// Detects servers that have failed but are still reported as healthy. The leader fetches every server's stats every 2 s, and
 /// reuses the previous stats of one that does not respond. A live server's stats change each time, even in an idle cluster.
 /// </summary>
-/// <param name="Unresponsive">IDs of followers whose stats did not change between polls.</param>
+/// <param name="Unresponsive">IDs of followers whose stats showed no new contact between polls.</param>
 /// <param name="IsComplete">Whether all other followers have shown that they are up.</param>
 internal sealed record LivenessProbe(IReadOnlyList<string> Unresponsive, bool IsComplete)
 {
@@ -34,9 +34,10 @@ internal sealed record LivenessProbe(IReadOnlyList<string> Unresponsive, bool Is
         bool isRefreshed = false;
         for (int poll = 0; poll < PollsMax && unresponsive.Count > 0 && await readAfter(_pollInterval) is { } next; poll++)
         {
+            TimeSpan elapsed = _pollInterval * (poll + 1);
             isRefreshed |= !next.Servers.ToHashSet().SetEquals(first.Servers);
             unresponsive.RemoveAll(before => next.Of(before.Peer.Id) is { } now && (now.LastIndex > before.LastIndex
-                || (now.LastIndex >= committed && HasHeardLeader(before, now))));
+                || (now.LastIndex >= committed && HasHeardLeader(before, now, elapsed))));
         }
 
         // A single report shows only which servers are behind.
@@ -45,6 +46,11 @@ internal sealed record LivenessProbe(IReadOnlyList<string> Unresponsive, bool Is
             isRefreshed || unresponsive.Count == 0);
     }
 
-    private static bool HasHeardLeader(PeerHealth before, PeerHealth now) =>
-        now.LastContact != before.LastContact && now.LastContact < (before.LastContact ?? TimeSpan.Zero) + _contactJitter;
+    // In RaftSim, the last contact of a dead server grows with each health check. However short their interval is, it has then
+    // grown by at least half of the elapsed time.
+    private static bool HasHeardLeader(PeerHealth before, PeerHealth now, TimeSpan elapsed)
+    {
+        TimeSpan? growth = now.LastContact - (before.LastContact ?? TimeSpan.Zero);
+        return now.LastContact != before.LastContact && growth < _contactJitter && growth < elapsed / 4;
+    }
 }

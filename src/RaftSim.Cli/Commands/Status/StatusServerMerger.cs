@@ -86,7 +86,7 @@ internal sealed class StatusServerMerger(StatusResponses responses)
         };
         server = server with { Health = HealthOf(server, health, member?.Status) };
 
-        // The stats of a server that is down date from its last response, so its last contact is stale.
+        // Nomad, and releases up to 0.4.0, report a stale last contact for a server that is down.
         return server.IsDown ? server with { LastContact = null } : server;
     }
 

@@ -126,7 +126,7 @@ internal sealed class RequestTable(
                 clients.Complete(pending, reports.DescribeConfiguration());
                 break;
             case GetAutopilotHealthRequest:
-                clients.Complete(pending, new AutopilotHealthReply(leadership.Autopilot.State));
+                clients.Complete(pending, new AutopilotHealthReply(leadership.Autopilot.Driver.PublishedState));
                 break;
             case GetAutopilotConfigRequest:
                 clients.Complete(pending, state.Autopilot is null

@@ -69,16 +69,17 @@ internal static class AutopilotHealthBody
 
     private static void EncodeServer(NomadJson json, AutopilotServerState state)
     {
+        ServerStats stats = state.PublishedStats ?? state.Stats;
         json.BeginObject();
-        json.Text("LastContact", LastContact(state.Stats.LastContact));
+        json.Text("LastContact", LastContact(stats.LastContact));
         json.Text("ID", state.Server.Id.ToString());
         json.Text("Name", state.Server.Name);
         json.Text("Address", state.Server.Address.ToString());
         json.Text("SerfStatus", SerfStatus(state.Server.NodeStatus));
         json.Text("Version", state.Server.Version);
         json.Bool("Leader", state.State == RaftState.Leader);
-        json.Number("LastTerm", state.Stats.LastTerm.Value);
-        json.Number("LastIndex", state.Stats.LastIndex.Value);
+        json.Number("LastTerm", stats.LastTerm.Value);
+        json.Number("LastIndex", stats.LastIndex.Value);
         json.Bool("Healthy", state.Health.Healthy);
         json.Bool("Voter", state.HasVotingRights);
         json.Text("StableSince", GoTime.Rounded(state.Health.StableSince));

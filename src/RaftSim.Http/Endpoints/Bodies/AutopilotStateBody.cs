@@ -45,13 +45,14 @@ internal static class AutopilotStateBody
     private static void Encode(NomadJson json, AutopilotServerState server, AutopilotState state)
     {
         AutopilotServer member = server.Server;
+        ServerStats stats = server.PublishedStats ?? server.Stats;
         json.BeginObject();
         json.Text("Address", member.Address.ToString());
         json.Bool("Healthy", server.Health.Healthy);
         json.Text("ID", member.Id.ToString());
-        json.Text("LastContact", AutopilotHealthBody.LastContact(server.Stats.LastContact));
-        json.Number("LastIndex", server.Stats.LastIndex.Value);
-        json.Number("LastTerm", server.Stats.LastTerm.Value);
+        json.Text("LastContact", AutopilotHealthBody.LastContact(stats.LastContact));
+        json.Number("LastIndex", stats.LastIndex.Value);
+        json.Number("LastTerm", stats.LastTerm.Value);
         json.Name("Meta");
         json.BeginObject();
         foreach ((string key, string value) in member.Meta)

@@ -39,6 +39,26 @@ public sealed class WhatIfDoubtTests : IDisposable
     }
 
     [Theory]
+    [InlineData(100)]
+    [InlineData(500)]
+    [InlineData(2_000)]
+    public async Task A_last_contact_that_grows_with_each_health_check_raises_doubt(int intervalMillis)
+    {
+        int millis = 0;
+
+        LivenessProbe probe = await LivenessProbe.RunAsync(delay =>
+        {
+            millis += (int)delay.TotalMilliseconds;
+            return Task.FromResult<ClusterHealth?>(new(true, 1, [PeerHealth.Read(JsonFields.Parse($$"""
+                {"ID":"dead","Voter":true,"SerfStatus":"alive","LastIndex":9,
+                 "LastContact":"{{30 + (millis / intervalMillis * intervalMillis)}}ms"}
+                """))]));
+        });
+
+        Assert.Equal(["dead"], probe.Unresponsive);
+    }
+
+    [Theory]
     [InlineData("n2", "alive", "n1 does not respond")]
     [InlineData("n2", "leaving", "n1 is leaving")]
     [InlineData("n1", "leaving", "n1 is leaving")]

@@ -1,0 +1,67 @@
+using System.Text.Json.Nodes;
+using RaftSim.Autopilot;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Http;
+
+/// <summary>Tests the defaults and meanings of Nomad's manual through every server of a real cluster.</summary>
+public sealed class AutopilotApiClusterTests
+{
+    private const string Prefix = "/v1/operator/autopilot/";
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task Omitted_fields_take_their_defaults_through_every_server(string engine)
+    {
+        await using LocalCluster cluster = await Quick.StartAsync(servers: 2, engine: engine);
+        await Quick.SettledAsync(cluster);
+        ulong logs = 0;
+        foreach (LocalServer server in cluster.Servers)
+        {
+            await using ApiServer api = await ApiServer.StartAsync(server);
+
+            // The leader may change at any time.
+            await Quick.RetryAsync(
+                () => api.SendAsync("PUT", Prefix + "configuration", $$"""{"MaxTrailingLogs":{{logs}}}"""),
+                static reply => reply.Status == 500);
+
+            AutopilotConfigReply stored = await Quick.UntilAsync(
+                cluster, async () => await server.RequestAsync(new GetAutopilotConfigRequest(false)) as AutopilotConfigReply);
+            Assert.Equal(AutopilotConfig.Default with { MaxTrailingLogs = logs }, stored.Config);
+            logs += 500;
+        }
+    }
+
+    [Theory]
+    [InlineData(Engines.Builtin, false)]
+    [InlineData(Engines.Builtin, true)]
+    [InlineData(Engines.DotNext, false)]
+    [InlineData(Engines.DotNext, true)]
+    public async Task The_last_contact_of_a_dead_server_grows(string engine, bool wasLeader)
+    {
+        await using LocalCluster cluster = await Quick.StartAsync(configure: Quick.KeepDeadServers, engine: engine);
+        (LocalServer leader, LocalServer[] others) = await Quick.SettledAsync(cluster);
+        LocalServer dead = wasLeader ? leader : others[0];
+        string id = dead.Status.Id.Value;
+
+        await dead.KillAsync();
+
+        foreach (LocalServer server in cluster.Servers.Where(one => one != dead))
+        {
+            await using ApiServer api = await ApiServer.StartAsync(server);
+            await UntilGrownAsync(api, "health", servers => servers.AsArray().Single(one => (string?)one!["ID"] == id));
+            await UntilGrownAsync(api, "state", servers => servers[id]);
+        }
+
+        Task UntilGrownAsync(ApiServer api, string path, Func<JsonNode, JsonNode?> find) => Quick.UntilAsync(cluster, async () =>
+        {
+            Reply reply = await api.SendAsync("GET", Prefix + path);
+            JsonNode? found = reply.Status != 500 && JsonNode.Parse(reply.Text)!["Servers"] is { } servers ? find(servers) : null;
+            return Duration.TryParse($"{found?["LastContact"]}", out Duration age, out _) && age > Duration.Seconds(1)
+                ? found
+                : null;
+        });
+    }
+}
