@@ -12,7 +12,7 @@ public static class ServerTraits
     /// </summary>
     public const string VersionTag = "ap_version";
 
-    /// <summary>The tag that marks a read replica if its value is <c>1</c>.</summary>
+    /// <summary>The tag that marks a read replica if its value is <c>1</c> or <c>true</c>.</summary>
     public const string NonVoterTag = "nonvoter";
 
     /// <summary>The zone of a server; empty if it has no zone or zones are off.</summary>
@@ -31,7 +31,10 @@ public static class ServerTraits
     }
 
     internal static bool IsReadReplica(IReadOnlyDictionary<string, string> meta) =>
-        meta.TryGetValue(NonVoterTag, out string? value) && string.Equals(value, "1", StringComparison.Ordinal);
+        meta.TryGetValue(NonVoterTag, out string? value) && MarksReadReplica(value);
+
+    /// <summary>Whether a value of <see cref="NonVoterTag"/> marks a read replica.</summary>
+    internal static bool MarksReadReplica(string? value) => value is "1" || (bool.TryParse(value, out bool isSet) && isSet);
 
     /// <summary>
     /// The version that upgrades compare: the server's custom upgrade version, if custom upgrades are on and it is valid,

@@ -92,7 +92,24 @@ public sealed class RaftServerOptions
         set => _server = _server with { Version = value };
     }
 
-    /// <summary>The server's tags (zone, upgrade version, …).</summary>
+    /// <summary>
+    /// The server's redundancy zone, used while <see cref="AutopilotConfig.EnableRedundancyZones"/> is on. Default: none.
+    /// </summary>
+    public string? RedundancyZone { get; set; }
+
+    /// <summary>
+    /// The version (X, X.Y or X.Y.Z) that upgrades compare while <see cref="AutopilotConfig.EnableCustomUpgrades"/> is on.
+    /// Default: the build version.
+    /// </summary>
+    public string? UpgradeVersion { get; set; }
+
+    /// <summary>Whether the server is a read replica, which receives the log and does not vote. Default: no.</summary>
+    public bool NonVotingServer { get; set; }
+
+    /// <summary>
+    /// The server's tags. <see cref="RedundancyZone"/>, <see cref="UpgradeVersion"/> and <see cref="NonVotingServer"/> override
+    /// those that autopilot reads.
+    /// </summary>
     public IDictionary<string, string> Meta { get; } = new SortedDictionary<string, string>(StringComparer.Ordinal);
 
     /// <inheritdoc cref="ServerOptions.InitialAutopilot"/>
@@ -332,6 +349,11 @@ public sealed class RaftServerOptions
             problems.Add($"Ephemeral true: must not be set together with DataFolder \"{DataFolder}\"");
         }
 
+        if (UpgradeVersion is { Length: > 0 } && !Autopilot.UpgradeVersion.IsCustom(UpgradeVersion))
+        {
+            problems.Add($"UpgradeVersion \"{UpgradeVersion}\": {ServerTags.VersionRule}");
+        }
+
         if (Bind is null)
         {
             problems.Add($"Bind null: {IPEndPointConverter.Rule}");
@@ -388,6 +410,9 @@ public sealed class RaftServerOptions
     /// <inheritdoc cref="TcpTransportOptions.SystemTime"/>
     internal TimeProvider SystemTime { get; set; } = TimeProvider.System;
 
+    /// <summary>Maps the key of a setting, such as <c>Meta:zone</c>, to its name in the source that has set it.</summary>
+    internal Func<string, string> NameInSource { get; set; } = static key => key;
+
     /// <summary>Whether other servers connect to the application's web server.</summary>
     internal bool SharesHttpPort { get; set; }
 
@@ -427,7 +452,7 @@ public sealed class RaftServerOptions
         FormationDelay = FormationDelay == Duration.Zero && Peers.Count > 1 && Join.Count > 0
             ? AnnounceInterval * 3
             : FormationDelay,
-        Meta = new SortedDictionary<string, string>(Meta, StringComparer.Ordinal),
+        Meta = ServerTags.Of(this),
         WallClockOrigin = wallClockOrigin,
         EngineName = EngineName,
         LogMemoryBytes = LogMemoryBytes,

@@ -195,8 +195,8 @@ public static class RaftServerExtensions
     ///     "DataFolder": "data/s1",
     ///     "ElectionTimeout": "2s",
     ///     "Peers": [ "s1=10.0.0.1:4647", "s2=10.0.0.2:4647", "s3=10.0.0.3:4647" ],
-    ///     "Meta": { "zone": "a" },
-    ///     "InitialAutopilot": { "MinQuorum": 3 }
+    ///     "RedundancyZone": "a",
+    ///     "InitialAutopilot": { "MinQuorum": 3, "EnableRedundancyZones": true }
     ///   }
     /// }
     /// </code>
@@ -243,6 +243,7 @@ public static class RaftServerExtensions
             }
 
             options.SkipSetting = section.GetSection(nameof(options.SkipCommands)).Path;
+            options.NameInSource = key => section[key] is null ? key : section.GetSection(key).Path;
         }
     }
 }

@@ -267,6 +267,11 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             ServerLog.OnlyInMemory(_logger, Name);
         }
 
+        foreach (string warning in ServerTags.Warnings(_options))
+        {
+            ServerLog.IgnoredTag(_logger, Name, warning);
+        }
+
         if (_transport is TcpTransport { Certificates: null, UsesWebSockets: false } tcp)
         {
             ServerLog.WarnIfUnprotected(_eventLogger, Name, tcp.BoundEndPoint, "TLS (RaftServerOptions.Tls)");

@@ -43,6 +43,9 @@ internal static partial class ServerLog
         "The disk of {Server} is slow: a sync took {Sync}, with an ElectionTimeout of {ElectionTimeout}. Writes wait for it")]
     public static partial void SlowDisk(ILogger logger, string server, Duration sync, Duration electionTimeout);
 
+    [LoggerMessage(14, LogLevel.Warning, "{Server}: {Warning}")]
+    public static partial void IgnoredTag(ILogger logger, string server, string warning);
+
     /// <summary>Warns if other machines can reach a port without protection.</summary>
     /// <param name="logger">The logger.</param>
     /// <param name="server">The name of the server.</param>

@@ -60,7 +60,8 @@ internal static class ReferenceRules
     public static bool IsVoter(AutopilotServerState server) => server.State is RaftState.Leader or RaftState.Voter;
 
     /// <summary>Returns whether a server's tags make it a read replica.</summary>
-    public static bool IsReadReplica(IReadOnlyDictionary<string, string> tags) => TagOf(tags, ReadReplicaTag) is "1";
+    public static bool IsReadReplica(IReadOnlyDictionary<string, string> tags) =>
+        TagOf(tags, ReadReplicaTag) is "1" || (bool.TryParse(TagOf(tags, ReadReplicaTag), out bool isSet) && isSet);
 
     /// <summary>Returns whether a server's tags name a redundancy zone, even if zones are off.</summary>
     public static bool HasZone(IReadOnlyDictionary<string, string> tags) => TagOf(tags, ZoneTag) is not null;

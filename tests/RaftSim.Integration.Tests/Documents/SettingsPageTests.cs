@@ -41,12 +41,12 @@ public sealed class SettingsPageTests
         [KnownSettings.Join] = [nameof(RaftServerOptions.Join), nameof(RaftServerOptions.WaitToJoin)],
         [KnownSettings.Advertise] = [nameof(RaftServerOptions.Address)],
         [KnownSettings.Id] = [nameof(RaftServerOptions.Id)],
-        [KnownSettings.RedundancyZone] = [Tag(ServerTraits.ZoneTag)],
-        [KnownSettings.RedundancyZones] = [Tag(ServerTraits.ZoneTag)],
-        [KnownSettings.UpgradeVersion] = [Tag(ServerTraits.VersionTag)],
-        [KnownSettings.UpgradeVersions] = [Tag(ServerTraits.VersionTag)],
-        [KnownSettings.NonVotingServer] = [Tag(ServerTraits.NonVoterTag)],
-        [KnownSettings.NonVotingServers] = [Tag(ServerTraits.NonVoterTag)],
+        [KnownSettings.RedundancyZone] = [nameof(RaftServerOptions.RedundancyZone)],
+        [KnownSettings.RedundancyZones] = [nameof(RaftServerOptions.RedundancyZone)],
+        [KnownSettings.UpgradeVersion] = [nameof(RaftServerOptions.UpgradeVersion)],
+        [KnownSettings.UpgradeVersions] = [nameof(RaftServerOptions.UpgradeVersion)],
+        [KnownSettings.NonVotingServer] = [nameof(RaftServerOptions.NonVotingServer)],
+        [KnownSettings.NonVotingServers] = [nameof(RaftServerOptions.NonVotingServer)],
         [KnownSettings.Servers] = [$"{nameof(LocalClusterOptions)}.{nameof(LocalClusterOptions.Servers)}"],
         [KnownSettings.ClusterDataDir] = [$"{nameof(LocalClusterOptions)}.{nameof(LocalClusterOptions.DataFolder)}"],
         [KnownSettings.Ephemeral] = [nameof(RaftServerOptions.Ephemeral)],
@@ -65,7 +65,7 @@ public sealed class SettingsPageTests
             .. KnownSettings.OfServer.Concat(KnownSettings.OfCluster).DistinctBy(static one => (one.Group, one.Name))
                 .OrderBy(static one => Find(KnownSettings.Common, one) is not null),
         ];
-        string[] covered = [.. settings.SelectMany(PropertiesOf).Select(static path => path.Split('.', '[')[0])];
+        string[] covered = [.. settings.SelectMany(PropertiesOf).Select(static path => path.Split('.')[0])];
         string[] lines =
         [
             Introduction,
@@ -79,8 +79,6 @@ public sealed class SettingsPageTests
 
         Golden.Check("docs/SETTINGS.md", string.Join('\n', lines) + "\n");
     }
-
-    private static string Tag(string name) => $"{nameof(RaftServerOptions.Meta)}[\"{name}\"]";
 
     private static Setting? Find(IEnumerable<Setting> settings, Setting setting) =>
         settings.FirstOrDefault(one => (one.Group, one.Name) == (setting.Group, setting.Name));

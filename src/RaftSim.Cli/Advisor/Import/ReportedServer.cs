@@ -70,7 +70,7 @@ internal sealed record ReportedServer
     public bool IsEnterprise => Version.Contains("+ent", StringComparison.Ordinal);
 
     /// <summary>Whether it was started as a read replica.</summary>
-    public bool IsMarkedReplica => Tag(ServerTraits.NonVoterTag) is "1" or "true";
+    public bool IsMarkedReplica => ServerTraits.MarksReadReplica(Tag(ServerTraits.NonVoterTag));
 
     /// <summary>Whether it is a voter.</summary>
     public bool IsVoter { get; }

@@ -65,7 +65,7 @@ internal sealed class StatusServerMerger(StatusResponses responses)
             ? new(peer.Id, peer.Name, peer.Address)
             : KnownServers.LabelOf(member) with { Address = peer.Address };
         PeerHealth? health = responses.Health?.Of(label.Id);
-        bool isReplica = member?.Tag(ServerTraits.NonVoterTag) is "1" or "true"
+        bool isReplica = ServerTraits.MarksReadReplica(member?.Tag(ServerTraits.NonVoterTag))
             || responses.Health?.Json["ReadReplicas"].Strings.Contains(label.Id) == true;
         string role = peer switch
         {

@@ -31,7 +31,7 @@ internal static class IgnoredSettings
         }
     }
 
-    /// <summary>Waits for a leader, and warns of autopilot settings that differ from the cluster's stored ones.</summary>
+    /// <summary>Waits for a leader, and warns of settings that the cluster's stored ones override or disable.</summary>
     public static async Task WarnOfStoredOverridesAsync(
         SettingValues values, IOperator server, TimeProvider time, CancellationToken stopping)
     {
@@ -40,7 +40,9 @@ internal static class IgnoredSettings
             .. KnownSettings.Common.Where(one => one.Property?.DeclaringType == typeof(AutopilotConfig)
                 && values.TextOrNull(one) is not null && values.Value(one) is not (0UL or Duration { Nanos: 0 })),
         ];
-        while (configured.Length > 0)
+        Setting[] zones = [KnownSettings.RedundancyZone, KnownSettings.RedundancyZones];
+        Setting[] versions = [KnownSettings.UpgradeVersion, KnownSettings.UpgradeVersions];
+        while (configured.Length > 0 || zones.Concat(versions).Any(one => values.TextOrNull(one) is not null))
         {
             if (await server.RequestAsync(new GetAutopilotConfigRequest(Stale: false), stopping) is AutopilotConfigReply stored)
             {
@@ -50,6 +52,16 @@ internal static class IgnoredSettings
                     values.WarnIgnored(setting, FormattableString.Invariant(
                         $"the cluster has stored {setting.Property!.GetValue(stored.Config)}; ")
                         + "change that with \"raftsim operator autopilot set-config\"");
+                }
+
+                foreach (Setting zone in stored.Config.EnableRedundancyZones ? [] : zones)
+                {
+                    values.WarnIgnored(zone, "the cluster has not set EnableRedundancyZones");
+                }
+
+                foreach (Setting version in stored.Config.EnableCustomUpgrades ? [] : versions)
+                {
+                    values.WarnIgnored(version, "the cluster has not set EnableCustomUpgrades");
                 }
 
                 return;

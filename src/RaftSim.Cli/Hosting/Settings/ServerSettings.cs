@@ -94,31 +94,25 @@ internal static class ServerSettings
     public static void ApplyTags(SettingValues values, int position, int servers, RaftServerOptions options)
     {
         int replicas = values.Number(KnownSettings.NonVotingServers, 0, servers - 1);
-        SetTag(options, ServerTraits.ZoneTag, Zones(values, KnownSettings.RedundancyZones, servers), position);
-        SetTag(options, ServerTraits.VersionTag, Versions(values, KnownSettings.UpgradeVersions, servers), position);
-        SetTag(options, ServerTraits.NonVoterTag, position >= servers - replicas && position < servers ? ["1"] : [], 0);
+        options.RedundancyZone = RoundRobin(Zones(values, KnownSettings.RedundancyZones, servers), position);
+        options.UpgradeVersion = RoundRobin(Versions(values, KnownSettings.UpgradeVersions, servers), position);
+        options.NonVotingServer = position >= servers - replicas && position < servers;
     }
 
     private static void ApplyTags(SettingValues values, RaftServerOptions options)
     {
-        SetTag(options, ServerTraits.ZoneTag, Zones(values, KnownSettings.RedundancyZone, 1), 0);
-        SetTag(options, ServerTraits.VersionTag, Versions(values, KnownSettings.UpgradeVersion, 1), 0);
-        SetTag(options, ServerTraits.NonVoterTag, values.Flag(KnownSettings.NonVotingServer) ? ["1"] : [], 0);
+        options.RedundancyZone = Zones(values, KnownSettings.RedundancyZone, 1).SingleOrDefault();
+        options.UpgradeVersion = Versions(values, KnownSettings.UpgradeVersion, 1).SingleOrDefault();
+        options.NonVotingServer = values.Flag(KnownSettings.NonVotingServer);
     }
 
-    private static void SetTag(RaftServerOptions options, string tag, string[] items, int position)
-    {
-        if (items.Length > 0)
-        {
-            options.Meta[tag] = items[position % items.Length];
-        }
-    }
+    private static string? RoundRobin(string[] items, int position) => items.Length > 0 ? items[position % items.Length] : null;
 
     private static string[] Zones(SettingValues values, Setting setting, int servers) =>
         Items(values, setting, servers, static zone => zone.Length > 0, "must not be empty");
 
     private static string[] Versions(SettingValues values, Setting setting, int servers) =>
-        Items(values, setting, servers, UpgradeVersion.IsCustom, "must be X, X.Y or X.Y.Z, such as 1.4.0");
+        Items(values, setting, servers, UpgradeVersion.IsCustom, ServerTags.VersionRule);
 
     private static string[] Items(SettingValues values, Setting setting, int servers, Predicate<string> isValid, string rule)
     {

@@ -98,6 +98,8 @@ public sealed class SettingSourceTests : IDisposable
 
     [Theory]
     [InlineData("RAFTSIM_TLS=true", "", "RAFTSIM_TLS \"true\" is ignored: \"raftsim server\" has no such setting")]
+    [InlineData("RAFTSIM_REDUNDANCY_ZONE=a", "", "_ZONE \"a\" is ignored: the cluster has not set EnableRedundancyZones")]
+    [InlineData("RAFTSIM_UPGRADE_VERSION=2", "", "_VERSION \"2\" is ignored: the cluster has not set EnableCustomUpgrades")]
     [InlineData("RaftSim__DataDir=d", "", "RaftSim__DataDir \"d\" is ignored: --ephemeral keeps everything in memory")]
     [InlineData(
         "RAFTSIM_ACL=false", "--acl-file=acl.json", "RAFTSIM_ACL \"false\" is ignored: --acl-file enables access control")]

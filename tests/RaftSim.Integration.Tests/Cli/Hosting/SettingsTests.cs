@@ -24,6 +24,8 @@ public sealed class SettingsTests : IDisposable
         nameof(RaftServerOptions.Version), nameof(RaftServerOptions.Engine), nameof(RaftServerOptions.Tcp),
         nameof(RaftServerOptions.Join), nameof(RaftServerOptions.WaitToJoin), nameof(RaftServerOptions.Tls),
         nameof(RaftServerOptions.Certificates),
+        nameof(RaftServerOptions.RedundancyZone), nameof(RaftServerOptions.UpgradeVersion),
+        nameof(RaftServerOptions.NonVotingServer),
     ];
 
     private static readonly Setting[] _settings = [.. KnownSettings.Common.Where(setting => setting.Property is not null)];

@@ -39,7 +39,7 @@ public sealed class AutopilotPolicyTests
         await using LocalCluster cluster = await StartAsync(engine, 1, static options =>
         {
             (options.SnapshotEntries, options.TrailingEntries) = (20, 2);
-            options.Meta[ServerTraits.NonVoterTag] = options.Name is "s2" ? "1" : "";
+            options.NonVotingServer = options.Name is "s2";
         });
         LocalServer first = cluster.Servers[0];
         await Quick.AddAsync(first, times: 70);
@@ -60,7 +60,7 @@ public sealed class AutopilotPolicyTests
     public async Task The_spare_of_a_zone_replaces_its_failed_leader(string engine)
     {
         await using LocalCluster cluster = await StartAsync(engine, 4, static options =>
-            options.Meta[ServerTraits.ZoneTag] = options.Name is "s1" or "s4" ? "a" : options.Name);
+            options.RedundancyZone = options.Name is "s1" or "s4" ? "a" : options.Name);
         await Quick.SettledAsync(cluster);
         await ConfigureAsync(cluster, static config => config with { EnableRedundancyZones = true });
         AutopilotState zoned = await Quick.HealthAsync(cluster, cluster.Servers[1], static state => state.Voters.Count == 3);

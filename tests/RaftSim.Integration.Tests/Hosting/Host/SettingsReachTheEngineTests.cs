@@ -9,12 +9,14 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests that settings are declared once, in Core, and forwarded by the option types outside it.</summary>
 public sealed class SettingsReachTheEngineTests : IDisposable
 {
-    // The host itself uses these settings.
+    // The host itself uses these settings, or converts them to tags.
     private static readonly string[] _ofTheHost =
     [
         nameof(RaftServerOptions.Ephemeral),
         nameof(RaftServerOptions.Bind), nameof(RaftServerOptions.DataFolder), nameof(RaftServerOptions.Transport),
         nameof(RaftServerOptions.Engine), nameof(RaftServerOptions.Tcp), nameof(RaftServerOptions.Certificates),
+        nameof(RaftServerOptions.RedundancyZone), nameof(RaftServerOptions.UpgradeVersion),
+        nameof(RaftServerOptions.NonVotingServer),
     ];
 
     // The host provides these values to the engine.
