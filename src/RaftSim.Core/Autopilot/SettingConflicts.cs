@@ -38,4 +38,17 @@ internal static class SettingConflicts
                 + Invariant($"MinQuorum {settings.MinQuorum} limits only the removal of dead servers: add a zone");
         }
     }
+
+    /// <summary>Returns one line for each read replica that votes, if autopilot cannot demote it.</summary>
+    public static IEnumerable<string> OfReadReplicas(AutopilotState state, bool isReconciliationEnabled)
+    {
+        if (isReconciliationEnabled && state.ReadReplicas.Count < state.Servers.Count)
+        {
+            return [];
+        }
+
+        string reason = isReconciliationEnabled ? "the cluster has only read replicas" : "autopilot's reconciliation is off";
+        return state.Servers.Where(static one => one.HasVotingRights && ServerTraits.IsReadReplica(one.Server))
+            .Select(one => $"{AutopilotEngine.NameOf(one.Server)} votes despite NonVotingServer, because {reason}");
+    }
 }

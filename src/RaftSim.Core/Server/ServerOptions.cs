@@ -256,6 +256,12 @@ public sealed record ServerOptions
     /// <summary>The operator-facing name of <see cref="SkipCommands"/>, including its configuration section.</summary>
     internal string SkipSetting { get; init; } = nameof(SkipCommands);
 
+    /// <summary>The operator-facing name of the setting that makes this server a read replica.</summary>
+    internal string ReadReplicaSetting { get; init; } = ServerTraits.NonVoterTag;
+
+    /// <summary>Whether read replicas alone may form a cluster. What-if needs that to set up one that exists already.</summary>
+    internal bool BootstrapsWithoutVoter { get; init; }
+
     /// <summary>The name of the consensus engine, which the server announces; empty if its host does not name it.</summary>
     internal string EngineName { get; init; } = "";
 

@@ -453,6 +453,8 @@ public sealed class RaftServerOptions
             ? AnnounceInterval * 3
             : FormationDelay,
         Meta = ServerTags.Of(this),
+        ReadReplicaSetting =
+            NameInSource(NonVotingServer ? nameof(NonVotingServer) : $"{nameof(Meta)}:{ServerTraits.NonVoterTag}"),
         WallClockOrigin = wallClockOrigin,
         EngineName = EngineName,
         LogMemoryBytes = LogMemoryBytes,

@@ -17,6 +17,7 @@ public sealed class DescribedStartTests
     [InlineData("servers 6\nzones 3\nwaiting s0 s1 s5 healthy 1h\nleads s4\nexpect vote s2 s3 s4\nexpect voters 3")]
     [InlineData("servers 6\nzones 3\nleads s4\nat 0s expect voters 3\nexpect leader s4")]
     [InlineData("servers 5\nleads s0\ndown s3 s4\nat 10s expect voters 5\nat 10s expect tolerance below 1\nexpect voters 3")]
+    [InlineData("servers 1\nreplica s0\nat 1s expect voters 1")]
     [InlineData("servers 5\nreplica s1\nwaiting s4\ndown s4\nat 1s expect voters 3\nat 1s expect servers 5")]
     [InlineData("timing ElectionTimeout=8s HeartbeatInterval=150ms FailureTimeout=30s\n"
         + "leads s2\nat 1s pause s2 5s\nnever no-leader")]

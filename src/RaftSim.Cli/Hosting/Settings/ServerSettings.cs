@@ -66,6 +66,7 @@ internal static class ServerSettings
             Name = values.Text(KnownSettings.Name),
             Id = new ServerId(values.TextOrNull(KnownSettings.Id) ?? ""),
             Bind = EndPoint(values, KnownSettings.Rpc),
+            NameInSource = key => KnownSettings.Find(key) is { } setting ? values.NameOf(setting) : key,
         };
 
         // With port 0, no previous incarnation had this address, so there is no former cluster to wait for (no formation delay).

@@ -107,8 +107,10 @@ public sealed class SettingValues
     internal void WarnIgnored(Setting setting, string reason) =>
         Warn(TextOrNull(setting) is null ? "" : $"{Describe(setting)} is ignored: {reason}");
 
-    private string Describe(Setting setting) =>
-        $"{SourcesOf(setting).FirstOrDefault()?.Name ?? setting.Option} \"{Text(setting)}\"";
+    /// <summary>Returns the name of a setting in the source that sets it, or else its option.</summary>
+    internal string NameOf(Setting setting) => SourcesOf(setting).FirstOrDefault()?.Name ?? setting.Option;
+
+    private string Describe(Setting setting) => $"{NameOf(setting)} \"{Text(setting)}\"";
 
     private void WarnOfTruncatedLists()
     {

@@ -1,3 +1,4 @@
+using RaftSim.Autopilot;
 using RaftSim.Raft;
 
 namespace RaftSim.Server;
@@ -33,7 +34,8 @@ internal sealed class ClusterBootstrap(
     {
         _hasDelayElapsed = now - self.StartedAt >= self.Options.FormationDelay;
         if (log.IsBootstrapping || !self.Cluster.IsNone || !self.HasEmptyLog || !canBootstrap || !_hasDelayElapsed
-            || First.TryForm(out _) is not { } configuration || !HasDistinctNames(configuration))
+            || First.TryForm(out _) is not { } configuration || !HasDistinctNames(configuration)
+            || !(self.Options.BootstrapsWithoutVoter || HasVoter(configuration)))
         {
             return false;
         }
@@ -66,6 +68,25 @@ internal sealed class ClusterBootstrap(
                 $"{announcement.Name} at {envelope.FromAddress} has a different list of peers than "
                 + string.Join(", ", First.Listed) + ": the cluster cannot form until the lists are the same", envelope.From);
         }
+    }
+
+    // Every initial peer votes at first, and autopilot can demote a read replica only in favour of another server.
+    private bool HasVoter(Configuration configuration)
+    {
+        foreach (ConfiguredServer server in configuration.Servers)
+        {
+            IReadOnlyDictionary<string, string>? tags =
+                server.Id == self.Id ? self.Options.Meta : members.Find(server)?.Announcement?.Meta;
+            if (tags is null || !ServerTraits.IsReadReplica(tags))
+            {
+                return true;
+            }
+        }
+
+        events.ReportRefusal(EventAction.FormCluster, ReasonCode.ReadReplica,
+            $"{self.Options.ReadReplicaSetting} makes {self.Options.Name} a read replica, and read replicas alone cannot form a "
+            + "cluster: join it to a running one", self.Id);
+        return false;
     }
 
     private bool HasDistinctNames(Configuration configuration)

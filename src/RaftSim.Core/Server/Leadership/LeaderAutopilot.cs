@@ -57,6 +57,7 @@ internal sealed class LeaderAutopilot(
     public IEnumerable<string> ConflictingSettings =>
         EffectiveSettings is { } settings && State is { } current
             ? SettingConflicts.Of(settings, current, self.Options.HeartbeatInterval, self.Raft.ContactIntervalMax)
+                .Concat(SettingConflicts.OfReadReplicas(current, self.Options.ReconciliationEnabled))
             : [];
 
     private Divergence Divergence => reports.Checksums.Latest.Divergence;

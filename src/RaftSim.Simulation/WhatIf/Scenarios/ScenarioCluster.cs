@@ -169,6 +169,7 @@ internal sealed record ScenarioCluster
         Version = At(server).Version is { Length: > 0 } version ? version : options.Version,
         Meta = TagsOf(server, initialCount) is { Count: > 0 } tags ? tags : options.Meta,
         InitialAutopilot = Config,
+        BootstrapsWithoutVoter = true,
     };
 
     // The voters bootstrap the cluster, and the non-voters join it.
