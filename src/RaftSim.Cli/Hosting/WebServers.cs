@@ -124,7 +124,7 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
     {
         OperatorApiOptions options = new() { ServesPrometheus = values.Flag(KnownSettings.HttpPrometheus) };
         ServerSettings.Set(values, options.Limits);
-        values.ThrowIfInvalid(options.Limits.Problems());
+        values.ThrowIfInvalid(options.Limits);
         access.Apply(options.Access);
         string origins = values.TextOrNull(KnownSettings.HttpAllowedOrigins) ?? "";
         foreach (string origin in origins.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))

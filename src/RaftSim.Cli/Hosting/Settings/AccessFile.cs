@@ -16,6 +16,7 @@ internal sealed partial class AccessFile(SettingValues values, Terminal terminal
     };
 
     private readonly string? _file = values.TextOrNull(KnownSettings.AclFile);
+    private readonly string _settingName = values.NameOf(KnownSettings.AclFile);
     private readonly Lock _gate = new();
     private readonly List<AccessOptions> _targets = [];
     private Contents? _current;
@@ -29,6 +30,11 @@ internal sealed partial class AccessFile(SettingValues values, Terminal terminal
     /// </summary>
     public void Apply(AccessOptions access)
     {
+        if (_file is "")
+        {
+            throw values.Invalid(KnownSettings.AclFile, "must name a file, or be unset");
+        }
+
         access.Enabled = values.Flag(KnownSettings.Acl) || IsConfigured;
         if (IsConfigured)
         {
@@ -64,7 +70,7 @@ internal sealed partial class AccessFile(SettingValues values, Terminal terminal
     private static partial void LogKept(ILogger logger, string problem);
 
     // Reads the file as text, so that a byte order mark selects the encoding.
-    private Contents Read() => OptionFile.WithPath(KnownSettings.AclFile.Option, _file!, terminal.CurrentDirectory, static path =>
+    private Contents Read() => OptionFile.WithPath(_settingName, _file!, terminal.CurrentDirectory, static path =>
     {
         Contents contents = JsonSerializer.Deserialize<Contents>(File.ReadAllText(path), _json) ?? new(null, null);
         bool hasNull = contents.Policies?.ContainsValue(null!) is true

@@ -33,13 +33,17 @@ internal static class EnvironmentSettings
             }
         }
 
-        return [.. found.GroupBy(static one => one.Sourced.Setting).Select(variants => ResolveVariants([.. variants], warn))];
+        return
+        [
+            .. found.GroupBy(static one => one.Sourced.Setting).Select(variants => ResolveVariants([.. variants], warn))
+                .OfType<SourcedSetting>(),
+        ];
     }
 
     private static bool Is(string word, string expected) => string.Equals(word, expected, StringComparison.OrdinalIgnoreCase);
 
     // Precedence: the documented name is highest, a list in indexed variables lowest.
-    private static SourcedSetting ResolveVariants((SourcedSetting Sourced, int? Item)[] variants, Action<string> warn)
+    private static SourcedSetting? ResolveVariants((SourcedSetting Sourced, int? Item)[] variants, Action<string> warn)
     {
         SourcedSetting[] items =
             [.. variants.Where(static one => one.Item is not null).OrderBy(static one => one.Item)
@@ -48,11 +52,14 @@ internal static class EnvironmentSettings
         // In .NET, an indexed variable replaces one item of a lower-priority source. Here the indexed variables replace the whole
         // list, so a gap would lose items.
         int[] numbers = [.. variants.Select(static one => one.Item).OfType<int>().Order()];
-        if (numbers.Index().Where(static one => one.Index != one.Item).Select(one => items[one.Index])
-            .FirstOrDefault() is { } misnumbered)
+        if (numbers.Index().Any(static one => one.Index != one.Item))
         {
-            throw new UsageException(
-                $"{misnumbered.Name}: the variables of a list must give all its items, numbered from 0 without gaps");
+            foreach (SourcedSetting item in items)
+            {
+                warn($"the environment variable {item.Name} is ignored: a list must be numbered from 0 without gaps");
+            }
+
+            items = [];
         }
 
         SourcedSetting[] all =
@@ -61,15 +68,16 @@ internal static class EnvironmentSettings
                 .OrderBy(static given => !string.Equals(given.Name, given.Setting.Variable, StringComparison.Ordinal)),
             .. items.Take(1).Select(first => first with
             {
-                Text = string.Join(',', items.Select(static item => item.Text)),
+                Text = string.Join(',', items.Select(static item => item.Text).Where(static text => text.Length > 0)),
                 IsIndexed = true,
             }),
         ];
+        all = Array.FindAll(all, one => one.CheckIsSet(warn));
         foreach (SourcedSetting other in all.Where(one => !string.Equals(one.Text, all[0].Text, StringComparison.Ordinal)))
         {
             warn($"the environment variable {other.Name} is ignored, because {all[0].Name} has another value");
         }
 
-        return all[0];
+        return all.FirstOrDefault();
     }
 }

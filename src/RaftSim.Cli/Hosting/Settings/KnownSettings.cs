@@ -227,6 +227,18 @@ public static class KnownSettings
     internal static Setting? Find(string key) =>
         All.FirstOrDefault(known => string.Equals(known.Key, key, StringComparison.OrdinalIgnoreCase));
 
+    /// <summary>
+    /// Whether an empty variable or key counts as a value, not as unset. It is either valid, or refused because a server without
+    /// the setting would be unprotected or form a cluster of its own.
+    /// </summary>
+    internal static bool KeepsEmptyValue(Setting setting) => IsAboutSecurity(setting.Name)
+        || setting.Name is "peers" or "join" or "id" or "data-dir" or "http-allowed-origins" or "skip-commands";
+
+    /// <summary>Whether a name is, or begins like, that of a setting of access control or TLS.</summary>
+    internal static bool IsAboutSecurity(string name) =>
+        name.StartsWith(Acl.Name, StringComparison.OrdinalIgnoreCase)
+        || name.StartsWith(ClusterTls.Name, StringComparison.OrdinalIgnoreCase);
+
     // All servers of a local cluster share one machine with other workloads, so a healthy server may get no CPU time for a
     // second.
     private static Setting WithSharedHostDefaults(Setting setting) => setting.Property?.Name switch

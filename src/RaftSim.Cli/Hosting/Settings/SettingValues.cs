@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Globalization;
 using System.Numerics;
+using RaftSim.Http;
 using RaftSim.Runtime;
 
 namespace RaftSim.Cli.Settings;
@@ -37,6 +38,7 @@ public sealed class SettingValues
         values._entries.AddRange(EnvironmentSettings.Read(terminal.Environment, values.Warn));
         values._entries.AddRange(SettingsFile.Read(terminal, values.Warn));
         values.WarnOfTruncatedLists();
+        values.WarnOfEmptyOverrides();
         return values;
     }
 
@@ -85,7 +87,13 @@ public sealed class SettingValues
     public void ThrowIfInvalid(RaftServerOptions options) => ThrowIfInvalid(options.Problems());
 
     /// <summary>Throws the first validation error, if any, using the setting's name in its source.</summary>
-    public void ThrowIfInvalid(IReadOnlyList<string> problems)
+    public void ThrowIfInvalid(IReadOnlyList<string> problems) => ThrowIfInvalid(problems, KnownSettings.All);
+
+    /// <summary>Validates the limits of the HTTP API, whose <c>RequestTimeout</c> is not that of the server.</summary>
+    internal void ThrowIfInvalid(HttpLimits limits) => ThrowIfInvalid(
+        limits.Problems(), KnownSettings.Common.Where(static one => one.Property?.DeclaringType == typeof(HttpLimits)));
+
+    private void ThrowIfInvalid(IReadOnlyList<string> problems, IEnumerable<Setting> settings)
     {
         if (problems is not [string problem, ..])
         {
@@ -95,7 +103,7 @@ public sealed class SettingValues
         // A problem has the form "NAME VALUE: must …".
         string name = problem.Split(' ')[0];
         int rule = problem.IndexOf(": must", StringComparison.Ordinal);
-        Setting? setting = KnownSettings.All.FirstOrDefault(known =>
+        Setting? setting = settings.FirstOrDefault(known =>
             string.Equals(known.Property?.Name ?? known.Key, name, StringComparison.Ordinal));
         throw setting is null || rule < 0 ? new UsageException(problem) : Invalid(setting, problem[(rule + 2)..]);
     }
@@ -120,6 +128,18 @@ public sealed class SettingValues
                 && specified.Text.AsSpan().Count(',') > list.Text.AsSpan().Count(',')) is { } longer)
             {
                 Warn($"{longer.Name} is ignored, because {list.Name} replaces the whole list");
+            }
+        }
+    }
+
+    // An unset variable that arrives empty could otherwise turn off the TLS or the join addresses of a file unnoticed.
+    private void WarnOfEmptyOverrides()
+    {
+        foreach (SourcedSetting entry in _entries.Where(static one => one.Text.Length > 0))
+        {
+            if (TextOrNull(entry.Setting) is "" && KnownSettings.KeepsEmptyValue(entry.Setting))
+            {
+                Warn($"{entry.Name} is ignored, because the empty {NameOf(entry.Setting)} overrides it");
             }
         }
     }

@@ -1,3 +1,4 @@
+using System.Text;
 using Microsoft.Extensions.Configuration;
 
 namespace RaftSim.Cli.Settings;
@@ -6,20 +7,21 @@ namespace RaftSim.Cli.Settings;
 internal static class SettingsFile
 {
     /// <summary>
-    /// Returns the settings, those of the higher-priority file first. Throws <see cref="UsageException"/> if a file cannot be
-    /// read or its section has an unknown key.
+    /// Returns the settings, those of the higher-priority file first. Throws <see cref="UsageException"/> if appsettings.json
+    /// cannot be read or its section has an unknown key. Version 0.3.0 did not read the other file, so there these are warnings,
+    /// unless access control or TLS could be lost.
     /// </summary>
     public static IEnumerable<SourcedSetting> Read(Terminal terminal, Action<string> warn)
     {
         string environment =
             terminal.EnvVar("DOTNET_ENVIRONMENT") ?? terminal.EnvVar("ASPNETCORE_ENVIRONMENT") ?? "Production";
         return Directory.Exists(terminal.CurrentDirectory)
-            ? [.. Read(terminal.CurrentDirectory, $"appsettings.{environment}.json", warn),
-                .. Read(terminal.CurrentDirectory, "appsettings.json", warn)]
+            ? [.. Read(terminal.CurrentDirectory, $"appsettings.{environment}.json", isLenient: true, warn),
+                .. Read(terminal.CurrentDirectory, "appsettings.json", isLenient: false, warn)]
             : [];
     }
 
-    private static List<SourcedSetting> Read(string directory, string file, Action<string> warn)
+    private static List<SourcedSetting> Read(string directory, string file, bool isLenient, Action<string> warn)
     {
         string path = Path.Combine(directory, file);
         if (!File.Exists(path))
@@ -34,20 +36,64 @@ internal static class SettingsFile
             return [];
         }
 
+        string text = File.ReadAllText(path);
+        if (isLenient && string.IsNullOrWhiteSpace(text))
+        {
+            warn($"{file} is empty and is ignored");
+            return [];
+        }
+
         try
         {
-            using FileStream content = File.OpenRead(path);
+            return ReadKeys(ParseSection(text, file, warn), file, isLenient, warn);
+        }
+        catch (UsageException e) when (isLenient && !MentionsSecurity(text))
+        {
+            warn($"a file is ignored: {e.Message}");
+            return [];
+        }
+    }
+
+    // Looks at each word, because the text may not be JSON.
+    private static bool MentionsSecurity(string text) => Array.Exists(
+        string.Concat(text.Select(static one => char.IsAsciiLetter(one) ? one : ' ')).Split(' '), KnownSettings.IsAboutSecurity);
+
+    private static IConfigurationSection ParseSection(string json, string file, Action<string> warn)
+    {
+        try
+        {
+            using MemoryStream content = new(Encoding.UTF8.GetBytes(json));
             IConfigurationRoot root = new ConfigurationBuilder().AddJsonStream(content).Build();
             WarnOfMisplaced(root, file, warn);
             return root[Setting.Section] is { Length: > 0 } text
                 ? throw new UsageException($"{file}: {Setting.Section} \"{text}\": must be an object with settings")
-                : [.. root.GetSection(Setting.Section).GetChildren().Select(key => Read(key, file, warn))
-                    .OfType<SourcedSetting>()];
+                : root.GetSection(Setting.Section);
         }
-        catch (Exception e) when (e is not (UsageException or IOException or UnauthorizedAccessException))
+        catch (Exception e) when (e is not UsageException)
         {
             throw new UsageException($"{file} cannot be read: {OptionFile.CauseOf(e.GetBaseException())}", e);
         }
+    }
+
+    private static List<SourcedSetting> ReadKeys(IConfigurationSection section, string file, bool isLenient, Action<string> warn)
+    {
+        List<SourcedSetting> settings = [];
+        foreach (IConfigurationSection key in section.GetChildren())
+        {
+            try
+            {
+                if (Read(key, file, warn) is { } setting && setting.CheckIsSet(warn))
+                {
+                    settings.Add(setting);
+                }
+            }
+            catch (UsageException e) when (isLenient && !MentionsSecurity(key.Key))
+            {
+                warn($"a key is ignored: {e.Message}");
+            }
+        }
+
+        return settings;
     }
 
     // A JSON null is treated as unset.

@@ -8,4 +8,16 @@ internal sealed record SourcedSetting(Setting Setting, string Name, string Text)
 {
     /// <summary>Whether it is a list from indexed environment variables, such as <c>RaftSim__Peers__0</c>.</summary>
     public bool IsIndexed { get; init; }
+
+    /// <summary>Returns whether a variable or key counts as set, and warns if not. Compose passes unset ones as empty.</summary>
+    public bool CheckIsSet(Action<string> warn)
+    {
+        if (Text.Length > 0 || KnownSettings.KeepsEmptyValue(Setting))
+        {
+            return true;
+        }
+
+        warn($"{Name} is empty and is ignored");
+        return false;
+    }
 }

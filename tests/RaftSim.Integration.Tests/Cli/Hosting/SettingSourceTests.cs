@@ -1,6 +1,11 @@
 using System.Text.Json;
+using Microsoft.Extensions.Logging.Abstractions;
 using RaftSim.Cli;
+using RaftSim.Cli.Commands;
+using RaftSim.Cli.Hosting;
+using RaftSim.Cli.Output;
 using RaftSim.Cli.Settings;
+using RaftSim.Http;
 using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Cli;
@@ -26,7 +31,7 @@ public sealed class SettingSourceTests : IDisposable
         _warnings.Dispose();
     }
 
-    // An empty value overrides, too. Each source in turn is stronger than all that have the setting already.
+    // Each source in turn is stronger than all that have the setting already.
     [Theory]
     [MemberData(nameof(Keys))]
     public void The_strongest_source_counts_and_errors_name_it(string key)
@@ -34,13 +39,10 @@ public sealed class SettingSourceTests : IDisposable
         Setting setting = KnownSettings.Find(key)!;
         foreach (string source in _sources.Reverse())
         {
-            foreach (string value in (string[])[source, ""])
-            {
-                string name = Give(source, setting, value);
-                SettingValues values = Read();
-                Assert.Equal(value, values.TextOrNull(setting));
-                Assert.Equal($"{name} \"{value}\": rule", values.Invalid(setting, "rule").Message);
-            }
+            string name = Give(source, setting, source);
+            SettingValues values = Read();
+            Assert.Equal(source, values.TextOrNull(setting));
+            Assert.Equal($"{name} \"{source}\": rule", values.Invalid(setting, "rule").Message);
         }
 
         Assert.Contains($"RaftSim__{key} is ignored, because {setting.Variable} has", $"{_warnings}", StringComparison.Ordinal);
@@ -69,6 +71,91 @@ public sealed class SettingSourceTests : IDisposable
         Assert.All(names, name => Assert.Contains(name, $"{_warnings}", StringComparison.Ordinal));
     }
 
+    // Source: docker/compose#3768.
+    [Theory]
+    [MemberData(nameof(Keys))]
+    public void An_empty_value_is_valid_or_unset_or_refused_by_its_name(string key)
+    {
+        Setting setting = KnownSettings.Find(key)!;
+        bool isValid = key is "Join" or "Id" or "DataDir" or "HttpAllowedOrigins" or "SkipCommands"
+            or "TlsCaFile" or "TlsCertFile" or "TlsKeyFile";
+        bool isRefused = key is "Peers" or "Acl" or "AclFile" or ['T', 'l', 's', ..];
+        foreach (string source in _sources.Reverse())
+        {
+            _options.Clear();
+            _options.AddRange(new[] { KnownSettings.Name, KnownSettings.Ephemeral }.Where(required => required != setting)
+                .Select(static required => KeyValuePair.Create(required, "true")));
+            string name = Give(source, setting, "");
+            SettingValues values = Read();
+            if (isValid)
+            {
+                Use(values);
+            }
+            else if (isRefused || source is "option")
+            {
+                string error = Assert.Throws<UsageException>(() => Use(values)).Message;
+                Assert.StartsWith($"{name} \"\": ", error, StringComparison.Ordinal);
+            }
+            else
+            {
+                Assert.Null(values.TextOrNull(setting));
+                Assert.Contains($"{name} is empty and is ignored", $"{_warnings}", StringComparison.Ordinal);
+            }
+        }
+    }
+
+    [Theory]
+    [InlineData("Join", "", "appsettings.json: RaftSim:Join is ignored, because the empty RAFTSIM_JOIN overrides it")]
+    [InlineData("TlsCertFile", "", "the empty RAFTSIM_TLS_CERT_FILE overrides it")]
+    [InlineData("Region", "x", "RAFTSIM_REGION is empty and is ignored")]
+    public void An_empty_variable_above_a_value_is_reported(string key, string result, string warning)
+    {
+        Setting setting = KnownSettings.Find(key)!;
+        Give("appsettings.json", setting, "x");
+        Give("RAFTSIM_NAME", setting, "");
+
+        Assert.Equal(result, Read().TextOrNull(setting));
+        Assert.Contains(warning, $"{_warnings}", StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("RAFTSIM_ACL_FILE", "missing.json")]
+    [InlineData("RAFTSIM_HTTP_REQUEST_TIMEOUT", "0s")]
+    public void An_invalid_value_is_refused_by_its_own_name(string variable, string value)
+    {
+        Write("appsettings.json", new { RaftSim = new { Name = "s1", Ephemeral = true } });
+        _environment[variable] = value;
+
+        Assert.StartsWith(variable, Assert.Throws<UsageException>(() => Use(Read())).Message, StringComparison.Ordinal);
+    }
+
+    // Version 0.3.0 started beside each of these.
+    [Theory]
+    [InlineData("", null)]
+    [InlineData("\ufeff \r\n", null)]
+    [InlineData("// nothing yet", null)]
+    [InlineData("[]", null)]
+    [InlineData("""{ "RaftSim": 1 }""", null)]
+    [InlineData("""{ "RaftSim": { "Acl": true, "Colour": 1, "Name": ["a"], "Region": "eu" } }""", "eu")]
+    public void A_malformed_file_of_the_environment_is_a_warning(string content, string? region)
+    {
+        File.WriteAllText(Path.Combine(_folder.Path, "appsettings.Production.json"), content);
+
+        Assert.Equal(region, Read().TextOrNull(KnownSettings.Region));
+        Assert.Contains("appsettings.Production.json", $"{_warnings}", StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("""{ "RaftSim": { "Acl": true """)]
+    [InlineData("""{ "RaftSim": { "Tls": { "CertFile": "a.pem" } } }""")]
+    [InlineData("""{ "RaftSim": { "AclFiel": "acl.json" } }""")]
+    public void A_malformed_setting_of_security_is_never_ignored(string content)
+    {
+        File.WriteAllText(Path.Combine(_folder.Path, "appsettings.Production.json"), content);
+
+        Assert.StartsWith("appsettings.Production.json", Assert.Throws<UsageException>(Read).Message, StringComparison.Ordinal);
+    }
+
     // Source: dotnet/runtime#36542.
     [Fact]
     public void A_list_replaces_that_of_a_weaker_source()
@@ -77,11 +164,15 @@ public sealed class SettingSourceTests : IDisposable
         Assert.Equal("a,b,c", Read().TextOrNull(KnownSettings.Peers));
 
         _environment["RaftSim__Peers__1"] = "e";
-        Assert.StartsWith("RaftSim__Peers__1: ", Assert.Throws<UsageException>(Read).Message, StringComparison.Ordinal);
+        Assert.Equal("a,b,c", Read().TextOrNull(KnownSettings.Peers));
+        Assert.Contains("RaftSim__Peers__1 is ignored: a list must be numbered", $"{_warnings}", StringComparison.Ordinal);
 
         _environment["RaftSim__Peers__0"] = "d";
         Assert.Equal("d,e", Read().TextOrNull(KnownSettings.Peers));
         Assert.Contains("RaftSim__Peers__0 replaces the whole list", $"{_warnings}", StringComparison.Ordinal);
+
+        _environment["RaftSim__Peers__2"] = "";
+        Assert.Equal("d,e", Read().TextOrNull(KnownSettings.Peers));
 
         Give("option", KnownSettings.Peers, "f");
         Assert.Equal("f", Read().TextOrNull(KnownSettings.Peers));
@@ -156,6 +247,22 @@ public sealed class SettingSourceTests : IDisposable
                 .Split(' '));
 
         await cluster.Out.WaitForAsync("EnableRedundancyZones lets only 2 of the servers vote, one in each zone. MinQuorum 3");
+    }
+
+    // Reads the settings as both commands do, without opening a port.
+    private void Use(SettingValues values)
+    {
+        Terminal terminal = new() { Out = TextWriter.Null, Error = _warnings, CurrentDirectory = _folder.Path };
+        ServerSettings.ApplyTags(values, 0, ClusterLayout.Resolve(values, null).Count, ServerSettings.OfServer(values));
+        ServerSettings.EndPoint(values, KnownSettings.Http);
+        LineLoggerProvider.LevelOf(values);
+        values.Flag(KnownSettings.HttpPrometheus);
+        HttpLimits limits = new();
+        ServerSettings.Set(values, limits);
+        values.ThrowIfInvalid(limits);
+        new AccessFile(values, terminal, NullLogger.Instance).Apply(new());
+        Assert.Null(TlsSettings.OpenForCluster(values, terminal, NullLoggerFactory.Instance, () => _folder.Path));
+        Assert.Null(MetricsExport.Start(values, terminal));
     }
 
     private InProcess Start(string options) => InProcess.StartWith(

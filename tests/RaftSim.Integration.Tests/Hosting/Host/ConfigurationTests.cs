@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Net;
 using System.Text;
 using Microsoft.Extensions.Configuration;
@@ -108,6 +109,32 @@ public sealed class ConfigurationTests
 
         Assert.Equal([line], wrong.Failures);
     }
+
+    [Theory]
+    [InlineData("", typeof(RaftServerOptions))]
+    [InlineData("Tls:", typeof(TlsOptions))]
+    [InlineData("InitialAutopilot:", typeof(AutopilotConfig))]
+    public void An_empty_value_is_unset_or_refused_by_its_key(string prefix, Type type) => Assert.All(type.GetProperties(), one =>
+    {
+        IConfigurationSection section = SectionOf("""{ "Name": "s1" }""");
+        string unset = ValueOf(Read(Way.AddRaftServer, section));
+        section[prefix + one.Name] = "";
+        try
+        {
+            Assert.Equal(unset, ValueOf(Read(Way.AddRaftServer, section)));
+        }
+        catch (OptionsValidationException refused)
+        {
+            Assert.StartsWith($"Raft:{prefix}{one.Name}", Assert.Single(refused.Failures), StringComparison.Ordinal);
+        }
+
+        string ValueOf(RaftServerOptions options)
+        {
+            object[] owners = [options, options.Tls, options.InitialAutopilot];
+            object? value = one.GetValue(owners.Single(type.IsInstanceOfType));
+            return value is ICollection items ? $"{items.Count} items" : $"{value}";
+        }
+    });
 
     [Fact]
     public void Unknown_keys_are_named_without_their_values()
