@@ -55,7 +55,8 @@ internal static class ScheduleShrinker
             (failure, next, hasShrunk) = run(candidate) is { } smaller ? (smaller, next, true) : (failure, next + 1, hasShrunk);
         }
 
-        return failure;
+        // The steps after a failure cannot have caused it.
+        return failure with { Schedule = failure.Reached };
     }
 
     // Halves, then quarters, and so on.
