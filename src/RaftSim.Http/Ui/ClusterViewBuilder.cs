@@ -81,7 +81,7 @@ internal static class ClusterViewBuilder
                 Version = settings is null ? state.Server.Version : ServerTraits.VersionTextOf(state.Server, settings),
 
                 // The stats are all zero for a server that has not reported to this leader yet.
-                Contact = state.Stats == default ? null : state.Stats.LastContact.Nanos / 1e6,
+                Contact = state.Stats == default ? null : (state.PublishedStats ?? state.Stats).LastContact.Nanos / 1e6,
                 LastIndex = state.Stats == default ? null : state.Stats.LastIndex.Value,
             };
         }
