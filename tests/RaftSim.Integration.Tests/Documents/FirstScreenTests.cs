@@ -41,7 +41,7 @@ public sealed partial class FirstScreenTests : IDisposable
         Assert.Contains("\"MaxTrailingLogs\":250", await SampleShell.RunAsync(curls[0], addresses), StringComparison.Ordinal);
         Assert.Equal("true", await SampleShell.RunAsync(curls[1], addresses));
         JsonNode changed = JsonNode.Parse(await SampleShell.RunAsync(curls[0], addresses))!;
-        Assert.Equal(500, (int)changed["MaxTrailingLogs"]!);
+        Assert.Equal(("3s", 250), ((string)changed["LastContactThreshold"]!, (int)changed["MaxTrailingLogs"]!));
         string checkAndSet = curls[1].Replace(" -d ", $"?cas={changed["ModifyIndex"]} -d ", StringComparison.Ordinal);
         Assert.Equal("true", await SampleShell.RunAsync(checkAndSet, addresses));
         Assert.Equal("false", await SampleShell.RunAsync(checkAndSet, addresses));
