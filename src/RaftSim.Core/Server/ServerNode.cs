@@ -360,7 +360,7 @@ public sealed class ServerNode
         switch (_discovery.HandleAnnouncement(envelope, announcement, now))
         {
             case AnnouncementOutcome.FromMember:
-                _leadership.Autopilot.Driver.ServerAnnounced(envelope.From);
+                _leadership.HandleMember(envelope, announcement, now);
                 break;
             case AnnouncementOutcome.FromNonMember:
                 _leadership.HandleNonMember(envelope, announcement, now);

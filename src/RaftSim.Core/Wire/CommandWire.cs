@@ -26,6 +26,8 @@ internal static class CommandWire
     private const int RequiredVersion = 50;
     private const int VersionedUser = 51;
     private const int VersionedSession = 52;
+    private const int CommonLevelPlusOne = 53;
+    private const int CommonCodeVersion = 54;
     private const int Skipped = 65;
 
     public static ReadOnlyMemory<byte> Encode(ClusterCommand command) =>
@@ -48,6 +50,9 @@ internal static class CommandWire
         }
 
         ulong time = unchecked((ulong)command.Time.UnixNanos);
+        SupportedVersion? common = (command as InitializeAutopilotCommand)?.CommonVersion;
+        ulong levelPlusOne = (ulong?)common?.CommandLevel + 1 ?? 0;
+        ulong codeVersion = (ulong?)common?.CodeVersion ?? 0;
         byte[] bytes = new byte[1
             + ProtoSize.String(Origin, command.Id.Origin.Value)
             + ProtoSize.Fixed64(Incarnation, command.Id.Incarnation)
@@ -55,6 +60,8 @@ internal static class CommandWire
             + ProtoSize.Fixed64(Time, time)
             + ProtoSize.Number(Clock, (ulong)command.Clock.Nanos)
             + ProtoSize.Number(RequiredVersion, (ulong)command.RequiredVersion)
+            + ProtoSize.Number(CommonLevelPlusOne, levelPlusOne)
+            + ProtoSize.Number(CommonCodeVersion, codeVersion)
             + ProtoSize.Bytes(field, bodyBytes)];
         ProtoWriter writer = new(bytes);
         writer.Byte(WireCodec.Version);
@@ -64,6 +71,8 @@ internal static class CommandWire
         writer.Fixed64(Time, time);
         writer.Number(Clock, (ulong)command.Clock.Nanos);
         writer.Number(RequiredVersion, (ulong)command.RequiredVersion);
+        writer.Number(CommonLevelPlusOne, levelPlusOne);
+        writer.Number(CommonCodeVersion, codeVersion);
         if (body is null)
         {
             writer.OptionalBytes(field, payload!.Value.Span);
@@ -82,7 +91,7 @@ internal static class CommandWire
     public static ClusterCommand Read(ReadOnlyMemory<byte> bytes, StringCache? cache)
     {
         ServerId origin = default;
-        ulong incarnation = 0, sequence = 0, time = 0, clock = 0, version = 0;
+        ulong incarnation = 0, sequence = 0, time = 0, clock = 0, version = 0, levelPlusOne = 0, codeVersion = 0;
         int bodyField = 0;
         Range body = default;
         ProtoReader reader = new(bytes.Span);
@@ -96,6 +105,8 @@ internal static class CommandWire
                 case Time: time = reader.Fixed64(); break;
                 case Clock: clock = reader.Number(); break;
                 case RequiredVersion: version = reader.Number(); break;
+                case CommonLevelPlusOne: levelPlusOne = reader.Number(); break;
+                case CommonCodeVersion: codeVersion = reader.Number(); break;
                 case VersionedUser or VersionedSession or Skipped:
                 case User or InitializeAutopilot or SetAutopilot or Session or Restore or WriteRecords or Tick:
                     bodyField = field;
@@ -107,6 +118,11 @@ internal static class CommandWire
 
         ClusterCommand command = ReadBody(
             bodyField, bytes[body], new(origin, incarnation, sequence), new(unchecked((long)time)), ClusterState.ClockOf(clock));
+        if (levelPlusOne > 0 && command is InitializeAutopilotCommand initialize)
+        {
+            command = initialize with { CommonVersion = SupportedVersion.Of(levelPlusOne - 1, codeVersion) };
+        }
+
         return version == 0 ? command : command with { RequiredVersion = (int)Math.Min(version, int.MaxValue) };
     }
 

@@ -56,7 +56,11 @@ public sealed record SessionCommand(SessionUse Use, ReadOnlyMemory<byte> Payload
 /// <summary>Writes the first autopilot configuration; does nothing if one exists.</summary>
 /// <param name="Config">The settings.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record InitializeAutopilotCommand(AutopilotConfig Config) : ClusterCommand;
+public sealed record InitializeAutopilotCommand(AutopilotConfig Config) : ClusterCommand
+{
+    /// <summary>If set, replaces <see cref="ClusterState.CommonVersion"/>, even if a configuration exists.</summary>
+    internal SupportedVersion? CommonVersion { get; init; }
+}
 
 /// <summary>Replaces the autopilot configuration.</summary>
 /// <param name="Config">The settings.</param>

@@ -42,6 +42,12 @@ public sealed class ClusterState
     /// <summary>The highest <see cref="IStateMachine.CodeVersion"/> that a command or a restored state has required.</summary>
     internal int UsedVersion { get; private set; }
 
+    /// <summary>
+    /// What every member supports, for a leader that has restarted and cannot ask a failed server. It is only a lower bound, and
+    /// may differ between servers, because snapshots of older releases omit it. So applying a command must not depend on it.
+    /// </summary>
+    internal SupportedVersion CommonVersion { get; private set; }
+
     /// <summary>The named values of the cluster.</summary>
     internal RecordTable Records { get; } = new();
 
@@ -61,6 +67,7 @@ public sealed class ClusterState
     /// <summary>Writes the first settings, unless settings exist already. Returns whether they were written.</summary>
     public bool Apply(InitializeAutopilotCommand command, LogIndex index)
     {
+        CommonVersion = command.CommonVersion ?? CommonVersion;
         if (Autopilot is not null)
         {
             return false;
@@ -115,6 +122,7 @@ public sealed class ClusterState
         Clock = manifest.Clock;
         IndexShift = manifest.IndexShift;
         UsedVersion = manifest.UsedVersion;
+        CommonVersion = manifest.CommonVersion;
         Records.Restore(manifest.Records, manifest.RecordsIndex);
     }
 

@@ -184,6 +184,7 @@ public sealed class ReplicatedState
             RecordsIndex = Cluster.Records.Index,
             Clock = Cluster.Clock,
             UsedVersion = Cluster.UsedVersion,
+            CommonVersion = Cluster.CommonVersion,
             Skips = skips ?? [],
             IndexShift = Cluster.IndexShift,
         };

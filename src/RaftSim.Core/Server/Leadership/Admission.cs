@@ -6,7 +6,8 @@ namespace RaftSim.Server;
 /// <summary>Leader only: admits initial peers, former members, and servers that request to join.</summary>
 internal sealed class Admission(
     ThisServer self, Reporter events, MemberDirectory members, ServerOutbox outbox, ClusterState state,
-    Compatibility compatibility, CommandGate gate, Discovery discovery, ConfigurationChanges changes, Removals removals)
+    Compatibility compatibility, CommandGate gate, Discovery discovery, ConfigurationChanges changes, Removals removals,
+    CommonVersionRecorder versions)
 {
     private const int NameLengthMax = 256;
 
@@ -62,6 +63,11 @@ internal sealed class Admission(
         }
 
         if (!self.HasNonVoters && !MayJoinAsFutureVoter(envelope, announcement, member, joiner, now))
+        {
+            return false;
+        }
+
+        if (!versions.TryInclude(announcement, now))
         {
             return false;
         }

@@ -7,8 +7,8 @@ namespace RaftSim.Server;
 //    later snapshot. A server with a lower version halts there (Applier.FatalError), regardless of what a leader assumed about
 //    it.
 // 2. Servers halt during a rolling upgrade. A version is first used when all servers in the latest configuration have announced
-//    it, and from then on no older server is admitted. A leader admits servers only after the entries of earlier terms are
-//    applied.
+//    it, to this leader or an earlier one (CommonVersionRecorder), and from then on no older server is admitted. A leader admits
+//    servers only after the entries of earlier terms are applied.
 // 3. A command is applied although its client received a refusal. A session command may arrive twice, but only this leader can
 //    accept the duplicate, and it returns the same refusal.
 // 4. A leader on an older release appends a command without validating it. The forwarding server has validated it, and forwards a
@@ -73,6 +73,11 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
         return command.RequiredVersion > 0 ? CheckVersion(pending, command.RequiredVersion) : null;
     }
 
+    /// <summary>
+    /// Whether a command that was not refused must wait, because the entries of earlier terms may show that a member supports it.
+    /// </summary>
+    public bool MustWait(ClusterCommand command) => command.RequiredVersion > MinimumVersion;
+
     private static ErrorReply Refusal(string text) => new(ServerErrorKind.Refused, text) { Reason = ReasonCode.CommandRefused };
 
     private ErrorReply Refusal(ServerRequest request, int required, string server, int? version)
@@ -108,6 +113,11 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
             return null;
         }
 
+        if (blocker.Version is null && !self.HasAppliedEarlierTerms)
+        {
+            return null;
+        }
+
         ErrorReply refusal = Refusal(pending.Request, required, members.DisplayName(blocker.Server), blocker.Version);
         if (pending is { Request.IsRepeatable: true, ForwardedBy: not null })
         {
@@ -123,10 +133,11 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
 
     private (ServerId Server, int? Version)? FindServerBelow(int required)
     {
+        int common = self.HasAppliedEarlierTerms ? state.CommonVersion.CodeVersion : 0;
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
         {
             int? version = server.Id == self.Id ? self.CodeVersion : members.Find(server)?.Announcement?.CodeVersion;
-            if (version is null || version < required)
+            if ((version ?? common) < required)
             {
                 return (server.Id, version);
             }

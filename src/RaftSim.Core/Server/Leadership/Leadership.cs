@@ -6,11 +6,11 @@ namespace RaftSim.Server;
 internal sealed class Leadership
 {
     private readonly ThisServer _self;
-    private readonly IdGenerator _identities;
     private readonly MemberDirectory _members;
     private readonly ClusterState _state;
     private readonly ConfigurationChanges _configuration;
     private readonly Admission _admission;
+    private readonly CommonVersionRecorder _versions;
     private readonly AutopilotRunner _runner;
     private readonly LeaderClock _clock;
     private readonly TickProposer _ticks;
@@ -25,7 +25,6 @@ internal sealed class Leadership
         StatusReports reports, Applier applier, Compatibility compatibility, Discovery discovery)
     {
         _self = self;
-        _identities = identities;
         _members = members;
         _applier = applier;
         _state = applier.State;
@@ -33,12 +32,13 @@ internal sealed class Leadership
         _configuration = new ConfigurationChanges(self, events, members, Autopilot);
         Removals = new Removals(self, members, clients, _configuration);
         CommandGate gate = new(self, members, _state);
-        _admission = new Admission(
-            self, events, members, outbox, _state, compatibility, gate, discovery, _configuration, Removals);
         _runner = new AutopilotRunner(self, events, members, outbox, reports, Autopilot, _configuration, Removals);
         Transfers = new LeadershipTransfers(self, members, clients);
         _clock = new LeaderClock(self, _state, compatibility);
         Proposer = new Proposer(self, clients, _state, compatibility, _clock, gate);
+        _versions = new CommonVersionRecorder(self, identities, members, _state, Proposer);
+        _admission = new Admission(
+            self, events, members, outbox, _state, compatibility, gate, discovery, _configuration, Removals, _versions);
         _ticks = new TickProposer(self, identities, applier, _clock, Proposer);
         _ticks.RecordInitialWakeTime();
         RestoreSteps = new RestoreSteps(self, identities, members, clients, applier.Restores, compatibility, Proposer);
@@ -91,7 +91,7 @@ internal sealed class Leadership
     /// </summary>
     public bool TryBecomeReady(MonoTime now)
     {
-        if (_isReady || !(_self.BuiltIn?.HasDeliveredThisTerm ?? _self.Raft.HasCommittedThisTerm))
+        if (_isReady || !_self.HasAppliedEarlierTerms)
         {
             return false;
         }
@@ -110,7 +110,7 @@ internal sealed class Leadership
         bool acted = false;
         if (_isReady && _state.Autopilot is null && !_isInitializing)
         {
-            acted = _isInitializing = ProposeInitialSettings(now);
+            acted = _isInitializing = _versions.TryInitialize(now);
         }
 
         if (_isReady && _state.Autopilot is not null && !Autopilot.Driver.IsRunning)
@@ -129,6 +129,16 @@ internal sealed class Leadership
         return (!_awaitsSettings && _runner.Run(now)) || acted;
     }
 
+    /// <summary>Handles the announcement of a server in the configuration.</summary>
+    public void HandleMember(in Envelope envelope, Announcement announcement, MonoTime now)
+    {
+        Autopilot.Driver.ServerAnnounced(envelope.From);
+        if (_isReady && Term == _self.Raft.Term && _self.Raft.Role == RaftRole.Leader)
+        {
+            _versions.HandleAnnouncement(announcement, now);
+        }
+    }
+
     /// <summary>Handles the announcement of a server that is not in the configuration, or not at its address.</summary>
     public void HandleNonMember(in Envelope envelope, Announcement announcement, MonoTime now)
     {
@@ -136,16 +146,6 @@ internal sealed class Leadership
         {
             _runner.RecordAdmission();
         }
-    }
-
-    private bool ProposeInitialSettings(MonoTime now)
-    {
-        InitializeAutopilotCommand command = new(_self.Options.InitialAutopilot)
-        {
-            Id = _identities.NextCommand(_self.Id),
-            Time = _self.WallTimeAt(now),
-        };
-        return Proposer.ProposeInternal(command, now) is not null;
     }
 
     // Updates the addresses of all moved servers in one configuration change. If only the first were updated, the remaining moved

@@ -89,6 +89,11 @@ internal sealed class Proposer(
             return;
         }
 
+        if (gate.MustWait(command))
+        {
+            return;
+        }
+
         command = command is UserCommand or SessionCommand or RestoreCommand ? command with { Clock = clock.Read(now) } : command;
         if (!CommandWire.TryEncode(command, out ReadOnlyMemory<byte> bytes, out string problem))
         {

@@ -70,6 +70,9 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
     /// <summary>Whether the data directory has been read and the server is running.</summary>
     public bool IsStarted => HasConsensus && !IsFailed;
 
+    /// <summary>Leader only: whether the built-in state includes all entries of earlier terms.</summary>
+    public bool HasAppliedEarlierTerms => BuiltIn?.HasDeliveredThisTerm ?? Raft.HasCommittedThisTerm;
+
     /// <summary>Whether the log has no entry, because the server has never belonged to a cluster.</summary>
     public bool HasEmptyLog => Raft.LastIndex == LogIndex.Zero;
 

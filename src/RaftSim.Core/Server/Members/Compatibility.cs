@@ -12,6 +12,12 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
     // cluster's tokens, or has halted already.
     private int UsedLevel => state.Records.Index > LogIndex.Zero ? ClusterCommand.Level : 0;
 
+    // The level of a member that has not announced itself to this leader. Only releases with the cluster time have versions of
+    // the state machine, and no server without one is admitted once a version was used.
+    private int CommonLevel => Math.Max(
+        self.HasAppliedEarlierTerms ? state.CommonVersion.CommandLevel : 0,
+        state.UsedVersion > 0 ? ClusterCommand.ClockLevel : 0);
+
     /// <summary>
     /// Returns why this server and another one can never be in the same cluster; null if they can. Both servers come to the
     /// same result.
@@ -63,9 +69,8 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
     }
 
     /// <summary>
-    /// Refuses a request if a server runs an older version, and leaves the first use of a level waiting while a server's version
-    /// is unknown. Returns false if neither is the case. Later uses must not wait: a leader that has restarted never learns the
-    /// version of a failed server.
+    /// Refuses a request if a server runs an older version, and leaves it waiting while neither an announcement nor the
+    /// replicated state shows that a server supports it. Returns false if neither is the case.
     /// </summary>
     public bool IsWaitingForVersions(PendingRequest pending)
     {
@@ -78,7 +83,7 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
             }
 
             Announcement? announcement = members.Find(server)?.Announcement;
-            if (announcement is null && pending.Request.Level > UsedLevel)
+            if (announcement is null && pending.Request.Level > Math.Max(UsedLevel, CommonLevel))
             {
                 pending.BlockedReason =
                     $"the version of {members.DisplayName(server.Id)} is not known: start it or remove it first";
@@ -93,12 +98,12 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
         return pending.BlockedReason is not null;
     }
 
-    /// <summary>Whether every server in the configuration has announced support for a command level.</summary>
+    /// <summary>Whether every server in the configuration is known to support a command level.</summary>
     public bool IsSupportedByAll(int level)
     {
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
         {
-            if (server.Id != self.Id && (members.Find(server)?.Announcement?.CommandLevel ?? 0) < level)
+            if (server.Id != self.Id && (members.Find(server)?.Announcement?.CommandLevel ?? CommonLevel) < level)
             {
                 return false;
             }

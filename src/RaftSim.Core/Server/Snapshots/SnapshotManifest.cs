@@ -33,6 +33,9 @@ public sealed record SnapshotManifest(
     /// <inheritdoc cref="ClusterState.UsedVersion"/>
     internal int UsedVersion { get; init; }
 
+    /// <inheritdoc cref="ClusterState.CommonVersion"/>
+    internal SupportedVersion CommonVersion { get; init; }
+
     /// <summary>The running checksum of all command results so far. Archives and snapshots of older versions have none.</summary>
     internal RunningChecksum? Checksum { get; init; }
 

@@ -130,7 +130,7 @@ public sealed class JoinScriptTests : FormedClusterTests
         AwaitAdmission(Leader, Cluster.Interval * 2);
     }
 
-    // A member that has failed keeps no server out. The first command that it may not know waits for it in any case.
+    // A member that has failed keeps no server out.
     [Theory]
     [Seeds]
     public void A_server_asks_a_leader_that_does_not_know_the_release_of_a_member(ulong seed)
@@ -143,11 +143,9 @@ public sealed class JoinScriptTests : FormedClusterTests
         Cluster.Start(leader, [0, 1, 2]);
         Cluster.Transfer(Leader, leader);
         StartJoining(leader);
-        SimRequest write = World.Request(leader, new WriteRecordsRequest([new RecordWrite("token", new byte[1])]));
         Cluster.Forbid(() => Cluster.IsConfigured(Visitor, leader), Cluster.Interval * 2, "the server is admitted");
         World.Kill(Follower);
         AwaitAdmission(leader, Cluster.FailureTimeout + Cluster.Interval);
-        DiscoveryCluster.RequireError(write.Reply, $"the version of s{Follower} is not known");
     }
 
     private static EventCode Refusal(EventAction action, ReasonCode reason) => new(action, EventPhase.Refused, reason);

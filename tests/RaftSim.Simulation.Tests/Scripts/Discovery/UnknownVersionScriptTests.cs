@@ -1,10 +1,11 @@
+using RaftSim.Autopilot;
 using RaftSim.Server;
 
 namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>
-/// A leader that started after a member had failed never learns that member's version. This may delay only the first use of a
-/// feature.
+/// A leader that started after a member had failed never hears that member's version. It relies on what earlier
+/// leaders have recorded.
 /// </summary>
 public sealed class UnknownVersionScriptTests : FormedClusterTests
 {
@@ -38,11 +39,85 @@ public sealed class UnknownVersionScriptTests : FormedClusterTests
         DiscoveryCluster.RequireError(Cluster.ReplyTo(World.Request(Leader, Write), Soon), "upgrade it first");
     }
 
-    // Writes a token, and returns a leader that has restarted since the follower failed.
+    [Theory]
+    [Seeds]
+    public void A_failed_member_that_was_downgraded_blocks_the_first_use(ulong seed)
+    {
+        Form(seed);
+        Downgrade(Follower);
+        RequireRefusals(ElectAfterFailure());
+    }
+
+    [Theory]
+    [Seeds]
+    public void A_failed_member_that_was_upgraded_blocks_nothing(ulong seed)
+    {
+        Form(seed);
+        Downgrade(Follower);
+        World.Network.Rewrite = null;
+        World.RunFor(Cluster.Interval + Soon);
+        int leader = ElectAfterFailure();
+        Assert.True(Cluster.Ask<WriteRecordsReply>(leader, Write).Applied);
+        Cluster.Ask<CommandReply>(leader, ScriptedCluster.Note("first"));
+    }
+
+    [Theory]
+    [Seeds]
+    public void An_older_server_that_fails_as_it_is_added_blocks_the_first_use(ulong seed)
+    {
+        const int Joiner = 3;
+        Form(seed);
+        Downgrade(Joiner);
+        Cluster.Start(Joiner, [Joiner], options => options with { Join = [World.AddressOf(Leader)] });
+        Cluster.Await(() => Cluster.IsConfigured(Joiner, Leader), Cluster.Interval * 3, "the server is not admitted");
+        World.Network.Rule = static (_, _, sent) =>
+            sent.Message.Kind == ServerMessageKind.Announcement ? Verdict.Drop : Verdict.Keep;
+        World.Kill(Joiner);
+        World.RunFor(Soon);
+        Cluster.Start(Follower, Members);
+        Cluster.Transfer(Leader, Follower);
+        RequireRefusals(Follower);
+    }
+
+    [Theory]
+    [Seeds]
+    public void A_command_waits_until_a_restarted_leader_has_replayed_its_log(ulong seed)
+    {
+        Form(seed);
+        Cluster.Ask<CommandReply>(Leader, ScriptedCluster.Note("first"));
+        Array.ForEach(Members, World.Kill);
+        World.RunFor(Soon);
+        int[] survivors = [Leader, Follower];
+        Array.ForEach(survivors, server => Cluster.Start(server, Members));
+        SimRequest[] writes = [.. survivors.Select(server => World.Request(server, ScriptedCluster.Note("second")))];
+        Assert.All(writes, write => Cluster.ReplyTo<CommandReply>(write, Duration.Seconds(10)));
+    }
+
+    private void Downgrade(int server)
+    {
+        Cluster.Configure(AutopilotConfig.Default with { CleanupDeadServers = false });
+        Cluster.AlterAnnouncements((from, _, said) => from == server ? said with { CommandLevel = 0, CodeVersion = 0 } : said);
+        World.RunFor(Cluster.Interval + Soon);
+    }
+
+    private void RequireRefusals(int leader)
+    {
+        foreach (ServerRequest request in (ServerRequest[])[ScriptedCluster.Note("first"), Write])
+        {
+            DiscoveryCluster.RequireError(Cluster.ReplyTo(World.Request(leader, request), Duration.Seconds(10)), "is not known");
+        }
+    }
+
     private int ElectAfterFailure(ulong seed)
     {
         Form(seed);
         Cluster.Ask<WriteRecordsReply>(Leader, Write);
+        return ElectAfterFailure();
+    }
+
+    // Returns a leader that has restarted since the follower failed.
+    private int ElectAfterFailure()
+    {
         int leader = 3 - Follower;
         World.Kill(Follower);
         World.RunFor(Soon);

@@ -1,0 +1,69 @@
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+// The recorded version must not exceed that of a member, which would halt at a command that it does not support:
+// 1. It rises only to what every server in the latest configuration has announced.
+// 2. It falls before an older server is added, and when a member announces a downgrade.
+// 3. A leader relies on it only for members that it has not heard from, and only after it has applied all earlier terms.
+// Leaders of 0.4.0 and earlier do not lower it: see docs/LIMITS.md.
+
+/// <summary>Keeps <see cref="ClusterState.CommonVersion"/> up to date, on a leader that is ready.</summary>
+internal sealed class CommonVersionRecorder(
+    ThisServer self, IdGenerator identities, MemberDirectory members, ClusterState state, Proposer proposer)
+{
+    private (Term Term, SupportedVersion Version) _proposed;
+
+    private SupportedVersion Latest => _proposed.Term == self.Raft.Term ? _proposed.Version : state.CommonVersion;
+
+    /// <summary>Proposes the first autopilot settings with the common version. Returns whether the entry was accepted.</summary>
+    public bool TryInitialize(MonoTime now) => TryPropose(LowestOfMembers(), now);
+
+    /// <summary>Records the common version if the announcement of a member has changed it.</summary>
+    public void HandleAnnouncement(Announcement announcement, MonoTime now)
+    {
+        if (SupportedVersion.Of(announcement) != Latest && LowestOfMembers() is var lowest && lowest != Latest)
+        {
+            TryPropose(lowest, now);
+        }
+    }
+
+    /// <summary>Lowers the common version for a server that is about to be added. Returns false if that must wait.</summary>
+    public bool TryInclude(Announcement joiner, MonoTime now)
+    {
+        SupportedVersion lowest = Latest.Min(SupportedVersion.Of(joiner));
+        return lowest == Latest || TryPropose(lowest, now);
+    }
+
+    private SupportedVersion LowestOfMembers()
+    {
+        SupportedVersion lowest = new(ClusterCommand.ClockLevel, self.CodeVersion);
+        foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
+        {
+            if (server.Id != self.Id)
+            {
+                lowest = lowest.Min(members.Find(server)?.Announcement is { } heard ? SupportedVersion.Of(heard) : Latest);
+            }
+        }
+
+        return lowest;
+    }
+
+    // Every release can apply this command, and it leaves existing settings unchanged.
+    private bool TryPropose(SupportedVersion version, MonoTime now)
+    {
+        InitializeAutopilotCommand command = new(self.Options.InitialAutopilot)
+        {
+            Id = identities.NextCommand(self.Id),
+            Time = self.WallTimeAt(now),
+            CommonVersion = version,
+        };
+        if (proposer.ProposeInternal(command, now) is null)
+        {
+            return false;
+        }
+
+        _proposed = (self.Raft.Term, version);
+        return true;
+    }
+}
