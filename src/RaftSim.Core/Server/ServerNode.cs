@@ -100,10 +100,10 @@ public sealed class ServerNode
         ClientRequests clients = new(_events, _outbox, leave);
         _shutdown = new Shutdown(_self, _events, clients, leave);
         _log = new DurableLog(_self, _events, _shutdown, ids, disk);
-        _reports = new StatusReports(_self, _members, _outbox, _log, new LocalChecksums(_self, _events, apply));
 
         InDoubtWrites inDoubt = new(_self, clients.Pending);
         _applier = new Applier(_self, _events, clients, inDoubt, apply);
+        _reports = new StatusReports(_self, _members, _outbox, _log, new LocalChecksums(_self, _events, apply), _applier);
         _snapshots = new Snapshots(_self, _events, ids, _outbox, clients, _shutdown, _log, _applier, _applier.Gate, disk);
 
         Compatibility compatibility = new(_self, _members, clients, _applier.State);
@@ -333,7 +333,7 @@ public sealed class ServerNode
                 _reports.RespondWithStats(envelope, (StatsRequest)body!, now);
                 break;
             case ServerMessageKind.StatsReply:
-                _leadership.Autopilot.HandleStats(envelope, (StatsReply)body!, now);
+                HandleStats(envelope, (StatsReply)body!, now);
                 break;
             case ServerMessageKind.Forward:
                 _requests.AcceptForwarded(envelope, (ForwardedRequest)body!, now);
@@ -351,6 +351,15 @@ public sealed class ServerNode
                 _events.ReportRefusal(EventAction.AcceptMessage, ReasonCode.UnknownMessage,
                     $"a message of an unknown kind came from {envelope.FromAddress}", envelope.From);
                 break;
+        }
+    }
+
+    private void HandleStats(in Envelope envelope, StatsReply reply, MonoTime now)
+    {
+        _leadership.Autopilot.HandleStats(envelope, reply, now);
+        if (_leadership.RestoreSteps.HandleStats(envelope, reply, now))
+        {
+            _requests.AdvanceWaiting(now);
         }
     }
 

@@ -46,6 +46,7 @@ internal static class AutopilotMap
     public static Proto.StatsRequest To(StatsRequest request) => new()
     {
         Round = request.Round,
+        Restore = request.Restore.Value,
         Roster = request.Roster is { } delta ? RosterMap.To(delta) : null,
         Judged = request.Verdict is { } verdict ? ChecksumMap.To(verdict.Sample) : null,
         Divergence = ChecksumMap.To(request.Verdict?.Divergence ?? default),
@@ -53,6 +54,7 @@ internal static class AutopilotMap
 
     public static StatsRequest From(Proto.StatsRequest request) => new(request.Round)
     {
+        Restore = new(request.Restore),
         Roster = request.Roster is { } delta ? RosterMap.From(delta) : null,
         Verdict = request.Judged is { } sample ? new(ChecksumMap.From(sample), ChecksumMap.From(request.Divergence)) : null,
     };
@@ -64,6 +66,7 @@ internal static class AutopilotMap
         Checksums = { reply.Checksums.Select(ChecksumMap.To) },
         IsDiskFull = reply.IsDiskFull,
         FreeBytesPlusOne = reply.FreeBytes + 1 ?? 0,
+        Restore = reply.Restore is { } status ? SnapshotMap.To(status) : null,
         RosterVersion = reply.RosterVersion,
     };
 
@@ -72,6 +75,7 @@ internal static class AutopilotMap
         Checksums = [.. reply.Checksums.Take(ChecksumReport.SamplesMax).Select(ChecksumMap.From)],
         IsDiskFull = reply.IsDiskFull,
         FreeBytes = reply.FreeBytesPlusOne > 0 ? reply.FreeBytesPlusOne - 1 : null,
+        Restore = reply.Restore is { } status ? SnapshotMap.From(status) : null,
         RosterVersion = reply.RosterVersion,
     };
 

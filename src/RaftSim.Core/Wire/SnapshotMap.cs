@@ -72,6 +72,30 @@ internal static class SnapshotMap
     public static SavedPartReply From(Proto.SavedPartReply part) => new(
         part.Save, part.Part, new(new(part.Index), new(part.Term)), part.Content.Memory, part.IsLast, part.StateMachine);
 
+    public static Proto.RestoreStatus To(RestoreStatus status)
+    {
+        Proto.RestoreStatus result = new()
+        {
+            Restore = status.Restore.Value,
+            Applied = status.Applied.Value,
+            IsApplying = status.IsApplying,
+            VerifiedParts = status.VerifiedParts,
+        };
+        if (status.Error is { } error)
+        {
+            result.Error = error;
+        }
+
+        return result;
+    }
+
+    public static RestoreStatus From(Proto.RestoreStatus status) => new(new(status.Restore), new(status.Applied))
+    {
+        IsApplying = status.IsApplying,
+        VerifiedParts = status.VerifiedParts,
+        Error = status.HasError ? status.Error : null,
+    };
+
     public static Proto.RestoreCommand To(RestoreStep step, ReadOnlyMemory<byte> payload) => new()
     {
         Verb = (uint)step.Verb,

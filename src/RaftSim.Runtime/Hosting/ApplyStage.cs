@@ -23,6 +23,7 @@ internal sealed class ApplyStage : IApplyStage
     private readonly Lock _sourcesLock = new();
     private ulong _readingSnapshot;
     private readonly Thread _thread;
+    private ulong _polledRestore;
     private volatile bool _isStopping;
     private volatile ChecksumReport _checksums = ChecksumReport.Empty;
 
@@ -149,6 +150,9 @@ internal sealed class ApplyStage : IApplyStage
         return _checksums;
     }
 
+    /// <inheritdoc/>
+    void IApplyStage.RecordRestorePoll(LogIndex restore) => Volatile.Write(ref _polledRestore, restore.Value);
+
     /// <summary>Stops after the command in progress. Must be called only after the last submission.</summary>
     public void Stop()
     {
@@ -237,9 +241,8 @@ internal sealed class ApplyStage : IApplyStage
             results[i] = _runner.Apply(entries[i]);
             Observer?.Applied(entries[i], results[i]);
 
-            // Only a rejection by the leader aborts a restore. Followers and log replay must apply what is committed.
-            if (entries[i].Restore is { Verb: < RestoreVerb.Commit } && results[i].Outcome == ApplyOutcome.Applied
-                && IsLeaderInTerm(entries[i].Term) && HeapHeadroom.FindShortage() is { } shortage)
+            if (entries[i].Restore is { Verb: < RestoreVerb.Commit } step && results[i].Outcome == ApplyOutcome.Applied
+                && HeapHeadroom.FindShortage(CanAbortRestore(step, entries[i].Term)) is { } shortage)
             {
                 results[i] = _runner.RejectRestore(entries[i].Index, shortage);
             }
@@ -248,6 +251,9 @@ internal sealed class ApplyStage : IApplyStage
         Metrics?.EndApply(startedAt);
         Post(ServerInput.Applied(through, results));
     }
+
+    private bool CanAbortRestore(RestoreStep step, Term term) =>
+        IsLeaderInTerm(term) || (step.Verb != RestoreVerb.Begin && step.Restore.Value == Volatile.Read(ref _polledRestore));
 
     private void RunQuery(ulong id, QueryRequest request)
     {

@@ -10,13 +10,17 @@ internal static class HeapHeadroom
     private const long ReserveBytesMax = 24 << 20;
 
     /// <summary>Returns a description if less than the reserve is free even after a full collection.</summary>
-    public static string? FindShortage()
+    /// <param name="canAbort">
+    /// Whether a rejection aborts the restore. Otherwise, as in log replay, the restore may be committed, so it gets half of the
+    /// reserve. It may also have been aborted, and must then not exhaust the heap.
+    /// </param>
+    public static string? FindShortage(bool canAbort)
     {
         // The limit applies to committed memory, which includes fragmentation and free regions. Both figures are as of the last
         // collection, so the present size of the objects is checked, too.
         GCMemoryInfo last = GC.GetGCMemoryInfo();
         long limit = last.TotalAvailableMemoryBytes;
-        long usable = limit - Math.Min(ReserveBytesMax, limit / 8);
+        long usable = limit - (Math.Min(ReserveBytesMax, limit / 8) / (canAbort ? 1 : 2));
         if (Math.Max(last.TotalCommittedBytes, GC.GetTotalMemory(forceFullCollection: false) + last.FragmentedBytes) <= usable)
         {
             return null;

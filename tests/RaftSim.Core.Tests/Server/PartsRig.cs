@@ -37,7 +37,7 @@ internal sealed class PartsRig : ITransport, IServerEvents, IDisk, IApplyStage
         _applier = new Applier(Self, events, callers, new InDoubtWrites(Self, callers.Pending), this);
         Compatibility compatibility = new(Self, members, callers, _applier.State);
         Discovery = new Discovery(Self, events, identities, members, outbox, log, departure, compatibility);
-        StatusReports reports = new(Self, members, outbox, log, new LocalChecksums(Self, events, this));
+        StatusReports reports = new(Self, members, outbox, log, new LocalChecksums(Self, events, this), _applier);
         Leadership = new Leadership(
             Self, events, identities, members, outbox, callers, reports, _applier, compatibility, Discovery);
         _changes = new StatusChanges(Self, events, members, Leadership.Autopilot);

@@ -18,6 +18,9 @@ internal sealed class ProcessCluster(string engine) : IAsyncDisposable
     /// <summary>The positions of the servers.</summary>
     public static int[] All => [0, 1, 2];
 
+    /// <summary>The environment variables of the servers that are started from now on.</summary>
+    public Dictionary<string, string> Variables { get; } = new(StringComparer.Ordinal);
+
     /// <summary>The latest process of a server.</summary>
     public ChildServer this[int server] => _servers[server]!;
 
@@ -25,7 +28,7 @@ internal sealed class ProcessCluster(string engine) : IAsyncDisposable
     public Task StartAsync(int[] servers, params string[] options) => Task.WhenAll(servers.Select(async server =>
     {
         await (_servers[server]?.DisposeAsync() ?? ValueTask.CompletedTask);
-        _servers[server] = ChildServer.Start(_folder.Path,
+        _servers[server] = ChildServer.Start("raftsim.dll", _folder.Path, Variables,
         [
             "server", "--engine", engine, "--name", $"s{server + 1}", "--data-dir", FolderOf(server),
             "--http", $"127.0.0.1:{_ports[server]}", "--rpc", AddressOf(server), "--cleanup-dead-servers", "false",

@@ -36,7 +36,7 @@ internal sealed class Applier
         _inDoubtWrites = inDoubtWrites;
         State.Records.Limits = self.Options.StateLimits;
         Gate = new SkipGate(self, events, apply);
-        Restores = new RestoreProgress(self, events, _replicated);
+        Restores = new RestoreProgress(self, events, _replicated, apply);
     }
 
     /// <summary>The built-in replicated state, which includes every entry up to <see cref="Submitted"/>.</summary>
@@ -136,7 +136,7 @@ internal sealed class Applier
                 : throw new InvariantException($"the apply stage has no result for index {awaited.Index}");
             if (_clients.Pending.Find(awaited.Command) is { } pending)
             {
-                _clients.Complete(pending, CommandReplies.Of(pending.Request, result, awaited.Shift));
+                _clients.Complete(pending, ReplyTo(pending, result, awaited.Shift));
             }
         }
 
@@ -203,6 +203,16 @@ internal sealed class Applier
         }
 
         _inDoubtWrites.RecordSnapshotInstall(last.Term);
+    }
+
+    // The other servers may accept a state that this follower rejects, so the client needs its name.
+    private ServerReply ReplyTo(PendingRequest pending, in ApplyResult result, ulong shift)
+    {
+        ServerReply reply = CommandReplies.Of(pending.Request, result, shift);
+        return reply is ErrorReply error
+            && pending is { Stage: PendingStage.Forwarded, Request: RestoreSnapshotRequest { Step.Verb: not RestoreVerb.Begin } }
+            ? error with { Text = RestoreStatus.DescribeRejection(_self.Options.Name, error.Text) }
+            : reply;
     }
 
     private void Commit(in LogEntry entry)
@@ -273,6 +283,12 @@ internal sealed class Applier
             QueueForStateMachine(forStateMachine, pending);
             if (command is RestoreCommand step)
             {
+                if (step.Step.Verb == RestoreVerb.Verify)
+                {
+                    // The restore waits for the verdicts of the followers.
+                    AnnounceCommit();
+                }
+
                 Restores.RecordStep(step, entry.Index);
                 ReportSettings(step.Step.Verb == RestoreVerb.Commit && State.ModifyIndex == entry.Index);
             }

@@ -78,6 +78,9 @@ public interface IApplyStage
     /// </summary>
     internal ChecksumReport PollChecksums(ChecksumPoll poll) => ChecksumReport.Empty;
 
+    /// <summary>Records that the leader asks for this server's verdict on a restore, so that a rejection aborts it.</summary>
+    internal void RecordRestorePoll(LogIndex restore) { }
+
     /// <summary>
     /// Queues commands in log order. Once they are applied, the stage must report everything up to <paramref name="through"/>
     /// as applied, with one result for each of <paramref name="entries"/>, even if there are no entries.

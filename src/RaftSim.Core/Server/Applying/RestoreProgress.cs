@@ -5,14 +5,20 @@ namespace RaftSim.Server;
 /// <summary>
 /// Tracks an operator's restore through the log, and holds the verdict of this server's state machine on the saved state.
 /// </summary>
-internal sealed class RestoreProgress(ThisServer self, Reporter events, ReplicatedState replicated)
+internal sealed class RestoreProgress(ThisServer self, Reporter events, ReplicatedState replicated, IApplyStage apply)
 {
+    // A status must fit into a small message.
+    private const int ErrorBytesMax = 500;
+
     // The verdict of this server's own state machine on a restore, after all its parts are written. A client on another server
     // may receive the verdict of that server's state machine first, and then request the commit too early. A verdict applies to a
     // specific part count: it is void if more parts were written since.
     private ((LogIndex Restore, ulong Parts) State, LogIndex Index) _verifying;
     private (LogIndex Restore, ulong Parts) _verified;
     private string? _error;
+
+    // The state machine's first rejection of a step of a restore.
+    private (LogIndex Restore, string? Error) _rejected;
 
     /// <summary>The restore that is in progress; <see langword="null"/> for none.</summary>
     public LogRestore? Current => replicated.Restoring;
@@ -61,6 +67,22 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
         return false;
     }
 
+    /// <summary>Returns this server's status, for a leader that asks about a restore.</summary>
+    public RestoreStatus Report(LogIndex asked, LogIndex applied, LogIndex submitted)
+    {
+        if (asked > LogIndex.Zero)
+        {
+            apply.RecordRestorePoll(asked);
+        }
+
+        return new(Current?.Id ?? LogIndex.Zero, applied)
+        {
+            IsApplying = applied < submitted,
+            VerifiedParts = IsOpen(_verified.Restore) ? _verified.Parts : 0,
+            Error = IsOpen(_rejected.Restore) ? _rejected.Error : null,
+        };
+    }
+
     /// <summary>Records a committed step.</summary>
     public void RecordStep(RestoreCommand command, LogIndex index)
     {
@@ -80,6 +102,7 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
     /// <summary>Looks for the verdict among the results of the state machine.</summary>
     public void RecordApplied(LogIndex through, IReadOnlyList<ApplyResult> results)
     {
+        RecordRejection(results);
         if (!IsVerifying || _verifying.Index > through)
         {
             return;
@@ -103,6 +126,24 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
         ServerEventKind.Snapshot,
         new(EventAction.RestoreState, EventPhase.Dropped),
         $"an unfinished restore was aborted: {reason}");
+
+    private void RecordRejection(IReadOnlyList<ApplyResult> results)
+    {
+        if (Current is not { } restore || _rejected.Restore == restore.Id)
+        {
+            return;
+        }
+
+        foreach (ApplyResult result in results)
+        {
+            if (result.Outcome == ApplyOutcome.RestoreRefused && result.Index > restore.Id)
+            {
+                ReadOnlySpan<byte> error = result.Result.Span;
+                _rejected = (restore.Id, Encoding.UTF8.GetString(error[..Math.Min(error.Length, ErrorBytesMax)]));
+                return;
+            }
+        }
+    }
 
     private void RecordCompleted(LogIndex index)
     {

@@ -130,8 +130,8 @@ public sealed class SessionMachine(IStateMachine machine)
     public ISnapshotSink BeginRestore() => BeginRestore(_sessions);
 
     /// <summary>
-    /// Records that the state machine cannot accept a step before the commit. On the leader, this rejects the restore.
-    /// On another server, it matters only if the restore is committed anyway.
+    /// Records that the state machine cannot accept a step before the commit. The leader then refuses the restore.
+    /// If it is committed anyway, this server stops.
     /// </summary>
     internal ApplyResult RejectRestore(LogIndex index, string error)
     {

@@ -78,6 +78,12 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
     /// </summary>
     public bool MustWait(ClusterCommand command) => command.RequiredVersion > MinimumVersion;
 
+    /// <summary>Returns the refusal for a version that a member may lack, without approving it otherwise.</summary>
+    public ErrorReply? VersionRefusal(ServerRequest request, int required) =>
+        required > MinimumVersion && FindServerBelow(required) is { } blocker
+            ? Refusal(request, required, members.DisplayName(blocker.Server), blocker.Version)
+            : null;
+
     private static ErrorReply Refusal(string text) => new(ServerErrorKind.Refused, text) { Reason = ReasonCode.CommandRefused };
 
     private ErrorReply Refusal(ServerRequest request, int required, string server, int? version)

@@ -41,7 +41,8 @@ internal sealed class Leadership
             self, events, members, outbox, _state, compatibility, gate, discovery, _configuration, Removals, _versions);
         _ticks = new TickProposer(self, identities, applier, _clock, Proposer);
         _ticks.RecordInitialWakeTime();
-        RestoreSteps = new RestoreSteps(self, identities, members, clients, applier.Restores, compatibility, Proposer);
+        RestoreSteps = new RestoreSteps(
+            self, identities, members, outbox, clients, applier.Restores, compatibility, gate, Proposer);
     }
 
     public LeaderAutopilot Autopilot { get; }

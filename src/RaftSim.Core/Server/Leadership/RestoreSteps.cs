@@ -6,8 +6,8 @@ namespace RaftSim.Server;
 // Each step of a restore is a command in the log, and the state changes when the last step is applied. So consensus itself is
 // unchanged: the state changes on every server at the same index, or on none. Failure modes, and why they cannot occur:
 // 1. State machine safety, if one server committed a restore and another did not. The outcome depends only on the log: the steps,
-//    and the term of each (LogRestore). The leader proposes the commit only after its own state machine has accepted the whole
-//    state, so a server that cannot accept it is faulty and halts.
+//    and the term of each (LogRestore). The leader proposes the commit only after the whole state was accepted by its own state
+//    machine, by a majority, and by every follower that keeps up (RestorePoll). Any other server that cannot accept it halts.
 // 2. A restart or a snapshot mid-restore. No server takes a snapshot during a restore, so a server that restarts replays all
 //    steps. An idle restore is aborted by its leader, or by the next leader's first entry. So snapshots and log compaction
 //    resume.
@@ -16,14 +16,18 @@ namespace RaftSim.Server;
 
 /// <summary>Proposes the steps by which an operator replaces the replicated state with a saved one.</summary>
 internal sealed class RestoreSteps(
-    ThisServer self, IdGenerator identities, MemberDirectory members, ClientRequests clients, RestoreProgress restores,
-    Compatibility compatibility, Proposer proposer)
+    ThisServer self, IdGenerator identities, MemberDirectory members, ServerOutbox outbox, ClientRequests clients,
+    RestoreProgress restores, Compatibility compatibility, CommandGate gate, Proposer proposer)
 {
     // The source cluster kept running after the state was saved, and its clients know those indexes as fencing tokens and watch
     // positions. So this cluster continues far above them.
     private const ulong IndexGap = 1_000_000_000;
 
+    // How long a new leader waits for the free space of a server. A longer wait would exceed the default RpcHoldTimeout.
+    private static readonly Duration _statsTimeout = Duration.Seconds(1);
+
     private LogIndex _lastStep;
+    private RestorePoll? _poll;
 
     /// <summary>When an idle restore is aborted.</summary>
     public MonoTime NextDeadline { get; private set; } = MonoTime.Never;
@@ -33,6 +37,12 @@ internal sealed class RestoreSteps(
     {
         if (request.Step.Verb == RestoreVerb.Begin && compatibility.IsWaitingForVersions(pending))
         {
+            return;
+        }
+
+        if (request.Step is { Verb: RestoreVerb.Begin, Bytes: > 0 } && AwaitsStats(now))
+        {
+            pending.BlockedReason = "the new leader does not know the free disk space of all servers yet: try again";
             return;
         }
 
@@ -61,6 +71,11 @@ internal sealed class RestoreSteps(
             return;
         }
 
+        if (request.Step.Verb is RestoreVerb.Write or RestoreVerb.Commit && !CheckFollowers(pending, request.Step, now))
+        {
+            return;
+        }
+
         bool commits = request.Step.Verb == RestoreVerb.Commit && restores.IsOpen(request.Step.Restore);
         LogIndex saved = request.Step.SavedIndex + (commits && IsFromOtherCluster(restores.Current!.Manifest) ? IndexGap : 0);
         RestoreCommand step = new(request.Step with { SavedIndex = saved }, request.Payload)
@@ -72,12 +87,19 @@ internal sealed class RestoreSteps(
         proposer.Propose(pending, step, now);
     }
 
+    /// <summary>Handles a server's response to a stats request. Returns whether waiting steps should be retried.</summary>
+    public bool HandleStats(in Envelope envelope, StatsReply reply, MonoTime now)
+    {
+        members.SenderOf(envelope)!.StatsTerm = self.Raft.Term;
+        return reply.Round == 0 && _poll is not null && _poll.Record(envelope, reply.Restore, now);
+    }
+
     /// <summary>Leader only: aborts an idle restore. A client that has disconnected must not block log compaction.</summary>
     public bool AbortIfIdle(MonoTime now)
     {
         if (restores.Current is not { } restore)
         {
-            NextDeadline = MonoTime.Never;
+            Stop();
             return false;
         }
 
@@ -103,7 +125,58 @@ internal sealed class RestoreSteps(
     }
 
     /// <summary>Stops watching the restore, because the term has ended.</summary>
-    public void Stop() => NextDeadline = MonoTime.Never;
+    public void Stop()
+    {
+        NextDeadline = MonoTime.Never;
+        _poll = null;
+    }
+
+    // Returns whether a step may be proposed. Otherwise refuses the request, or leaves it waiting.
+    private bool CheckFollowers(PendingRequest pending, RestoreStep step, MonoTime now)
+    {
+        // A step of any other restore has no effect.
+        if (restores.Current is not { } restore || restore.Id != step.Restore || restore.Term != self.Raft.Term)
+        {
+            return true;
+        }
+
+        if (_poll?.Restore != restore)
+        {
+            _poll = new RestorePoll(self, members, outbox, restore);
+        }
+
+        _poll.Send(step.Verb, now);
+
+        // An older state machine may fail to read the state, but the version explains that better.
+        string? error = _poll.FindRejection();
+        if (error is not null && gate.VersionRefusal(pending.Request, restore.Manifest?.UsedVersion ?? 0) is { } tooOld)
+        {
+            clients.Complete(pending, tooOld);
+            return false;
+        }
+
+        if (error is null && step.Verb == RestoreVerb.Commit)
+        {
+            if (_poll.IsPending(step.Number, now))
+            {
+                NextDeadline = now + SnapshotExports.IdleTimeout;
+                return false;
+            }
+
+            error = _poll.CheckMajority(step.Number);
+        }
+
+        if (error is not null)
+        {
+            clients.Complete(pending, new ErrorReply(ServerErrorKind.Refused, error));
+        }
+
+        return error is null;
+    }
+
+    private bool AwaitsStats(MonoTime now) => now - members.LeaderSince < _statsTimeout
+        && self.Raft.Configuration.Servers.ToArray().Any(
+            server => server.Id != self.Id && members.Find(server)?.StatsTerm != self.Raft.Term);
 
     private bool IsFromOtherCluster(SnapshotManifest? saved)
     {

@@ -39,6 +39,9 @@ public sealed class Member
     /// <summary>The free space that it last reported to this server, if any.</summary>
     internal long? FreeBytes { get; set; }
 
+    /// <summary>The term in which this server last received its stats.</summary>
+    internal Term StatsTerm { get; set; }
+
     /// <summary>
     /// When its latest response to this server arrived, which proves two-way connectivity; <see langword="null"/> if never.
     /// </summary>

@@ -6,7 +6,7 @@ namespace RaftSim.Server;
 
 /// <summary>Builds reports on this server, the other members and the configuration, with or without a leader.</summary>
 internal sealed class StatusReports(
-    ThisServer self, MemberDirectory members, ServerOutbox outbox, DurableLog log, LocalChecksums checksums)
+    ThisServer self, MemberDirectory members, ServerOutbox outbox, DurableLog log, LocalChecksums checksums, Applier applier)
 {
     public LocalChecksums Checksums => checksums;
 
@@ -75,6 +75,9 @@ internal sealed class StatusReports(
                 Checksums = checksums.Latest.Samples,
                 IsDiskFull = log.IsDiskFull,
                 FreeBytes = self.FreeBytes(),
+                Restore = request.Round == 0
+                    ? applier.Restores.Report(request.Restore, applier.Applied, applier.Submitted)
+                    : null,
                 RosterVersion = members.Roster.Version,
             }));
     }

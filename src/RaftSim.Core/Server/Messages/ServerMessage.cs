@@ -219,6 +219,9 @@ public sealed record StatsRequest(ulong Round)
 
     /// <summary>The leader's checksum verdict on the receiver's state; <see langword="null"/> if there is none.</summary>
     internal ChecksumVerdict? Verdict { get; init; }
+
+    /// <summary>In round 0: the restore that the leader asks about; zero for none.</summary>
+    internal LogIndex Restore { get; init; }
 }
 
 /// <summary>A server's stats.</summary>
@@ -235,6 +238,9 @@ public sealed record StatsReply(ulong Round, ServerStats Stats)
 
     /// <summary>The version of the leader's roster that the server has.</summary>
     internal ulong RosterVersion { get; init; }
+
+    /// <summary>Set in round 0, except by servers of 0.4.0 and earlier.</summary>
+    internal RestoreStatus? Restore { get; init; }
 
     /// <inheritdoc cref="ChecksumReport.Samples"/>
     internal IReadOnlyList<ChecksumSample> Checksums { get; init; } = [];

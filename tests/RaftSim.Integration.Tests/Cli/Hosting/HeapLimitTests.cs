@@ -1,5 +1,8 @@
 using RaftSim.Client;
 using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Integration.Tests.Http;
+using RaftSim.Runtime;
+using RaftSim.Variables;
 
 namespace RaftSim.Integration.Tests.Cli;
 
@@ -52,5 +55,50 @@ public sealed class HeapLimitTests : IDisposable
 
         Assert.Equal(Variables + 1, await client.ListVariablesAsync().CountAsync());
         await server.StopAsync();
+    }
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_restore_that_fits_only_the_leader_fails_and_the_followers_run_on(string engine)
+    {
+        string[] options = ["--request-timeout", "10m"];
+        await using ProcessCluster cluster = new(engine);
+        await cluster.StartAsync([0], options);
+        cluster.Variables["DOTNET_GCHeapHardLimit"] = $"{HeapBytes:x}";
+        await cluster.StartAsync([1, 2], options);
+        await SaveOversizedStateAsync("large.snap");
+        string address = cluster.UrlOf(0);
+        string leader = (await cluster.HealthyAsync(0)).Voters[0];
+        await InProcess.EndAsync(
+            0, _folder.Path, null, "operator", "raft", "transfer-leadership", "-address", address, "-peer-id", leader);
+
+        (_, string error) = await InProcess.EndAsync(
+            1, _folder.Path, null, "operator", "snapshot", "restore", "-address", address, "large.snap");
+        Assert.Matches("heap limit of 192 MiB|OutOfMemory|Insufficient memory", error);
+
+        // A restart may replay the parts of the aborted restore.
+        await cluster.StartAsync([2], options);
+        foreach (int server in ProcessCluster.All)
+        {
+            using ClusterClient client =
+                new(new ClusterClientOptions { Address = cluster.UrlOf(server), RetryTime = Quick.SafetyNet });
+            await client.PutVariableAsync("after", new Dictionary<string, string> { ["k"] = "v" });
+            Assert.Equal(1, await client.ListVariablesAsync().CountAsync());
+        }
+    }
+
+    private async Task SaveOversizedStateAsync(string file)
+    {
+        await using ServerHost source = Quick.Alone(new VariableStore(), Quick.NoRequestTimeout);
+        await source.StartAsync();
+        await using ApiServer api = await ApiServer.StartAsync(source);
+        string body = $$$"""{"Items":{"k":"{{{new string('x', Characters)}}}"}}""";
+        for (int i = 0; i < 2 * Variables; i++)
+        {
+            await api.SendAsync("PUT", $"/v1/var/v{i}", body);
+        }
+
+        await using FileStream archive = File.Create(Path.Combine(_folder.Path, file));
+        await new RaftClient(source).SaveAsync(archive);
     }
 }

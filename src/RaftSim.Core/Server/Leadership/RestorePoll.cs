@@ -1,0 +1,119 @@
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Leader only: asks the followers whether their state machines accept a restore. A follower that does not, for example because
+/// it has less memory than the leader, would halt at the commit.
+/// </summary>
+internal sealed class RestorePoll(ThisServer self, MemberDirectory members, ServerOutbox outbox, LogRestore restore)
+{
+    private static readonly Duration _interval = Duration.Milliseconds(25);
+
+    // One step may take long, but a state machine that hangs must not block log compaction for ever.
+    private static readonly Duration _applyTimeout = Duration.Seconds(300);
+
+    // The status is null for a server of 0.4.0 or earlier, which cannot report one.
+    private readonly SortedDictionary<ServerId, (RestoreStatus? Status, MonoTime ChangedAt)> _responses = [];
+    private MonoTime? _sentAt;
+    private MonoTime? _commitRequestedAt;
+
+    public LogRestore Restore => restore;
+
+    /// <summary>Asks all followers, unless that was just done.</summary>
+    public void Send(RestoreVerb verb, MonoTime now)
+    {
+        if (verb == RestoreVerb.Commit && _commitRequestedAt is null)
+        {
+            _commitRequestedAt = now;
+        }
+        else if (now - _sentAt < _interval)
+        {
+            return;
+        }
+
+        _sentAt = now;
+        foreach (ConfiguredServer server in Followers())
+        {
+            Ask(server);
+        }
+    }
+
+    /// <summary>Records a follower's response. A rejection is final. Returns whether a commit may depend on it.</summary>
+    public bool Record(in Envelope envelope, RestoreStatus? status, MonoTime now)
+    {
+        bool isMember = self.Raft.Configuration.TryFind(envelope.From, out ConfiguredServer server)
+            && server.Disk == envelope.FromDisk && members.Addresses.IsAt(server, envelope.FromAddress);
+        if (!isMember || (_responses.ContainsKey(server.Id) && (StatusOf(server) == status || ErrorOf(server) is not null)))
+        {
+            return false;
+        }
+
+        _responses[server.Id] = (status, now);
+        if (_commitRequestedAt is not null && status is { VerifiedParts: 0, Error: null })
+        {
+            // A follower verifies just after the leader, so one that makes progress may be done by now.
+            Ask(server);
+        }
+
+        return _commitRequestedAt is not null;
+    }
+
+    /// <summary>Returns the rejection by a follower, with its name; <see langword="null"/> if there is none.</summary>
+    public string? FindRejection()
+    {
+        foreach (ConfiguredServer server in Followers())
+        {
+            if (ErrorOf(server) is { } error)
+            {
+                return RestoreStatus.DescribeRejection(members.DisplayName(server.Id), error);
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Whether the commit must wait for a follower. It waits for none that has failed or makes no progress.</summary>
+    public bool IsPending(ulong parts, MonoTime now)
+    {
+        foreach (ConfiguredServer server in Followers())
+        {
+            (RestoreStatus? status, MonoTime changedAt) = _responses.GetValueOrDefault(server.Id);
+            Duration timeout = status is { IsApplying: true } ? _applyTimeout : self.Options.FailureTimeout;
+            if (!HasAccepted(server, parts) && members.IsAlive(server, now)
+                && now - MonoTime.Max(changedAt, _commitRequestedAt ?? now) < timeout)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Returns an error unless the voters that have accepted the state are a majority.</summary>
+    public string? CheckMajority(ulong parts)
+    {
+        ConfiguredServer[] voters =
+            [.. self.Raft.Configuration.Servers.ToArray().Where(static server => server.Suffrage == Suffrage.Voter)];
+        ConfiguredServer[] missing = Array.FindAll(voters, server => server.Id != self.Id && !HasAccepted(server, parts));
+        return 2 * missing.Length < voters.Length
+            ? null
+            : "a majority of the voters must verify the state, but there is no result from "
+                + string.Join(", ", missing.Select(server => members.DisplayName(server.Id)));
+    }
+
+    private void Ask(in ConfiguredServer server) =>
+        outbox.Send(server, Lane.Datagram, ServerMessage.Of(new StatsRequest(0) { Restore = restore.Id }));
+
+    private IEnumerable<ConfiguredServer> Followers() =>
+        self.Raft.Configuration.Servers.ToArray().Where(server => server.Id != self.Id);
+
+    private RestoreStatus? StatusOf(in ConfiguredServer server) => _responses.GetValueOrDefault(server.Id).Status;
+
+    private string? ErrorOf(in ConfiguredServer server) =>
+        StatusOf(server) is { } status && status.Restore == restore.Id ? status.Error : null;
+
+    private bool HasAccepted(in ConfiguredServer server, ulong parts) => StatusOf(server) is { } status
+        ? status.Restore == restore.Id && status.VerifiedParts == parts
+        : _responses.ContainsKey(server.Id);
+}
