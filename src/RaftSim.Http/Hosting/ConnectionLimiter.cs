@@ -19,13 +19,13 @@ namespace RaftSim.Http;
 /// <param name="time">The clock for idle times.</param>
 internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, ILogger logger, TimeProvider time) : IStartupFilter
 {
-    // An estimate of the work items through which a received request passes before it reaches the middleware.
-    private const int RequestHops = 4;
-
     private static readonly TimeSpan _warnInterval = TimeSpan.FromMinutes(1);
 
     // The idle time before eviction. Until then, a request may be in transit, or a response not yet flushed.
     private static readonly TimeSpan _idleMin = TimeSpan.FromSeconds(1);
+
+    // Bytes without a request restart the idle time only this often, so that a client cannot keep its slot with single bytes.
+    private static readonly TimeSpan _renewInterval = TimeSpan.FromSeconds(10);
 
     private readonly Lock _gate = new();
 
@@ -41,9 +41,6 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
     private int _blockingAnonymous;
     private int _querying;
     private long? _warnedAt;
-
-    // When the last wait for the thread pool's queue began. Only idle time before it counts for an eviction.
-    private long _drainedAt;
 
     /// <summary>
     /// Counts a request as a blocking query until it ends. Returns a 429 response if there are too many. There is no limit in
@@ -86,26 +83,17 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
     {
         Slot slot = new(connection);
         connection.Features.Set(slot);
+        if (connection.Features.Get<IConnectionSocketFeature>()?.Socket is { } socket)
+        {
+            slot.Input = new ConnectionInput(connection.Transport, socket, () => RecordReceived(slot));
+            connection.Transport = slot.Input;
+        }
+
         while (Acquire(slot) is (Task freed, TimeSpan wait))
         {
-            if (wait > TimeSpan.Zero)
-            {
-                Task changed = freed.WaitAsync(wait, time, closing);
-                Warn($"all {slotsMax} connections are in use");
-                await changed.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-            else
-            {
-                // A connection also looks idle while its request is in the thread pool's queue, which is long under overload.
-                long start = time.GetTimestamp();
-                for (int hop = 0; hop < RequestHops; hop++)
-                {
-                    await Task.Yield();
-                }
-
-                _drainedAt = start;
-            }
-
+            Task changed = freed.WaitAsync(wait, time, closing);
+            Warn($"all {slotsMax} connections are in use");
+            await changed.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (closing.IsCancellationRequested)
             {
                 return false;
@@ -140,7 +128,6 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
     private static partial void LogRefusal(ILogger logger, string reason);
 
     // Takes a slot, evicting an idle connection if needed. If none is available, returns the task to await and a timeout.
-    // The timeout is zero if an eviction only waits for the thread pool's queue to drain.
     private (Task Freed, TimeSpan Wait)? Acquire(Slot slot)
     {
         Slot? evicted = null;
@@ -148,17 +135,11 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
         {
             if (_open == slotsMax)
             {
-                evicted = _idle.First?.Value;
-                TimeSpan wait = _idleMin - (evicted is null ? TimeSpan.Zero : time.GetElapsedTime(evicted.ActiveAt));
-                if (wait.TotalMilliseconds >= 1)
+                evicted = FindEvictable(out TimeSpan wait);
+                if (evicted is null)
                 {
                     _slotFreed = new(TaskCreationOptions.RunContinuationsAsynchronously);
                     return (_slotFreed.Task, wait);
-                }
-
-                if ((_idleMin - time.GetElapsedTime(evicted!.ActiveAt, _drainedAt)).TotalMilliseconds >= 1)
-                {
-                    return (Task.CompletedTask, TimeSpan.Zero);
                 }
             }
 
@@ -170,6 +151,51 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
 
         evicted?.Connection.Abort(new ConnectionAbortedException("Evicted to admit a new connection."));
         return null;
+    }
+
+    // After a pause or under overload, a connection looks idle although its request has arrived.
+    private Slot? FindEvictable(out TimeSpan wait)
+    {
+        while (_idle.First?.Value is { } oldest)
+        {
+            wait = _idleMin - time.GetElapsedTime(oldest.ActiveAt);
+            if (wait.TotalMilliseconds >= 1)
+            {
+                return null;
+            }
+
+            if (oldest.Input?.IsWaitingForClient() != false)
+            {
+                return oldest;
+            }
+
+            RestartIdleTime(oldest);
+        }
+
+        wait = _idleMin;
+        return null;
+    }
+
+    // The server may have been late to read these bytes. A TLS handshake needs another round trip after them, and HTTP/2 reads
+    // on while it starts their request.
+    private void RecordReceived(Slot slot)
+    {
+        lock (_gate)
+        {
+            if (slot.Node.List is not null && time.GetElapsedTime(slot.ActiveAt) >= _idleMin
+                && (slot.RenewedAt is not { } renewed || time.GetElapsedTime(renewed) >= _renewInterval))
+            {
+                RestartIdleTime(slot);
+                slot.RenewedAt = slot.ActiveAt;
+            }
+        }
+    }
+
+    private void RestartIdleTime(Slot slot)
+    {
+        slot.ActiveAt = time.GetTimestamp();
+        _idle.Remove(slot.Node);
+        _idle.AddLast(slot.Node);
     }
 
     private void SetIdle(Slot slot, bool isIdle)
@@ -204,6 +230,7 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
         lock (_gate)
         {
             slot.Node.List?.Remove(slot.Node);
+            slot.RenewedAt = null;
             hasCapacity = slot.Requests++ == 0 || ++_streams <= streamsMax;
             (slot.ActiveAt, shouldClose) = (time.GetTimestamp(), _slotFreed is not null && !slot.IsPinned);
         }
@@ -326,8 +353,13 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
 
         public LinkedListNode<Slot> Node { get; }
 
-        // When it was admitted, or a request last began or ended.
+        public ConnectionInput? Input { get; set; }
+
+        // When its idle time began.
         public long ActiveAt { get; set; }
+
+        // When received bytes last restarted the idle time, since its last request began.
+        public long? RenewedAt { get; set; }
 
         public int Requests { get; set; }
 

@@ -63,7 +63,7 @@ public sealed class LimitTests
         Task<string> unfinished = AskAsync(silent, Regions), next = SendAsync(app, LastRequest);
         await _log.LineWithAsync("all 1 connections are in use");
 
-        _clock.Advance(TimeSpan.FromSeconds(1));
+        await AdvanceUntilAsync(next);
 
         Assert.StartsWith("HTTP/1.1 200", await next, StringComparison.Ordinal);
         Assert.Equal("", await unfinished);
@@ -79,7 +79,7 @@ public sealed class LimitTests
         Task<string> next = SendAsync(app, LastRequest);
         await _log.LineWithAsync("all 32 connections are in use");
 
-        _clock.Advance(TimeSpan.FromSeconds(1));
+        await AdvanceUntilAsync(next);
 
         Assert.StartsWith("HTTP/1.1 200", await next, StringComparison.Ordinal);
         Assert.StartsWith("HTTP/1.1 200", await AskAsync(early, LastRequest), StringComparison.Ordinal);
@@ -242,6 +242,13 @@ public sealed class LimitTests
         return end < 0 ? request
             : request[..start] + new string('x', int.Parse(request[(start + 1)..end], null)) + request[(end + 1)..];
     }
+
+    // A connection is idle only once the server has read its bytes, which raises no event.
+    private Task AdvanceUntilAsync(Task done) => Quick.UntilAsync(() =>
+    {
+        _clock.Advance(TimeSpan.FromMilliseconds(100));
+        return done.IsCompleted;
+    });
 
     private async Task<WebApplication> StartAsync(
         Action<HttpLimits> limit, IOperator? server = null, bool needsTokens = false, TimeProvider? time = null)
