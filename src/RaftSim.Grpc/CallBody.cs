@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http.Features;
+using RaftSim.Http;
 
 namespace RaftSim.Grpc;
 
@@ -44,8 +45,8 @@ internal sealed class CallBody(PipeReader body, CallMemory memory, bool isCompre
             return _read = await body.ReadAsync(cancellationToken).ConfigureAwait(false);
         }
 
-        using CancellationTokenSource idle = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        idle.CancelAfter(idleTimeout);
+        using ReceiveTimeout timeout = new(idleTimeout, TimeProvider.System);
+        using CancellationTokenSource idle = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
         try
         {
             return _read = await body.ReadAsync(idle.Token).ConfigureAwait(false);

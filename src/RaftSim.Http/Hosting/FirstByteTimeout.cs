@@ -30,7 +30,7 @@ internal static class FirstByteTimeout
         // When the web server stops, it waits for every connection that does not react to this token.
         CancellationToken stopping =
             connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default;
-        using CancellationTokenSource timer = new(timeout, time);
+        using ReceiveTimeout timer = new(timeout, time);
         using CancellationTokenSource deadline =
             CancellationTokenSource.CreateLinkedTokenSource(stopping, connection.ConnectionClosed, timer.Token);
         try

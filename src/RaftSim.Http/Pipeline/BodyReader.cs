@@ -49,7 +49,7 @@ internal sealed class BodyReader(HttpLimits limits, long largeBytesMax = 64 << 2
         // The deadline does not cancel the read through its token: after such a cancellation no other read may follow,
         // and the web server still has to read the rest.
         PipeReader body = context.Request.BodyReader;
-        using CancellationTokenSource deadline = new(limits.RequestTimeout.ToTimeSpan());
+        using ReceiveTimeout deadline = new(limits.RequestTimeout.ToTimeSpan(), TimeProvider.System);
         await using ConfiguredAsyncDisposable onTimeout = deadline.Token.Register(body.CancelPendingRead).ConfigureAwait(false);
         bool isComplete = false;
         while (!isComplete && bytes.Length <= limits.BodyBytesMax)
