@@ -115,6 +115,7 @@ internal sealed class Disks(SimWorld world)
     {
         SimServer slow = world.ServerOf(server);
         RequireSlowdown(times);
+        bool wasSlow = slow.DiskSlowdown > 1;
         slow.DiskSlowdown = times;
         slow.SlowDiskEffect.Set(times > 1 ? world.CountOnce(FaultKind.SlowDisk) : null);
         world.Processes.MarkDisturbed(slow);
@@ -124,17 +125,18 @@ internal sealed class Disks(SimWorld world)
             world.Timeline.Schedule(world.Timeline.Now, SimEventKind.Disk, server, 0, slow.DiskOperationId);
         }
 
-        world.Log(slow, $"has a disk that takes {times} times as long");
+        world.Tracer.ReportChange(wasSlow || times > 1, $"s{server} has a disk that takes {times} times as long");
     }
 
     /// <inheritdoc cref="SimWorld.FillDisk"/>
     public void FillDisk(int server, bool isFull)
     {
         SimServer full = world.ServerOf(server);
+        bool wasFull = full.Disk.IsFull;
         full.Disk.IsFull = isFull;
         full.FullDiskEffect.Set(isFull ? world.CountOnce(FaultKind.FullDisk) : null);
         world.Processes.MarkDisturbed(full);
-        world.Log(full, isFull ? "has a full disk" : "has free disk space again");
+        world.Tracer.ReportChange(wasFull || isFull, $"s{server} has {(isFull ? "a full disk" : "free disk space again")}");
     }
 
     /// <inheritdoc cref="SimWorld.StallDisk"/>

@@ -53,11 +53,12 @@ internal sealed class Links(SimWorld world)
     public void HealLink(int one, int other)
     {
         RequireLink(one, other);
+        bool wasCut = world.Network.IsBlocked(one, other) || world.Network.IsBlocked(other, one);
         world.Network.Unblock(one, other);
         world.Network.Unblock(other, one);
         world.Processes.MarkDisturbed(world.At(one));
         world.Processes.MarkDisturbed(world.At(other));
-        world.Log($"s{one} and s{other} can reach each other again");
+        world.Tracer.ReportChange(wasCut, $"s{one} and s{other} can reach each other again");
     }
 
     /// <inheritdoc cref="SimWorld.ResetLink"/>
@@ -107,10 +108,11 @@ internal sealed class Links(SimWorld world)
     /// <inheritdoc cref="SimWorld.Heal"/>
     public void Heal()
     {
+        bool wasImpaired = world.Network.IsImpaired;
         world.Network.Heal();
         ClearDegradations();
         world.Processes.MarkAllDisturbed();
-        world.Log("network heals");
+        world.Tracer.ReportChange(wasImpaired, "network heals");
     }
 
     /// <summary>
@@ -157,6 +159,7 @@ internal sealed class Links(SimWorld world)
     // Records faults that are not visible as cut links, for the checkers that evaluate whether any server is impaired.
     private void SetDegraded(FaultKind kind, int from, int to, bool isOn, string description)
     {
+        bool wasOn = _degradations.Contains((kind, from, to));
         if (isOn && _degradations.Add((kind, from, to)))
         {
             Impair([from, to], isCut: false);
@@ -166,7 +169,7 @@ internal sealed class Links(SimWorld world)
             Recover([from, to], isCut: false);
         }
 
-        world.Log($"link s{from}>s{to} {(isOn ? description : "is back to normal")}");
+        world.Tracer.ReportChange(wasOn || isOn, $"link s{from}>s{to} {(isOn ? description : "is back to normal")}");
     }
 
     private void ClearDegradations()

@@ -48,6 +48,30 @@ public sealed class HealTests
         Assert.InRange(blocked, 40, int.MaxValue);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Only_a_fault_that_began_is_reported_to_end(bool hasFaults)
+    {
+        using StringWriter trace = new();
+        SimWorld world = new(1, servers: 3) { Trace = trace };
+        if (hasFaults)
+        {
+            world.FillDisk(0, isFull: true);
+            world.SlowDisk(0, 2);
+            world.SlowLink(0, 1, 2);
+            world.CutLink(0, 1);
+            world.Isolate(2);
+        }
+
+        world.SlowLink(0, 1, 1);
+        world.MendLink(0, 1);
+        world.Settle();
+
+        string[] ends = ["free disk space again", "takes 1 times as long", "back to normal", "each other again", "network heals"];
+        Assert.All(ends, end => Assert.Equal(hasFaults ? 1 : 0, trace.ToString().AsSpan().Count(end)));
+    }
+
     // Reads the new network events from the trace, and returns the number of cuts.
     private static int Follow(StringWriter trace, SortedDictionary<string, int> open)
     {

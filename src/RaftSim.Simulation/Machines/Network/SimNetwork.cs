@@ -150,6 +150,10 @@ public sealed partial class SimNetwork
     /// <summary>Returns whether messages from <paramref name="from"/> to <paramref name="to"/> are lost.</summary>
     public bool IsBlocked(int from, int to) => _side[from] != _side[to] || _links[from]?[to]?.IsCut == true;
 
+    /// <summary>Whether there is a fault that <see cref="Heal"/> ends.</summary>
+    internal bool IsImpaired => Slowdown > 1 || BurstLossPerMille > 0 || _side.Any(side => side != _side[0])
+        || Links.Any(link => link.IsCut || link.IsBulkStalled || link.BytesPerSecond is not null || IsSlow(link.From, link.To));
+
     /// <summary>Returns whether messages between these servers take longer than usual.</summary>
     internal bool IsSlow(int from, int to) => Slowdown > 1 || _links[from]?[to] is { Slowdown: > 1 } or { Delay.Nanos: > 0 };
 

@@ -54,6 +54,19 @@ internal sealed class Tracer(SimWorld world)
 
     public void Report(SimServer server, string message) => Report($"s{server.Number} {message}");
 
+    /// <summary>Reports a fault or its end. One without effect appears only in what-if, which lists all steps.</summary>
+    public void ReportChange(bool hasEffect, string message)
+    {
+        if (hasEffect)
+        {
+            Report(message);
+        }
+        else
+        {
+            world.Runner.Backend?.Recorder?.OnLog(message);
+        }
+    }
+
     public void Log(SimServer server, string message) => Trace?.Write($"{world.Now} s{server.Number} {message}\n");
 
     public void LogMessage(SimServer server, int from, in Envelope envelope)
