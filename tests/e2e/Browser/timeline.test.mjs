@@ -12,7 +12,7 @@ const run = urlOf("run.html"), failed = urlOf("failed.html"), named = urlOf("nam
 const Scenario = "seed 7\nfor 8s\nat 2s crash leader\nat 5s expect voters 5\n";
 
 before(async () => {
-  const passed = await raftsim("simulate", "--seed", "42", "--html", "run.html");
+  const passed = await raftsim("simulate", "--seed", "42", "--faults", "crash,partition,drop", "--html", "run.html");
   assert.equal(passed.code, 0, passed.output);
   await writeFile(join(folder, "voters.scenario"), Scenario);
   const broken = await raftsim("simulate", "--scenario", "voters.scenario", "--html", "failed.html");
@@ -39,6 +39,29 @@ test("A run opens whole, at its first fault and without heartbeats", () => withP
   const times = await page.locator("#rows td:first-child").allTextContents();
   for (const time of times) assert.match(time, /^\d+(\.\d{1,4})?(µs|ms|s)$/);
 }));
+
+test("Messages are hidden until the user zooms in", () => withPage(run, Looks.light, async page => {
+  await page.locator("#shown").filter({ hasText: "messages" }).waitFor();
+  assert.equal(await page.evaluate(() => drawn.items.length), 0);
+  assert.match(await page.locator("#shown").textContent(), /hidden: zoom in/);
+  await picture(page, "timeline");
+  await page.evaluate(() => show(20e9, 22e9));
+  await page.locator("#shown").filter({ hasText: /\d messages in view$/ }).waitFor();
+  assert.ok(await page.evaluate(() => drawn.items.length > 0));
+}));
+
+for (const name of ["light", "phone"]) {
+  test(`Rows are named, and no label is cut: ${name}`, () => withPage(run, Looks[name], async page => {
+    const labels = await page.evaluate(() => {
+      const pen = chart.getContext("2d"), found = [];
+      pen.fillText = (text, x) => found.push({ text, fits: x >= 0 && x + pen.measureText(text).width <= size.width });
+      drawChart();
+      return found;
+    });
+    assert.deepEqual(labels.filter(({ text, fits }) => !fits || text.endsWith("…")), []);
+    for (const row of ["faults", "health"]) assert.ok(labels.some(({ text }) => text === row), row);
+  }));
+}
 
 test("A run that fails opens whole, and v zooms in on the violation", () => withPage(failed, Looks.dark, async page => {
   assert.match(await page.locator(".verdict").textContent(), /^FAILED after 5s: scenario: expect voters 5: but there are 3/);
@@ -70,7 +93,6 @@ test("A log index leads to the history of its entry", () => withPage(`${run}#t=2
   const answered = await page.evaluate(i => run.requests.end[i], life.request);
   const moments = [life.from, life.proposed, stored, first("committed"), first("applied"), answered];
   assert.deepEqual(moments, moments.toSorted((a, b) => a - b));
-  await picture(page, "timeline");
 }));
 
 test("A violation marks the events that it names", async () => {

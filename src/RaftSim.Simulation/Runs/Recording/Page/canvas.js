@@ -68,15 +68,8 @@ function hatch(pen, x, y, width, height, colour, gap) {
   pen.restore();
 }
 
-// Text that is cut off where there is no more room; nothing when hardly a letter fits.
-function label(pen, text, x, y, room) {
-  if (room < 12) return;
-  let shown = text;
-  if (pen.measureText(shown).width > room) {
-    const share = room / pen.measureText(shown).width;
-    shown = shown.slice(0, Math.max(0, Math.floor(shown.length * share) - 1));
-    if (shown.length < 2) return;
-    shown += "…";
-  }
-  pen.fillText(shown, x, y);
+// Draws the first of some texts that fits whole. The tooltip has the text where none does.
+function label(pen, texts, x, y, room) {
+  const shown = texts.find(text => pen.measureText(text).width <= room);
+  if (shown) pen.fillText(shown, x, y);
 }

@@ -85,7 +85,7 @@ function drawCluster(pen) {
     if (width > 3) pen.fillRect(x, y, 1, ClusterHeight);
     if (isLed) {
       pen.fillStyle = colours.text;
-      label(pen, clusterText(i), x + 4, y + 12, width - 8);
+      label(pen, [clusterText(i), clusterText(i).split(",")[0]], x + 4, y + 12, width - 8);
     } else {
       drawTag(pen, "no leader", x + 5, y + 12, width - 10);
     }
@@ -109,7 +109,7 @@ function drawMembership(pen, lane) {
     pen.fillRect(x - 1, bandTop(lane.server) - 2, 2, bandHeight() + 8);
     const width = pen.measureText(text).width;
     if (x < free || size.lane < 44) continue;
-    drawTag(pen, text, x + 4, y + 13, width + 1);
+    drawTag(pen, text, x + 4, y + 13, size.width - x - 4);
     free = x + width + 10;
   }
 }

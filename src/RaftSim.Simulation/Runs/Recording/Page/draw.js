@@ -1,6 +1,6 @@
 // Draws what does not move between servers: ruler, faults, lanes, requests, violation, cursor, and the overview.
 
-const Font = "11px system-ui, sans-serif";
+const Font = "11px system-ui, sans-serif", NameFont = "600 12px system-ui, sans-serif";
 
 function drawRuler(pen) {
   const wanted = scale() * 110;
@@ -44,7 +44,7 @@ function drawStrikes(pen) {
   }
   // Behind all spans, which may lie over each other where there are more than rows.
   pen.fillStyle = colours.text;
-  for (const [name, x, y, room] of names) label(pen, name, x, y, room);
+  for (const [name, x, y, room] of names) label(pen, [name], x, y, room);
 }
 
 function drawLoneNotes(pen) {
@@ -56,7 +56,7 @@ function drawLoneNotes(pen) {
     pen.fillStyle = colours["fault-edge"];
     pen.fillRect(x, y + 2, 2, StrikeHeight - 4);
     pen.fillStyle = colours.text;
-    label(pen, textAt(run.notes.text[loneNotes[i]]), x + 4, y + 11, next - x - 8);
+    label(pen, [textAt(run.notes.text[loneNotes[i]])], x + 4, y + 11, next - x - 8);
     next = Math.min(next, x);
   }
 }
@@ -112,7 +112,7 @@ function drawSpan(pen, lane, i, x, y, width, height) {
   }
   pen.fillStyle = colours.states[state];
   pen.fillRect(x, y, width, height);
-  if (state === Starting) return label(pen, dimText(pen, "starting"), x + 4, middle + 4, width - 8);
+  if (state === Starting) return label(pen, [dimText(pen, "starting")], x + 4, middle + 4, width - 8);
   const isNew = i === 0 || lane.term[i - 1] !== lane.term[i] || lane.state[i - 1] !== state;
   if (isNew && width > 3) {
     pen.fillStyle = colours.back;
@@ -170,6 +170,14 @@ function drawCommit(pen, lane, range) {
   pen.stroke();
 }
 
+function drawRowNames(pen) {
+  pen.fillStyle = colours.text;
+  pen.font = NameFont;
+  pen.fillText("faults", 6, RulerHeight + 11);
+  pen.fillText("health", 6, size.cluster + 12);
+  pen.font = Font;
+}
+
 function drawNames(pen) {
   pen.fillStyle = colours.back;
   pen.fillRect(0, size.top, Gutter - 1, size.height - size.top);
@@ -177,13 +185,13 @@ function drawNames(pen) {
     if (!isLaneInView(lane.server)) continue;
     const y = bandMiddle(lane.server) + 4;
     pen.fillStyle = view.servers[lane.server] ? colours.text : colours.dim;
-    pen.font = "600 12px system-ui, sans-serif";
+    pen.font = NameFont;
     pen.fillText(nameOf(lane.server), 6, y);
     pen.font = Font;
     const member = memberAt(lane.server, focus());
     pen.fillStyle = colours.dim;
     if (focus() >= membership.known && !member?.hasVote && size.lane > 40) {
-      pen.fillText(member ? "non-voter" : "not a member", 6, y + 13);
+      pen.fillText(member ? "non-voter" : "no member", 6, y + 13);
     }
     pen.fillStyle = colours.rule;
     pen.fillRect(0, laneTop(lane.server) + size.lane - 0.5, size.width, 0.5);

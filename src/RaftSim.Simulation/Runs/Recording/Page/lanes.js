@@ -56,7 +56,7 @@ function pauseAt(server, time) {
 const StrikeRowsMax = 8;
 
 function placeStrikes() {
-  const s = run.strikes, room = Math.min((run.end - run.from) / 40, 1e9);
+  const s = run.strikes, room = Math.min((run.end - run.from) / 16, 5e9);
   const free = [];
   for (let i = 0; i < s.count; i++) {
     let row = free.findIndex(end => end <= s.t[i]);

@@ -1,28 +1,25 @@
 // Messages as lines from the sender, when it sends, to the receiver, when it arrives.
 
-const ShownMax = 1500, ThinnedMax = 120000, DetailMax = 400, NamedMax = 60;
-const drawn = { items: [], inView: 0, every: 1, crosses: null };
+const ShownMax = 600, DetailMax = 400, NamedMax = 60;
+const drawn = { items: [], inView: 0, crosses: null };
 
-// Which messages are drawn: all, every 2nd, 4th, … or none; always the same ones, so that nothing flickers as the view moves.
+// Messages would cover the rest, so they are drawn only after zooming in, and if there are few enough to tell apart.
 function pickMessages() {
-  const m = run.messages, first = lower(m.reach, view.from), end = lower(m.t, view.to);
-  const isInView = i => m.end[i] >= view.from && isShownMessage(i);
-  let count = 0;
-  for (let i = first; i < end; i++) if (isInView(i)) count++;
-  let every = 1;
-  while (count / every > ShownMax) every *= 2;
-  drawn.inView = count;
-  drawn.every = every;
-  drawn.items = [];
-  if (count > ThinnedMax) return;
-  for (let i = Math.ceil(first / every) * every; i < end; i += every) if (isInView(i)) drawn.items.push(i);
+  const m = run.messages, first = lower(m.reach, view.from), end = lower(m.t, view.to), items = [];
+  drawn.inView = 0;
+  for (let i = first; i < end; i++) {
+    if (m.end[i] < view.from || !isShownMessage(i)) continue;
+    drawn.inView++;
+    if (drawn.inView <= ShownMax) items.push(i);
+  }
+  const isZoomed = view.to - view.from < (run.end - run.from) * 0.99;
+  drawn.items = (isZoomed || view.lostOnly) && drawn.inView <= ShownMax ? items : [];
 }
 
 function shownText() {
   const count = drawn.inView.toLocaleString("en");
   if (drawn.inView === 0) return "no messages in view";
-  if (drawn.items.length === 0 && drawn.inView > ThinnedMax) return `${count} messages in view are hidden: zoom in to see them`;
-  return drawn.every === 1 ? `${count} messages in view` : `showing 1 in ${drawn.every} of ${count} messages: zoom in for all`;
+  return drawn.items.length === 0 ? `${count} messages are hidden: zoom in to see them` : `${count} messages in view`;
 }
 
 // Where the line of a message begins and ends. What is lost ends on its way.
@@ -40,7 +37,7 @@ function lineOf(i) {
 function drawMessages(pen) {
   pickMessages();
   const m = run.messages, isDetailed = drawn.items.length <= DetailMax;
-  const alpha = drawn.every > 1 ? 0.3 : isDetailed ? 0.95 : 0.6;
+  const alpha = isDetailed ? 0.95 : 0.6;
   const paths = Groups.map(() => new Path2D()), gone = Groups.map(() => new Path2D()), heads = Groups.map(() => new Path2D());
   const crosses = new Path2D();
   for (const i of drawn.items) {
@@ -69,11 +66,9 @@ function drawMessages(pen) {
 
 // Where messages were lost, be it beneath the lane of a third server.
 function drawCrosses(pen) {
-  pen.globalAlpha = drawn.every > 1 ? 0.6 : 1;
   pen.strokeStyle = colours.lost;
   pen.lineWidth = drawn.items.length <= DetailMax ? 2 : 1;
   pen.stroke(drawn.crosses);
-  pen.globalAlpha = 1;
 }
 
 function head(path, x1, y1, x2, y2) {
@@ -91,7 +86,8 @@ function nameMessage(pen, i, taken) {
   const x = x1 + (x2 - x1) * (y2 === y1 ? 0 : (y - y1) / (y2 - y1)) + 5;
   const text = run.kinds[m.kind[i]][0] + (m.entries[i] > 0 ? ` ${m.entries[i]}` : "") + (m.reject[i] ? " no" : "");
   const width = pen.measureText(text).width;
-  if (x < Gutter || taken.some(other => Math.abs(other.y - y) < 11 && x < other.right && x + width > other.x)) return;
+  if (x < Gutter || x + width > size.width) return;
+  if (taken.some(other => Math.abs(other.y - y) < 11 && x < other.right && x + width > other.x)) return;
   taken.push({ x, y, right: x + width + 4 });
   pen.fillStyle = colours.back;
   pen.globalAlpha = 0.8;
@@ -158,6 +154,7 @@ function drawChart() {
   drawCluster(pen);
   drawStrikes(pen);
   drawLoneNotes(pen);
+  drawRowNames(pen);
   pen.save();
   pen.beginPath();
   pen.rect(0, size.top - 4, size.width, size.height);
