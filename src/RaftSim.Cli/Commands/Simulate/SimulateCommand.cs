@@ -122,7 +122,7 @@ public static class SimulateCommand
     {
         Command command = new("simulate", "Runs a cluster in virtual time, with faults, from a seed.\n\n"
             + "Examples:\n"
-            + "  raftsim simulate --seed 42 --html run.html\n"
+            + "  raftsim simulate --seed 42 --faults crash,partition,drop --html run.html\n"
             + "  raftsim simulate --seeds 1..1000 --servers 5 --faults crash,partition\n"
             + "  raftsim simulate --seed 7 --duration 10m --shrink failure")
         {

@@ -35,11 +35,12 @@ public sealed class RunTimes
 
     /// <summary>Returns a human-readable summary in two lines.</summary>
     public override string ToString() =>
-        $"commands: {Describe(Commands, " acknowledged")}\n"
-        + $"failovers: {Describe(Failovers, "")}; longest standstill {Standstill.Rounded()}";
+        $"commands: {Describe(Commands, " acknowledged", " before the recovery phase")}\n"
+        + $"failovers: {Describe(Failovers, "", "")}; longest standstill {Standstill.Rounded()}";
 
-    private static string Describe(Spans histogram, string suffix) =>
-        histogram.Count == 0 ? "none" : string.Create(CultureInfo.InvariantCulture, $"{histogram.Count}{suffix}, {histogram}");
+    private static string Describe(Spans histogram, string suffix, string period) => histogram.Count == 0
+        ? $"none{period}"
+        : string.Create(CultureInfo.InvariantCulture, $"{histogram.Count}{suffix}{period}, {histogram}");
 
     internal void RecordUnavailability(Duration duration) => Standstill = duration > Standstill ? duration : Standstill;
 }

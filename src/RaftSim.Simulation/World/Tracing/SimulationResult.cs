@@ -120,7 +120,7 @@ public sealed record SimulationResult
             .Append(culture, $"{MessagesDelivered} of {MessagesSent} messages delivered")
             .Append(culture, $"{(CopiesDelivered > 0 ? $", plus {CopiesDelivered} duplicates" : "")}\n")
             .Append(culture, $"{Elections} elections, {Committed} entries committed, {Answered} of {Requests} requests ")
-            .Append(culture, $"answered, {Acknowledged} commands acknowledged\n")
+            .Append(culture, $"answered, {Acknowledged} commands acknowledged in all\n")
             .Append(culture, $"{Times}\n")
             .Append(culture, $"faults: {Faults.Describe(Asked)}\n")
             .Append(culture, $"reached {Reached}");

@@ -33,6 +33,17 @@ public sealed class SimulateCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task The_example_of_the_readme_has_crashes_partitions_and_lost_messages()
+    {
+        string example = SourceTree.Lines("README.md").SelectMany(static line => line.Split('`'))
+            .Single(static code => code.StartsWith("raftsim simulate ", StringComparison.Ordinal));
+        string text = await SucceedAsync(example["raftsim ".Length..]);
+
+        Assert.All(["crash", "partition", "drop"], fault => Assert.Matches($@"\nfaults:.* {fault} [1-9]", text));
+        Assert.Matches(@"\d commands acknowledged in all\ncommands: \d+ acknowledged before the recovery phase, ", text);
+    }
+
+    [Fact]
     public async Task Size_duration_and_faults_can_be_chosen()
     {
         string text = await SucceedAsync(
