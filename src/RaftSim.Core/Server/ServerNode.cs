@@ -101,11 +101,11 @@ public sealed class ServerNode
         ClientRequests clients = new(_events, _outbox, leave);
         _shutdown = new Shutdown(_self, _events, clients, leave);
         _log = new DurableLog(_self, _events, _shutdown, ids, disk);
-        _reports = new StatusReports(_self, _members, _outbox, _log, new LocalChecksums(_self, _events, apply));
-        _probe = new StatsProbe(_self, _members, _outbox, _reports);
 
         InDoubtWrites inDoubt = new(_self, clients.Pending);
         _applier = new Applier(_self, _events, clients, inDoubt, apply);
+        _reports = new StatusReports(_self, _members, _outbox, _log, new LocalChecksums(_self, _events, apply), _applier);
+        _probe = new StatsProbe(_self, _members, _outbox, _reports);
         _snapshots = new Snapshots(_self, _events, ids, _outbox, clients, _shutdown, _log, _applier, _applier.Gate, disk);
 
         Compatibility compatibility = new(_self, _members, clients, _applier.State);
@@ -336,8 +336,7 @@ public sealed class ServerNode
                 _reports.RespondWithStats(envelope, (StatsRequest)body!, now);
                 break;
             case ServerMessageKind.StatsReply:
-                _probe.Record(envelope, (StatsReply)body!, now);
-                _leadership.Autopilot.HandleStats(envelope, (StatsReply)body!, now);
+                HandleStats(envelope, (StatsReply)body!, now);
                 break;
             case ServerMessageKind.Forward:
                 _requests.AcceptForwarded(envelope, (ForwardedRequest)body!, now);
@@ -358,13 +357,23 @@ public sealed class ServerNode
         }
     }
 
+    private void HandleStats(in Envelope envelope, StatsReply reply, MonoTime now)
+    {
+        _probe.Record(envelope, reply, now);
+        _leadership.Autopilot.HandleStats(envelope, reply, now);
+        if (_leadership.RestoreSteps.HandleStats(envelope, reply, now))
+        {
+            _requests.AdvanceWaiting(now);
+        }
+    }
+
     private void HandleAnnouncement(in Envelope envelope, Announcement announcement, MonoTime now)
     {
         _skips.HandleAnnouncement(envelope, announcement);
         switch (_discovery.HandleAnnouncement(envelope, announcement, now))
         {
             case AnnouncementOutcome.FromMember:
-                _leadership.Autopilot.Driver.ServerAnnounced(envelope.From);
+                _leadership.HandleMember(envelope, announcement, now);
                 break;
             case AnnouncementOutcome.FromNonMember:
                 _leadership.HandleNonMember(envelope, announcement, now);

@@ -72,6 +72,30 @@ internal static class SnapshotMap
     public static SavedPartReply From(Proto.SavedPartReply part) => new(
         part.Save, part.Part, new(new(part.Index), new(part.Term)), part.Content.Memory, part.IsLast, part.StateMachine);
 
+    public static Proto.RestoreStatus To(RestoreStatus status)
+    {
+        Proto.RestoreStatus result = new()
+        {
+            Restore = status.Restore.Value,
+            Applied = status.Applied.Value,
+            IsApplying = status.IsApplying,
+            VerifiedParts = status.VerifiedParts,
+        };
+        if (status.Error is { } error)
+        {
+            result.Error = error;
+        }
+
+        return result;
+    }
+
+    public static RestoreStatus From(Proto.RestoreStatus status) => new(new(status.Restore), new(status.Applied))
+    {
+        IsApplying = status.IsApplying,
+        VerifiedParts = status.VerifiedParts,
+        Error = status.HasError ? status.Error : null,
+    };
+
     public static Proto.RestoreCommand To(RestoreStep step, ReadOnlyMemory<byte> payload) => new()
     {
         Verb = (uint)step.Verb,
@@ -108,6 +132,8 @@ internal static class SnapshotMap
                 _ => Content,
             },
             UsedVersion = (uint)manifest.UsedVersion,
+            CommonLevel = (uint)manifest.CommonVersion.CommandLevel,
+            CommonCodeVersion = (uint)manifest.CommonVersion.CodeVersion,
             Skips = Skip.Join(manifest.Skips),
             Records = { manifest.Records.Select(RecordMap.To) },
             RecordsIndex = manifest.RecordsIndex.Value,
@@ -144,6 +170,7 @@ internal static class SnapshotMap
                 Clock = ClusterState.ClockOf(manifest.Clock),
                 Checksum = manifest.Checksum is null ? null : ChecksumMap.From(manifest.Checksum),
                 UsedVersion = (int)Math.Min(manifest.UsedVersion, int.MaxValue),
+                CommonVersion = SupportedVersion.Of(manifest.CommonLevel, manifest.CommonCodeVersion),
                 Skips = SkipMap.ParseList(manifest.Skips),
                 IsMetadataOnly = manifest.Content == NoContent,
                 IndexShift = manifest.IndexShift,

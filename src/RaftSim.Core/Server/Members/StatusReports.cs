@@ -6,7 +6,7 @@ namespace RaftSim.Server;
 
 /// <summary>Builds reports on this server, the other members and the configuration, with or without a leader.</summary>
 internal sealed class StatusReports(
-    ThisServer self, MemberDirectory members, ServerOutbox outbox, DurableLog log, LocalChecksums checksums)
+    ThisServer self, MemberDirectory members, ServerOutbox outbox, DurableLog log, LocalChecksums checksums, Applier applier)
 {
     public LocalChecksums Checksums => checksums;
 
@@ -65,7 +65,13 @@ internal sealed class StatusReports(
             checksums.Poll(request.Verdict, now);
         }
 
-        outbox.Respond(envelope, Lane.Datagram, ServerMessage.Of(DescribeStats(request.Round, now)));
+        StatsReply reply = DescribeStats(request.Round, now);
+        if (request.Round == 0)
+        {
+            reply = reply with { Restore = applier.Restores.Report(request.Restore, applier.Applied, applier.Submitted) };
+        }
+
+        outbox.Respond(envelope, Lane.Datagram, ServerMessage.Of(reply));
     }
 
     /// <summary>Returns this server's stats.</summary>
