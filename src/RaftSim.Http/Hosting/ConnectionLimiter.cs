@@ -19,6 +19,9 @@ namespace RaftSim.Http;
 /// <param name="time">The clock for idle times.</param>
 internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, ILogger logger, TimeProvider time) : IStartupFilter
 {
+    // Some bytes arrive but are never read, such as TCP's urgent data.
+    private const int DeferralsMax = 10;
+
     private static readonly TimeSpan _warnInterval = TimeSpan.FromMinutes(1);
 
     // The idle time before eviction. Until then, a request may be in transit, or a response not yet flushed.
@@ -164,11 +167,12 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
                 return null;
             }
 
-            if (oldest.Input?.IsWaitingForClient() != false)
+            if (oldest.Deferrals == DeferralsMax || oldest.Input?.IsWaitingForClient() != false)
             {
                 return oldest;
             }
 
+            oldest.Deferrals++;
             RestartIdleTime(oldest);
         }
 
@@ -231,6 +235,7 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
         {
             slot.Node.List?.Remove(slot.Node);
             slot.RenewedAt = null;
+            slot.Deferrals = 0;
             hasCapacity = slot.Requests++ == 0 || ++_streams <= streamsMax;
             (slot.ActiveAt, shouldClose) = (time.GetTimestamp(), _slotFreed is not null && !slot.IsPinned);
         }
@@ -360,6 +365,9 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
 
         // When received bytes last restarted the idle time, since its last request began.
         public long? RenewedAt { get; set; }
+
+        // How often unread bytes have deferred its eviction, since its last request began.
+        public int Deferrals { get; set; }
 
         public int Requests { get; set; }
 

@@ -58,6 +58,19 @@ public sealed class ConnectionLimiterTests : IDisposable
         Assert.False(await IsEvictedAsync());
     }
 
+    [Fact]
+    public async Task Bytes_that_are_never_read_do_not_keep_a_connection_for_ever()
+    {
+        await SendAsync();
+        Task<bool> admitted = _limiter.TryAdmitAsync(new DefaultConnectionContext(), CancellationToken.None).AsTask();
+        await Quick.UntilAsync(() =>
+        {
+            _time.Advance(_pause);
+            return admitted.IsCompleted;
+        });
+        Assert.True(await admitted);
+    }
+
     [FactOn(Systems.Linux)]
     public async Task A_request_between_the_socket_and_the_pipe_keeps_its_connection()
     {
