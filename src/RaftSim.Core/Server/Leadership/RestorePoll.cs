@@ -14,7 +14,8 @@ internal sealed class RestorePoll(ThisServer self, MemberDirectory members, Serv
     private static readonly Duration _applyTimeout = Duration.Seconds(300);
 
     // The status is null for a server of 0.4.0 or earlier, which cannot report one.
-    private readonly SortedDictionary<ServerId, (RestoreStatus? Status, MonoTime ChangedAt)> _responses = [];
+    private readonly SortedDictionary<ServerId, RestoreStatus?> _responses = [];
+    private readonly SortedDictionary<ServerId, (LogIndex Applied, MonoTime At)> _progress = [];
     private MonoTime? _sentAt;
     private MonoTime? _commitRequestedAt;
 
@@ -49,7 +50,14 @@ internal sealed class RestorePoll(ThisServer self, MemberDirectory members, Serv
             return false;
         }
 
-        _responses[server.Id] = (status, now);
+        _responses[server.Id] = status;
+
+            // A follower that crashes in the restore and replays it, again and again, makes no progress.
+            if (status?.Applied > _progress.GetValueOrDefault(server.Id).Applied)
+            {
+                _progress[server.Id] = (status.Applied, now);
+            }
+
         if (_commitRequestedAt is not null && status is { VerifiedParts: 0, Error: null })
         {
             // A follower verifies just after the leader, so one that makes progress may be done by now.
@@ -78,10 +86,10 @@ internal sealed class RestorePoll(ThisServer self, MemberDirectory members, Serv
     {
         foreach (ConfiguredServer server in Followers())
         {
-            (RestoreStatus? status, MonoTime changedAt) = _responses.GetValueOrDefault(server.Id);
-            Duration timeout = status is { IsApplying: true } ? _applyTimeout : self.Options.FailureTimeout;
+            MonoTime progressAt = _progress.GetValueOrDefault(server.Id).At;
+            Duration timeout = StatusOf(server) is { IsApplying: true } ? _applyTimeout : self.Options.FailureTimeout;
             if (!HasAccepted(server, parts) && members.IsAlive(server, now)
-                && now - MonoTime.Max(changedAt, _commitRequestedAt ?? now) < timeout)
+                && now - MonoTime.Max(progressAt, _commitRequestedAt ?? now) < timeout)
             {
                 return true;
             }
@@ -108,7 +116,7 @@ internal sealed class RestorePoll(ThisServer self, MemberDirectory members, Serv
     private IEnumerable<ConfiguredServer> Followers() =>
         self.Raft.Configuration.Servers.ToArray().Where(server => server.Id != self.Id);
 
-    private RestoreStatus? StatusOf(in ConfiguredServer server) => _responses.GetValueOrDefault(server.Id).Status;
+    private RestoreStatus? StatusOf(in ConfiguredServer server) => _responses.GetValueOrDefault(server.Id);
 
     private string? ErrorOf(in ConfiguredServer server) =>
         StatusOf(server) is { } status && status.Restore == restore.Id ? status.Error : null;

@@ -91,7 +91,7 @@ internal sealed class RestoreSteps(
     public bool HandleStats(in Envelope envelope, StatsReply reply, MonoTime now)
     {
         members.SenderOf(envelope)!.StatsTerm = self.Raft.Term;
-        return reply.Round == 0 && _poll is not null && _poll.Record(envelope, reply.Restore, now);
+        return reply.Round == 0 && _poll?.Record(envelope, reply.Restore, now) == true;
     }
 
     /// <summary>Leader only: aborts an idle restore. A client that has disconnected must not block log compaction.</summary>

@@ -59,6 +59,16 @@ public sealed class UnevenRestoreScriptTests : FormedClusterTests
         DiscoveryCluster.RequireError(Cluster.ReplyTo(RequestCommit(), Cluster.FailureTimeout + Soon), "a majority of");
     }
 
+    [Theory]
+    [Seeds]
+    public void A_follower_that_replays_again_and_again_only_delays_the_commit(ulong seed)
+    {
+        Form(seed);
+        ulong responses = 0;
+        AlterStatus(_ => new(default, new(responses++ % 2)));
+        Cluster.ReplyTo<CommandReply>(RequestCommit(), Cluster.FailureTimeout + Cluster.Interval);
+    }
+
     private void AlterStatus(Func<RestoreStatus, RestoreStatus?> change) =>
         Cluster.AlterStats(Follower, reply => reply.Restore is { } status ? reply with { Restore = change(status) } : reply);
 
