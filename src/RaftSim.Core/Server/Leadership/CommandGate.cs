@@ -142,8 +142,10 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
         int common = self.HasAppliedEarlierTerms ? state.CommonVersion.CodeVersion : 0;
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
         {
-            int? version = server.Id == self.Id ? self.CodeVersion : members.Find(server)?.Announcement?.CodeVersion;
-            if ((version ?? common) < required)
+            // A member that runs may just have been downgraded, and will announce itself.
+            Member? member = members.Find(server);
+            int? version = server.Id == self.Id ? self.CodeVersion : member?.Announcement?.CodeVersion;
+            if ((version ?? (member is null ? common : 0)) < required)
             {
                 return (server.Id, version);
             }

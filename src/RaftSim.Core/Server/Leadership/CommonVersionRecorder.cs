@@ -4,7 +4,7 @@ namespace RaftSim.Server;
 
 // The recorded version must not exceed that of a member, which would halt at a command that it does not support:
 // 1. It rises only to what every server in the latest configuration has announced.
-// 2. It falls before an older server is added, and when a member announces a downgrade.
+// 2. It falls before an older server is added, and when a member or the leader itself was downgraded.
 // 3. A leader relies on it only for members that it has not heard from, and only after it has applied all earlier terms.
 // Leaders of 0.4.0 and earlier do not lower it: see docs/LIMITS.md.
 
@@ -16,13 +16,15 @@ internal sealed class CommonVersionRecorder(
 
     private SupportedVersion Latest => _proposed.Term == self.Raft.Term ? _proposed.Version : state.CommonVersion;
 
+    private SupportedVersion Own => new(ClusterCommand.ClockLevel, self.CodeVersion);
+
     /// <summary>Proposes the first autopilot settings with the common version. Returns whether the entry was accepted.</summary>
     public bool TryInitialize(MonoTime now) => TryPropose(LowestOfMembers(), now);
 
     /// <summary>Records the common version if the announcement of a member has changed it.</summary>
     public void HandleAnnouncement(Announcement announcement, MonoTime now)
     {
-        if (SupportedVersion.Of(announcement) != Latest && LowestOfMembers() is var lowest && lowest != Latest)
+        if (Own.Min(SupportedVersion.Of(announcement)) != Latest && LowestOfMembers() is var lowest && lowest != Latest)
         {
             TryPropose(lowest, now);
         }
@@ -37,7 +39,7 @@ internal sealed class CommonVersionRecorder(
 
     private SupportedVersion LowestOfMembers()
     {
-        SupportedVersion lowest = new(ClusterCommand.ClockLevel, self.CodeVersion);
+        SupportedVersion lowest = Own;
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
         {
             if (server.Id != self.Id)

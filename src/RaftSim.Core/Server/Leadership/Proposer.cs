@@ -29,11 +29,7 @@ internal sealed class Proposer(
     /// <summary>Proposes a client's command, or defers it if the consensus engine has no capacity.</summary>
     public void Propose(PendingRequest pending, ClusterCommand command, MonoTime now)
     {
-        if (_deferred.Count == 0 && HasCapacity)
-        {
-            ProposeNow(pending, command, now);
-        }
-        else
+        if (_deferred.Count > 0 || !HasCapacity || !TryPropose(pending, command, now))
         {
             pending.IsDeferred = true;
             _deferred.Enqueue((pending, command));
@@ -46,15 +42,18 @@ internal sealed class Proposer(
         bool acted = false;
         while (_deferred.Count > 0 && HasCapacity)
         {
-            (PendingRequest pending, ClusterCommand command) = _deferred.Dequeue();
-            pending.IsDeferred = false;
+            (PendingRequest pending, ClusterCommand command) = _deferred.Peek();
 
             // The request may have timed out.
-            if (clients.Pending.Find(pending.Command) == pending)
+            bool isPending = clients.Pending.Find(pending.Command) == pending;
+            if (isPending && !TryPropose(pending, command, now))
             {
-                ProposeNow(pending, command, now);
-                acted = true;
+                break;
             }
+
+            _deferred.Dequeue();
+            pending.IsDeferred = false;
+            acted |= isPending;
         }
 
         return acted;
@@ -80,20 +79,27 @@ internal sealed class Proposer(
         }
     }
 
-    private void ProposeNow(PendingRequest pending, ClusterCommand command, MonoTime now)
+    // Returns false if the command must wait, and later ones behind it.
+    private bool TryPropose(PendingRequest pending, ClusterCommand command, MonoTime now)
     {
         // Every client command enters the log here, so it is validated regardless of earlier checks.
         if (gate.RejectionReason(pending, ref command) is { } refusal)
         {
             clients.Complete(pending, refusal);
-            return;
+            return true;
         }
 
         if (gate.MustWait(command))
         {
-            return;
+            return false;
         }
 
+        Append(pending, command, now);
+        return true;
+    }
+
+    private void Append(PendingRequest pending, ClusterCommand command, MonoTime now)
+    {
         command = command is UserCommand or SessionCommand or RestoreCommand ? command with { Clock = clock.Read(now) } : command;
         if (!CommandWire.TryEncode(command, out ReadOnlyMemory<byte> bytes, out string problem))
         {

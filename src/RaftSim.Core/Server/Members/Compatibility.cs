@@ -14,8 +14,8 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
 
     // The level of a member that has not announced itself to this leader. Only releases with the cluster time have versions of
     // the state machine, and no server without one is admitted once a version was used.
-    private int CommonLevel => Math.Max(
-        self.HasAppliedEarlierTerms ? state.CommonVersion.CommandLevel : 0,
+    private int AssumedLevelOf(in ConfiguredServer server) => Math.Max(
+        self.HasAppliedEarlierTerms && members.Find(server) is null ? state.CommonVersion.CommandLevel : 0,
         state.UsedVersion > 0 ? ClusterCommand.ClockLevel : 0);
 
     /// <summary>
@@ -83,7 +83,7 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
             }
 
             Announcement? announcement = members.Find(server)?.Announcement;
-            if (announcement is null && pending.Request.Level > Math.Max(UsedLevel, CommonLevel))
+            if (announcement is null && pending.Request.Level > Math.Max(UsedLevel, AssumedLevelOf(server)))
             {
                 pending.BlockedReason =
                     $"the version of {members.DisplayName(server.Id)} is not known: start it or remove it first";
@@ -103,7 +103,7 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
     {
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
         {
-            if (server.Id != self.Id && (members.Find(server)?.Announcement?.CommandLevel ?? CommonLevel) < level)
+            if (server.Id != self.Id && (members.Find(server)?.Announcement?.CommandLevel ?? AssumedLevelOf(server)) < level)
             {
                 return false;
             }

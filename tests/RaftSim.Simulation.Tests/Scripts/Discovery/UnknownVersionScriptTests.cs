@@ -93,6 +93,33 @@ public sealed class UnknownVersionScriptTests : FormedClusterTests
         Assert.All(writes, write => Cluster.ReplyTo<CommandReply>(write, Duration.Seconds(10)));
     }
 
+    [Theory]
+    [Seeds]
+    public void The_record_does_not_count_for_a_running_member(ulong seed)
+    {
+        Form(seed);
+        World.Network.Rule = static (_, _, sent) =>
+            sent.Message.Kind == ServerMessageKind.Announcement ? Verdict.Drop : Verdict.Keep;
+        World.RunFor(Soon);
+        Cluster.Start(Follower, Members);
+        Cluster.Transfer(Leader, Follower);
+        RequireRefusals(Follower);
+    }
+
+    [Theory]
+    [Seeds]
+    public void A_leader_records_its_own_downgrade(ulong seed)
+    {
+        Form(seed);
+        World.At(Follower).Code.IsNewInstalled = false;
+        World.Network.Rule = (from, _, sent) =>
+            from == Follower && sent.Message.Kind == ServerMessageKind.Announcement ? Verdict.Drop : Verdict.Keep;
+        Cluster.Start(Follower, Members);
+        Assert.NotEqual(0, World.Node(Leader).State.CommonVersion.CodeVersion);
+        Cluster.Transfer(Leader, Follower);
+        Assert.Equal(0, World.Node(Follower).State.CommonVersion.CodeVersion);
+    }
+
     private void Downgrade(int server)
     {
         Cluster.Configure(AutopilotConfig.Default with { CleanupDeadServers = false });
