@@ -39,14 +39,15 @@ public sealed class UnevenClusterTests
     public async Task A_follower_with_small_limits_applies_the_largest_command(string engine)
     {
         await using LocalCluster cluster = await Quick.StartAsync(
-            stateMachine: static _ => new BoundedMachine(int.MaxValue), engine: engine, configure: static options =>
+            stateMachine: static _ => new BoundedMachine(int.MaxValue), configure: static options =>
             {
                 if (options.Name is "s3")
                 {
                     options.LogMemoryBytes = 4_096;
                     options.AppendBytesMax = 4_096;
                 }
-            });
+            },
+            engine: engine);
         await Quick.LeadAsync(cluster, cluster.Servers[0]);
         await RequireWriteAsync(cluster, Limits.CommandBytesMax);
     }
@@ -69,6 +70,6 @@ public sealed class UnevenClusterTests
 
         protected override void Load(ReadOnlyMemory<byte> state) => _bytes = state.Length <= bytesMax
             ? state.Length
-            : throw new InsufficientMemoryException($"no room for {state.Length} bytes");
+            : throw new InvalidOperationException($"no room for {state.Length} bytes");
     }
 }

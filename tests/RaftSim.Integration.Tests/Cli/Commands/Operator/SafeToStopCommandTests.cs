@@ -13,11 +13,11 @@ public sealed class SafeToStopCommandTests
     [ClassData(typeof(Engines))]
     public async Task Servers_that_wait_for_a_migration_do_not_replace_voters(string engine)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(engine: engine, configure: static options =>
+        await using LocalCluster cluster = await Quick.StartAsync(configure: static options =>
         {
             options.Version = options.Name is "s4" or "s5" ? "2.0.0" : "1.0.0";
             options.FailureTimeout = Duration.Seconds(3_600);
-        });
+        }, engine: engine);
         await Quick.SettledAsync(cluster);
         await cluster.AddServerAsync();
         LocalServer standby = await cluster.AddServerAsync();
