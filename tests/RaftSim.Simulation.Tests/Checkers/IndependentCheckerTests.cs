@@ -19,6 +19,7 @@ public sealed class IndependentCheckerTests
         "ISnapshotSink.Commit", "ISnapshotSink.Write",
         "IStateMachine.GetStateChecksum",
         "IStateMachine.RequiredVersion", "IStateMachine.ValidateCommand", "IStateMachine.get_CodeVersion",
+        "IStateMachine.get_IsAddedLater",
         "RaftNode.EntryAt", "RaftNode.TermAt", "RaftNode.get_Status",
         "RaftNode.get_UnloadedThrough",
         "RecordTable.get_All",
