@@ -248,7 +248,7 @@ test("Of many servers the failing ones come first, but no row moves under the po
     await fail("s20", "s9");
     await checkAccess(page);
     await checkWidth(page);
-    assert.deepEqual(await page.locator("#commits dd").allTextContents(), ["1,235", "1.2 ms", "2.5 s"]);
+    assert.deepEqual(await page.locator("dd[id^=commit-]").allTextContents(), ["1,235", "1.2 ms", "2.5 s"]);
     assert.match(await page.textContent("#hour-start"), /^1 min \d+ s ago$/);
     assert.ok(Math.abs(await page.getAttribute("#strip rect", "width") - 3_600) < 1);
     assert.equal(await page.getByLabel("MinQuorum").getAttribute("id"), "MinQuorum");
