@@ -60,7 +60,8 @@ internal sealed class DotNextNode : IAsyncDisposable
         long skip = (long)Skip.Split(options.SkipCommands)!.Select(static one => one.Index.Value).DefaultIfEmpty().Max();
         Entries = new CommittedEntries(Members, services.Wake)
         {
-            Queue = new(services.Wake) { SkipIndex = skip, BytesMax = options.LogMemoryBytes },
+            // The queue can fill at once, so it must be smaller than the heap reserve of a restore.
+            Queue = new(services.Wake) { SkipIndex = skip, BytesMax = new LogBudget(options.LogMemoryBytes).Window },
         };
         Entries.StartFrom(snapshot);
         Log = FlushListener.Open(OpenLog, duration => services.Syncs.Record(duration));
