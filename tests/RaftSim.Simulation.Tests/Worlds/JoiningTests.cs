@@ -27,7 +27,9 @@ public sealed class JoiningTests
     [Fact]
     public void A_server_that_is_removed_right_after_its_admission_stays_out()
     {
-        SimWorld world = World(1, new());
+        // It loses its leader before its next announcement.
+        SimWorld world = World(1, new(), static (options, _) =>
+            options with { AnnounceInterval = Duration.Seconds(8), FailureTimeout = Duration.Seconds(40) });
         int leader = world.AwaitLeader();
         world.Admit();
         world.Await(
