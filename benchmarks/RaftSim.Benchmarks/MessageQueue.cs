@@ -21,7 +21,8 @@ internal sealed class MessageQueue
                 larger[i] = _ring[(_start + i) & (_count - 1)];
             }
 
-            (_ring, _start) = (larger, 0);
+            _ring = larger;
+            _start = 0;
         }
 
         _ring[(_start + _count++) & (_ring.Length - 1)] = message;

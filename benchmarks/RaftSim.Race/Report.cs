@@ -61,7 +61,8 @@ internal sealed class Report(TextWriter output)
         {
             double rate = Median(rounds.Select(round => round[path]));
             double[] ratios = [.. rounds.Select(round => round[path] / round[0]).Order()];
-            (double low, double high) = (ratios[ratios.Length / 4], ratios[ratios.Length * 3 / 4]);
+            double low = ratios[ratios.Length / 4];
+            double high = ratios[ratios.Length * 3 / 4];
             Write($"| {paths[path]} | {rate:0} | {Median(ratios):0.00} | {low:0.00} to {high:0.00} |");
         }
 

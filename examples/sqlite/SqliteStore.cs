@@ -112,7 +112,8 @@ public sealed class SqliteStore : IDiskStateMachine
             file.Dispose();
             using (var db = Connect(file.Name, "PRAGMA journal_mode = DELETE"))
                 Run(db, "REPLACE INTO checkpoint VALUES (1, $1)", checkpoint);
-            (string old, string next) = (store._state, store.NewFile(".db"));
+            string old = store._state;
+            string next = store.NewFile(".db");
             File.Move(file.Name, next);         // from here on, Open finds the new state
             store.Dispose();
             store.Use(next);

@@ -48,7 +48,9 @@ public static class Crc32C
     {
         const int Words = BlockBytes / sizeof(ulong);
         ReadOnlySpan<ulong> words = MemoryMarshal.Cast<byte, ulong>(data)[..(3 * Words)];
-        (uint first, uint second, uint third) = (before, 0, 0);
+        uint first = before;
+        uint second = 0;
+        uint third = 0;
         for (int i = 0; i < Words; i++)
         {
             first = BitOperations.Crc32C(first, words[i]);

@@ -69,7 +69,8 @@ internal sealed class BatchWriter<T>(Func<IReadOnlyList<T>, Task> write)
             }
 
             _isWriting = false;
-            (idle, _idle) = (_idle, null);
+            idle = _idle;
+            _idle = null;
         }
 
         idle?.SetResult();

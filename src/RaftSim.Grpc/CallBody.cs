@@ -107,7 +107,8 @@ internal sealed class CallBody(PipeReader body, CallMemory memory, bool isCompre
     public void Release()
     {
         memory.Messages.Release(_reserved);
-        (_reserved, _consumed) = (0, 0);
+        _reserved = 0;
+        _consumed = 0;
     }
 
     /// <summary>

@@ -147,7 +147,8 @@ internal sealed class PipelineCall
                 isWrite ? ServerErrorKind.OutcomeUnknown : ServerErrorKind.Refused,
                 $"a response of {bytes} bytes: at most {ReplyBytesMax} can be sent");
             response = ProtocolMap.ToMessage(message, error);
-            (bytes, replyBytes) = (0, 0);
+            bytes = 0;
+            replyBytes = 0;
         }
 
         _replies.Add(new(response, requestBytes, replyBytes), bytes);

@@ -28,7 +28,8 @@ internal static class RollingPlan
         }
 
         ScenarioCluster cluster = whatIf.Scenario.Cluster;
-        (Duration removal, Duration promotion) = (TimeToRemove(cluster), TimeToPromote(cluster));
+        Duration removal = TimeToRemove(cluster);
+        Duration promotion = TimeToPromote(cluster);
         string version = whatIf.Arguments.ValueOf(WhatIfOptions.NewVersion) is { } value ? $" version {value}" : "";
         List<TimedLine> lines = [.. whatIf.Lines];
         Duration now = WhatIfInput.FirstEventTime;

@@ -11,7 +11,8 @@ internal static class SettingWarnings
     /// <summary>Returns a line for each such setting of a cluster with this number of voters.</summary>
     public static IEnumerable<string> Of(WhatIfScenario cluster, int voters)
     {
-        (AutopilotConfig config, ScenarioTiming timing) = (cluster.Scenario.Cluster.Config, cluster.Scenario.Cluster.Timing);
+        AutopilotConfig config = cluster.Scenario.Cluster.Config;
+        ScenarioTiming timing = cluster.Scenario.Cluster.Timing;
         Duration heartbeat = timing.HeartbeatInterval ?? Duration.Milliseconds(100) * (timing.RaftMultiplier ?? 1);
         (bool Applies, string Line)[] warnings =
         [

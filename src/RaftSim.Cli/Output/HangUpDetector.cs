@@ -28,7 +28,9 @@ internal sealed partial class HangUpDetector : IDisposable
     /// <param name="time">The source of time.</param>
     public HangUpDetector(Func<int> countAttachments, Action onHangUp, TimeProvider time)
     {
-        (_countAttachments, _onHangUp, _time) = (countAttachments, onHangUp, time);
+        _countAttachments = countAttachments;
+        _onHangUp = onHangUp;
+        _time = time;
         _attachments = countAttachments();
         TimeSpan interval = _attachments > 0 ? _interval : Timeout.InfiniteTimeSpan;
         _timer = time.CreateTimer(_ => Poll(isSignalled: false), null, interval, interval);

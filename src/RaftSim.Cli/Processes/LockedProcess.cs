@@ -204,7 +204,8 @@ internal sealed class LockedProcess : IAsyncDisposable
             {
                 if (_suspendRequested && (_child is null || Posix.IsStopped(_child.Id)))
                 {
-                    (_suspendRequested, _isSuspended) = (false, true);
+                    _suspendRequested = false;
+                    _isSuspended = true;
                     SendToAll(Signals.SigStop);
                     Signals.Send(Environment.ProcessId, Signals.SigStop);
                     return;
@@ -220,7 +221,8 @@ internal sealed class LockedProcess : IAsyncDisposable
         lock (_gate)
         {
             List<int> stopped = LiveProcesses().FindAll(id => _isSuspended || id == _child!.Id);
-            (_suspendRequested, _isSuspended) = (false, false);
+            _suspendRequested = false;
+            _isSuspended = false;
             stopped.AddRange(_child is null ? [] : [_groupProbe!.Id]);
             stopped.ForEach(static id => Signals.Send(id, Signals.SigCont));
         }

@@ -25,7 +25,9 @@ internal sealed class EndpointClient : IDisposable
 
     public EndpointClient(ApiAddress address, ClusterClientOptions options, ApiCertificates certificates, Uri[] configured)
     {
-        (Address, _options, _certificates) = (address, options, certificates);
+        Address = address;
+        _options = options;
+        _certificates = certificates;
         _baseUrl = address.SocketFile is null ? address.Url : "http://localhost";
         _parameters = Parameter("region", options.Region) + Parameter("namespace", options.Namespace);
         Uri? proxy = new ProxyRules(options.LookupEnv).ProxyFor(new(_baseUrl));

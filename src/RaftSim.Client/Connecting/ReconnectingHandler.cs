@@ -26,7 +26,8 @@ internal sealed class ReconnectingHandler(Func<HttpMessageHandler> create) : Htt
             if (generation == _generation && _current is not null)
             {
                 _current.Dispose();
-                (_current, _generation) = (new(create()), generation + 1);
+                _current = new(create());
+                _generation = generation + 1;
             }
         }
     }

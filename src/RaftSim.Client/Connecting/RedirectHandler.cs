@@ -51,7 +51,8 @@ internal sealed class RedirectHandler(HttpMessageHandler inner, Uri[] configured
         // RFC 9110, section 15.4.
         if ((int)status == 303 || ((int)status < 303 && request.Method == HttpMethod.Post))
         {
-            (request.Method, request.Content) = (HttpMethod.Get, null);
+            request.Method = HttpMethod.Get;
+            request.Content = null;
         }
 
         if (BrokenRule(request, target) is { } rule)
@@ -61,7 +62,8 @@ internal sealed class RedirectHandler(HttpMessageHandler inner, Uri[] configured
 
         if (!IsSameOrigin(request.RequestUri!, target))
         {
-            (request.Headers.Authorization, request.Headers.ProxyAuthorization) = (null, null);
+            request.Headers.Authorization = null;
+            request.Headers.ProxyAuthorization = null;
         }
 
         request.RequestUri = target;

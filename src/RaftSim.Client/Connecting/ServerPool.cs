@@ -53,7 +53,8 @@ internal sealed class ServerPool : IDisposable
         long start = Options.Time.GetTimestamp();
         for (long attempts = 1; ; attempts++)
         {
-            (EndpointClient endpoint, long sentAt) = (_current, Options.Time.GetTimestamp());
+            EndpointClient endpoint = _current;
+            long sentAt = Options.Time.GetTimestamp();
 
             // A slow server gets the whole timeout. If it hangs, the grace period is left for the next address.
             TimeSpan timeout = RetryPolicy.Min(policy.AttemptTimeout, TimeLeft());

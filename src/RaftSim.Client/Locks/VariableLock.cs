@@ -17,7 +17,8 @@ public sealed class VariableLock : IDistributedSynchronizationHandle
 
     internal VariableLock(LockClaim claim, Action leaveQueue, Action<string>? log)
     {
-        (Claim, _leaveQueue) = (claim, leaveQueue);
+        Claim = claim;
+        _leaveQueue = leaveQueue;
         _release = new(ReleaseAsync);
         _ = RenewLoopAsync(log);
     }

@@ -36,7 +36,8 @@ internal sealed class LogPages(long bytesMax)
         {
             if (first > after && first <= last && Find(first).IsEmpty)
             {
-                (_reading, _isReadStale) = (first, false);
+                _reading = first;
+                _isReadStale = false;
                 return true;
             }
         }
@@ -68,7 +69,8 @@ internal sealed class LogPages(long bytesMax)
     public void Clear()
     {
         _pages.Clear();
-        (_bytes, _isReadStale) = (0, true);
+        _bytes = 0;
+        _isReadStale = true;
     }
 
     private ReadOnlyMemory<LogEntry> Find(LogIndex first)

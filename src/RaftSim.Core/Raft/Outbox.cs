@@ -84,7 +84,8 @@ internal sealed class Outbox
         // An old Append would keep its entries in memory.
         Array.Clear(_taken, 0, _takenCount);
         (_sendable, _taken) = (_taken, _sendable);
-        (_takenCount, _sendableCount) = (_sendableCount, 0);
+        _takenCount = _sendableCount;
+        _sendableCount = 0;
         return _taken.AsSpan(0, _takenCount);
     }
 

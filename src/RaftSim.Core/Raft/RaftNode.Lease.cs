@@ -30,7 +30,8 @@ public sealed partial class RaftNode
     /// </summary>
     internal ProposeResult RequestReadWithoutLease(ulong context, MonoTime now)
     {
-        (MonoTime? lease, _leaseUntil) = (_leaseUntil, null);
+        MonoTime? lease = _leaseUntil;
+        _leaseUntil = null;
         ProposeResult result = RequestRead(context, now);
         _leaseUntil = lease;
         return result;

@@ -152,7 +152,10 @@ internal sealed class LogReplay(LogPaging? paging = null)
     private void Restart(in LogPosition start)
     {
         _entries.Clear();
-        (_start, _count, _outline, _loadedBytes) = (start, 0, null, 0);
+        _start = start;
+        _count = 0;
+        _outline = null;
+        _loadedBytes = 0;
     }
 
     private LogPosition PositionAt(LogIndex index) =>

@@ -21,7 +21,8 @@ internal sealed class PayloadCopier
 
         if (_shared.Length - _used < payload.Length)
         {
-            (_shared, _used) = (new byte[SharedBytes], 0);
+            _shared = new byte[SharedBytes];
+            _used = 0;
         }
 
         Memory<byte> copy = _shared.AsMemory(_used, payload.Length);

@@ -98,7 +98,8 @@ public sealed partial class WriteAheadLog
         if (_waitsForSpace
             && _writing.CountThatFit(Math.Min(end, _allocated) - _position, out int fewerBytes) is > 0 and int fewer)
         {
-            (count, bytes) = (fewer, fewerBytes);
+            count = fewer;
+            bytes = fewerBytes;
         }
 
         if (count == 0)

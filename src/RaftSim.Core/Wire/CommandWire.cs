@@ -192,13 +192,17 @@ internal static class CommandWire
     // part of a command that comes from the user's program.
     private static ReadOnlyMemory<byte> ExtractField(int fieldNumber, ref ReadOnlyMemory<byte> message)
     {
-        (Range value, int from, int to) = (default, 0, 0);
+        Range value = default;
+        int from = 0;
+        int to = 0;
         ProtoReader reader = new(message.Span);
         for (int start = 0; reader.Next(out int field); start = reader.Position)
         {
             if (field == fieldNumber)
             {
-                (value, from, to) = (reader.Bytes(), start, reader.Position);
+                value = reader.Bytes();
+                from = start;
+                to = reader.Position;
             }
             else
             {

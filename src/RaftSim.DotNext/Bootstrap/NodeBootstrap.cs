@@ -42,7 +42,10 @@ internal sealed class NodeBootstrap
     /// <summary>Initializes from the server's persisted state.</summary>
     public NodeBootstrap(ConsensusStart start, EngineServices services, DotNextEngine engine, CommittedConfiguration committed)
     {
-        (_start, _services, _engine, _committed) = (start, services, engine, committed);
+        _start = start;
+        _services = services;
+        _engine = engine;
+        _committed = committed;
         _durableState = _pendingState = start.Recovered.HardState.Term.Value;
         if (start.Recovered.Entries is [{ } initial, ..])
         {

@@ -79,7 +79,8 @@ internal sealed class PeerTracker(string server, ILogger logger, Duration electi
     {
         if (hasLeader)
         {
-            (_leaderlessSince, _hasWarned) = (null, false);
+            _leaderlessSince = null;
+            _hasWarned = false;
             _roundTrips.Clear();
             return;
         }

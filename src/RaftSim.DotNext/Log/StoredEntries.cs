@@ -210,7 +210,8 @@ internal sealed class StoredEntries(string path)
                 return index - 1;
             }
 
-            (term, end) = (slot.Term, slot.End);
+            term = slot.Term;
+            end = slot.End;
         }
 
         return last;

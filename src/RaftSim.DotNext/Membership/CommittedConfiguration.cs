@@ -38,7 +38,8 @@ internal sealed class CommittedConfiguration(DiskId localDisk)
     /// <summary>Applies the next committed configuration.</summary>
     public void Adopt(LogIndex index, Term term, ReadOnlyMemory<byte> payload)
     {
-        (Current, Index) = (NamedConfiguration.Decode(payload), index);
+        Current = NamedConfiguration.Decode(payload);
+        Index = index;
         LocalName = Current.NameOf(localDisk) ?? LocalName;
         foreach ((string name, ConfiguredServer server) in Current.Servers)
         {

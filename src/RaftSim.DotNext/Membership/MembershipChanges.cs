@@ -187,7 +187,8 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
 
     private bool Append(NamedConfiguration next)
     {
-        (LastIndex, _proposed) = (node.Append(EntryKind.Configuration, next.Payload, term), null);
+        LastIndex = node.Append(EntryKind.Configuration, next.Payload, term);
+        _proposed = null;
         return LastIndex != LogIndex.Zero;
     }
 
@@ -200,7 +201,8 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
         }
 
         _pendingChange = ((long)index.Value, next);
-        (LastIndex, _proposed) = (next is null ? LastIndex : index.Next, null);
+        LastIndex = next is null ? LastIndex : index.Next;
+        _proposed = null;
         return true;
     }
 }

@@ -38,7 +38,8 @@ internal sealed class DotNextNode : IAsyncDisposable
         EngineServices services, ServerOptions options, DiskId disk, LogPosition snapshot,
             (MemberList List, long Version)? initial)
     {
-        (_services, _options) = (services, options);
+        _services = services;
+        _options = options;
         _directory = new LogDirectory(Path.Combine(services.Folder, "log")) { Syncs = services.Syncs };
         Connections = new StreamConnections(services.Transport, disk, new(options.ElectionTimeout.ToTimeSpan()));
         _settings = new NodeSettings(options, Connections, services.Loggers);

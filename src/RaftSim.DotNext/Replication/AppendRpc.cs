@@ -135,7 +135,8 @@ internal readonly record struct AppendLimits(int Entries, long Bytes)
         where TEntry : IRaftLogEntry
         where TList : IReadOnlyList<TEntry>
     {
-        (int count, long bytes) = (0, 0);
+        int count = 0;
+        long bytes = 0;
         for (; count < Math.Min(entries.Count, Entries); count++)
         {
             long length = entries[count].Length ?? 0;

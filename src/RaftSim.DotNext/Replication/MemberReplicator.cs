@@ -71,7 +71,8 @@ internal sealed class MemberReplicator(IRaftClusterMember member, MemberReplicat
             Volatile.Write(ref _request, CancellationTokenSource.CreateLinkedTokenSource(token));
         }
 
-        (AppendRpc rpc, long read) = (new(sender, all.Term, all.Limits), all.LatestRead);
+        AppendRpc rpc = new(sender, all.Term, all.Limits);
+        long read = all.LatestRead;
         try
         {
             Result<ReplicationStatus> response =

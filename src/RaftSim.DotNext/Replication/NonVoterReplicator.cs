@@ -27,7 +27,9 @@ internal sealed class NonVoterReplicator : ILogEntryConsumer<IRaftLogEntry, Resu
     /// <summary>Prepares the replication.</summary>
     public NonVoterReplicator(DotNextNode node, long term, AppendLimits limits, Func<MonoTime> clock)
     {
-        (_node, _term, _limits) = (node, term, limits);
+        _node = node;
+        _term = term;
+        _limits = limits;
         Progress = new(clock);
     }
 
@@ -99,7 +101,8 @@ internal sealed class NonVoterReplicator : ILogEntryConsumer<IRaftLogEntry, Resu
             _message = (next - 1, terms[0], CommitIndex);
             AppendRpc request = new(this, _term, _hasFailed ? AppendLimits.Probe : _limits) { NeverHoldsLock = true };
             Result<ReplicationStatus> response = await Log.SendAsync(request, next, _message.Commit, token).ConfigureAwait(false);
-            (_ackedIndex, _hasFailed) = (request.AckedIndex, false);
+            _ackedIndex = request.AckedIndex;
+            _hasFailed = false;
             return response;
         }
         catch (Exception e) when (e is MemberUnavailableException or OperationCanceledException)

@@ -29,7 +29,8 @@ internal sealed class NonVoterReplicators(DotNextNode node, NodeSettings setting
         {
             (NonVoterReplicator replicator, CancellationTokenSource stop) =
                 _running[target] = (new(node, term, settings.Limits, services.Clock), new());
-            (string localName, CancellationToken token) = (node.Name!, stop.Token);
+            string localName = node.Name!;
+            CancellationToken token = stop.Token;
             _tasks.Add(Task.Run(() => RunAsync(replicator, localName, target.Name, token), CancellationToken.None));
         }
     }

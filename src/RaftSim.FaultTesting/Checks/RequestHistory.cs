@@ -134,7 +134,8 @@ internal sealed class RequestHistory(ClusterDriver cluster)
         if (session is { } number && !_sessionCommands.TryAdd((number.Session, number.Number), _requests.Count))
         {
             int position = _sessionCommands[(number.Session, number.Number)];
-            (RequestOutcome earlier, _requests[position]) = (_requests[position].Outcome, sent);
+            RequestOutcome earlier = _requests[position].Outcome;
+            _requests[position] = sent;
             return (position, earlier);
         }
 

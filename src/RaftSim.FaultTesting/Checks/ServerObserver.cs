@@ -25,7 +25,9 @@ internal sealed class ServerObserver(int number, ResultComparison comparison) : 
     /// <summary>Records a start of the server, and returns its state machine.</summary>
     public IStateMachine Start(IStateMachine machine, bool isUpgraded)
     {
-        (IsUpgraded, RestoredFrom, _applied) = (isUpgraded, default, default);
+        IsUpgraded = isUpgraded;
+        RestoredFrom = default;
+        _applied = default;
         return Machine = machine;
     }
 

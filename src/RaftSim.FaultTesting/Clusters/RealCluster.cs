@@ -36,7 +36,8 @@ internal class RealCluster : ClusterDriver
     public RealCluster(ClusterSetup setup, TransportFactory transport, IRaftEngine? engine)
         : base(setup)
     {
-        (_transport, _engine) = (transport, engine);
+        _transport = transport;
+        _engine = engine;
         _addresses = [.. Enumerable.Range(0, setup.Capacity).Select(static _ => LoopbackAddresses.Next())];
         _results = new(ReplicaFactory.Of(setup.CreateStateMachine, setup.CreateUpgraded, _replicaDirectories));
         _observers = [.. Enumerable.Range(0, setup.Capacity).Select(server => new ServerObserver(server, _results))];

@@ -84,7 +84,8 @@ internal class SimulatedCluster(ClusterSetup setup) : ClusterDriver(setup)
     public override bool InstallUpgrade(int server)
     {
         InstalledCode code = World.At(server).Code;
-        (bool wasInstalled, code.IsNewInstalled) = (code.IsNewInstalled, true);
+        bool wasInstalled = code.IsNewInstalled;
+        code.IsNewInstalled = true;
         return !wasInstalled;
     }
 

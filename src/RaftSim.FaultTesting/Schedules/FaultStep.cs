@@ -218,7 +218,8 @@ public sealed class FaultStep
     // A server has no link to itself.
     private static Func<ScheduleRun, Task> OnLink(int from, int to, Action<ClusterDriver, int, int> action) => Do(run =>
     {
-        (int sender, int receiver) = (run.Resolve(from), run.Resolve(to));
+        int sender = run.Resolve(from);
+        int receiver = run.Resolve(to);
         if (sender != receiver)
         {
             action(run.Cluster, sender, receiver);

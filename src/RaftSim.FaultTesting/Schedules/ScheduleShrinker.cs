@@ -37,7 +37,8 @@ internal static class ScheduleShrinker
     /// <param name="runsMax">The most runs.</param>
     public static ScheduleFailure Shrink(ScheduleFailure failure, Func<FaultSchedule, ScheduleFailure?> run, int runsMax)
     {
-        (int next, bool hasShrunk) = (0, false);
+        int next = 0;
+        bool hasShrunk = false;
         while (runsMax > 0)
         {
             if (CandidatesOf(failure.Reached).ElementAtOrDefault(next) is not { } candidate)
@@ -47,7 +48,8 @@ internal static class ScheduleShrinker
                     break;
                 }
 
-                (next, hasShrunk) = (0, false);
+                next = 0;
+                hasShrunk = false;
                 continue;
             }
 

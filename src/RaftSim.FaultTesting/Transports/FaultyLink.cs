@@ -88,7 +88,9 @@ public sealed class FaultyLink
     {
         lock (_gate)
         {
-            (IsRefusing, Latency, LossPercent) = (false, TimeSpan.Zero, 0);
+            IsRefusing = false;
+            Latency = TimeSpan.Zero;
+            LossPercent = 0;
             _refusesMessages = false;
             _unblocked?.SetResult();
             _unblocked = null;
@@ -105,7 +107,8 @@ public sealed class FaultyLink
     {
         lock (_gate)
         {
-            (IsRefusing, _refusesMessages) = (true, true);
+            IsRefusing = true;
+            _refusesMessages = true;
         }
 
         Reset();

@@ -16,7 +16,8 @@ internal sealed class FaultyStreamTransport : FaultyTransport, IStreamTransport
 
     public async Task<Stream> OpenStreamAsync(ServerAddress address, CancellationToken cancellationToken = default)
     {
-        (FaultyLink outbound, FaultyLink inbound) = (Network.Link(Address, address), Network.Link(address, Address));
+        FaultyLink outbound = Network.Link(Address, address);
+        FaultyLink inbound = Network.Link(address, Address);
         if (outbound.IsRefusing)
         {
             throw new IOException($"{address} refuses connections");

@@ -122,7 +122,9 @@ internal sealed class TokenApi(AccessPipeline api)
     // size limit shared by all records.
     private Task<ApiResult> CreateAsync(ApiRequest request, TokenRequest body, AccessState state)
     {
-        (string accessor, string secret, DateTimeOffset now) = (Guid.NewGuid().ToString(), NewSecret(), api.Now);
+        string accessor = Guid.NewGuid().ToString();
+        string secret = NewSecret();
+        DateTimeOffset now = api.Now;
         StoredToken token = body.ToToken(null, secret, now);
         RecordWrite write = new(AccessRecords.TokenPrefix + accessor, AccessRecords.Serialize(token)) { Cas = 0 };
         IEnumerable<Stored<StoredToken>> expired = state.Expiring.TakeWhile(old => old.Value.ExpirationTime <= now);

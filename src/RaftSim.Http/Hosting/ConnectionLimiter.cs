@@ -300,7 +300,9 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
             if (hasCapacity && (hasToken || _blockingAnonymous < slotsMax / 2))
             {
                 _querying -= request.IsQuerying ? 1 : 0;
-                (request.IsBlocking, request.IsQuerying, request.HasToken) = (true, false, hasToken);
+                request.IsBlocking = true;
+                request.IsQuerying = false;
+                request.HasToken = hasToken;
                 _blocking++;
                 _blockingAnonymous += hasToken ? 0 : 1;
                 return null;

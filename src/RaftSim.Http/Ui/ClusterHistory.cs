@@ -94,7 +94,8 @@ internal sealed class ClusterHistory
             _events.AddRange(_leaderEvents.Select(ToHistoryEvent));
         }
 
-        (_leaderEvents, _clockOffset) = (reported, clockOffset);
+        _leaderEvents = reported;
+        _clockOffset = clockOffset;
         Version++;
     }
 

@@ -53,7 +53,8 @@ internal sealed class ClusterPoller(Lazy<IOperator> lazyServer, TimeProvider tim
             TimeSpan interval;
             lock (_gate)
             {
-                (pollRequested, interval) = (_pollRequested.Task, _openPages > 0 ? _activeInterval : _idleInterval);
+                pollRequested = _pollRequested.Task;
+                interval = _openPages > 0 ? _activeInterval : _idleInterval;
             }
 
             await pollRequested.WaitAsync(interval, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -212,7 +213,9 @@ internal sealed class ClusterPoller(Lazy<IOperator> lazyServer, TimeProvider tim
         TaskCompletionSource<Observation> completion;
         lock (_gate)
         {
-            (completion, _next, _latest) = (_next, NewCompletion(), observation);
+            completion = _next;
+            _next = NewCompletion();
+            _latest = observation;
         }
 
         completion.SetResult(observation);

@@ -38,7 +38,9 @@ internal sealed class LegacySecretPolicy
 
     public LegacySecretPolicy(RaftServerOptions options, Func<ServerStatus> status, ILogger logger)
     {
-        (_options, _status, _logger) = (options, status, logger);
+        _options = options;
+        _status = status;
+        _logger = logger;
         if (File.Exists(Marker))
         {
             _retired.Cancel();

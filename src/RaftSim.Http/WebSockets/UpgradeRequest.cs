@@ -19,7 +19,8 @@ internal sealed class UpgradeRequest : DelegatingHandler
 
     public UpgradeRequest(Stream connection, Uri url, WebSocketCredentials credentials)
     {
-        (_connection, Url) = (connection, url);
+        _connection = connection;
+        Url = url;
         SocketsHttpHandler handler = new()
         {
             // The handler retries on a new connection when the first is closed without a response.

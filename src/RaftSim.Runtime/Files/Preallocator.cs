@@ -43,7 +43,9 @@ internal sealed partial class Preallocator
             Reserve(handle, length);
         }
 
-        (_file, _writes, _bytes) = (file, 0, 0);
+        _file = file;
+        _writes = 0;
+        _bytes = 0;
         for (long offset = RandomAccess.GetLength(handle); offset < length;)
         {
             int count = (int)Math.Min(Zeros.Length, length - offset);

@@ -326,7 +326,8 @@ internal sealed class ApplyStage : IApplyStage
             ISnapshotSource? source;
             lock (_sourcesLock)
             {
-                (source, _readingSnapshot) = (_runner.SourceOf(op.Number), op.Number);
+                source = _runner.SourceOf(op.Number);
+                _readingSnapshot = op.Number;
             }
 
             result = _runner.Read(source, op);

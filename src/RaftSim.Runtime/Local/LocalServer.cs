@@ -99,7 +99,9 @@ public sealed partial class LocalServer : IOperator
         host.Subscribe(serverEvent => _onEvent(this, serverEvent));
         lock (_stateLock)
         {
-            (_host, _link, _isPaused) = (host, link, false);
+            _host = host;
+            _link = link;
+            _isPaused = false;
         }
 
         await host.StartAsync(cancellationToken).ConfigureAwait(false);

@@ -136,7 +136,8 @@ internal static class SnapshotArchive
         }
 
         // Nomad writes the lines in either order.
-        (string metaLine, string stateLine) = (ChecksumLine(sums[MetaName], MetaName), ChecksumLine(sums[StateName], StateName));
+        string metaLine = ChecksumLine(sums[MetaName], MetaName);
+        string stateLine = ChecksumLine(sums[StateName], StateName);
         string[] orders = [metaLine + stateLine, stateLine + metaLine];
         Require(orders.Contains(Encoding.ASCII.GetString(smallFiles[SumsName]), StringComparer.Ordinal),
             "the checksums do not match");
@@ -159,7 +160,8 @@ internal static class SnapshotArchive
     {
         using IncrementalHash hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         int size = (int)Math.Min(bytes, ChunkBytes);
-        (byte[] buffer, byte[] other) = (new byte[size], new byte[size]);
+        byte[] buffer = new byte[size];
+        byte[] other = new byte[size];
         Task hashed = Task.CompletedTask;
         try
         {

@@ -187,7 +187,8 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
         try
         {
             await authenticate(tls, rejection => reason = rejection).ConfigureAwait(false);
-            (_inner, _tls) = (inner, tls);
+            _inner = inner;
+            _tls = tls;
         }
         catch (Exception e)
         {

@@ -70,7 +70,8 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Account memory)
         }
 
         body = _body ?? JoinBlocks();
-        (_body, _length) = (null, 0);
+        _body = null;
+        _length = 0;
         if (_hasReservation)
         {
             _hasReservation = false;
@@ -133,7 +134,9 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Account memory)
             ? GC.AllocateUninitializedArray<byte>(_buffer.Length * GrowthFactor)
             : _buffer;
         _buffer.AsSpan(_start, available).CopyTo(buffer);
-        (_buffer, _start, _end) = (buffer, 0, available);
+        _buffer = buffer;
+        _start = 0;
+        _end = available;
     }
 
     private bool TryStartBlocks(ReadOnlySpan<byte> buffered)

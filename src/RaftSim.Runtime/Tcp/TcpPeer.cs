@@ -63,7 +63,8 @@ internal sealed class TcpPeer
         bool isNew;
         lock (_failureReasons)
         {
-            (isNew, _lastMisrouted) = (_lastMisrouted != intended, intended);
+            isNew = _lastMisrouted != intended;
+            _lastMisrouted = intended;
         }
 
         if (isNew)

@@ -39,7 +39,8 @@ internal sealed partial class TcpPeerLane
             }
 
             _channel = channel;
-            (_hasSent, _isAcknowledged) = (false, false);
+            _hasSent = false;
+            _isAcknowledged = false;
             _keepAliveTimeout.Reset();
             _connectedAt = _owner.Time.GetTimestamp();
             _watching = WatchAsync(channel);

@@ -50,8 +50,9 @@ internal sealed class TcpReadProgress(long startedAt)
     public bool HasTimedOut(TimeProvider time, TimeSpan timeout)
     {
         long now = time.GetTimestamp();
-        (bool isExpecting, long frames, long bytes) =
-            (Volatile.Read(ref _isExpecting), Volatile.Read(ref _frames), Volatile.Read(ref _bytes));
+        bool isExpecting = Volatile.Read(ref _isExpecting);
+        long frames = Volatile.Read(ref _frames);
+        long bytes = Volatile.Read(ref _bytes);
         bool hasNewFrame = frames != _seenFrames;
         if (hasNewFrame)
         {
@@ -60,7 +61,10 @@ internal sealed class TcpReadProgress(long startedAt)
 
         if (!isExpecting || !_wasExpecting || hasNewFrame || bytes - _seenBytes >= MinProgressBytes)
         {
-            (_wasExpecting, _seenFrames, _seenBytes, _expectingSince) = (isExpecting, frames, bytes, now);
+            _wasExpecting = isExpecting;
+            _seenFrames = frames;
+            _seenBytes = bytes;
+            _expectingSince = now;
             return false;
         }
 

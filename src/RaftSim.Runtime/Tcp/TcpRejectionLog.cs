@@ -55,7 +55,8 @@ internal sealed class TcpRejectionLog(ILogger logger, TimeProvider time)
             if (_pending[(int)cause] is { } pending)
             {
                 pending.Count++;
-                (pending.Subject, pending.Reason) = (subject, reason);
+                pending.Subject = subject;
+                pending.Reason = reason;
                 return;
             }
 

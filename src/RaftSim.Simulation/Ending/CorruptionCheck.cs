@@ -105,7 +105,9 @@ internal sealed class CorruptionCheck(SimWorld world) : IChecker
     {
         _ = LogFormat.ReadSegmentHeader(segment, out SegmentHeader head);
         uint salt = LogFormat.SaltOf(head.Disk, head.Number);
-        (int at, int synced, ulong batch) = (LogFormat.SegmentHeaderBytes, LogFormat.SegmentHeaderBytes, 0);
+        int at = LogFormat.SegmentHeaderBytes;
+        int synced = LogFormat.SegmentHeaderBytes;
+        ulong batch = 0;
         while (at + LogFormat.FrameHeaderBytes <= segment.Length
             && LogFormat.TryReadFrameHeader(segment[at..], salt, at, out FrameHeader frame) && frame.Kind != FrameKind.Continued)
         {

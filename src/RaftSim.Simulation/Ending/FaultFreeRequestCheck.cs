@@ -183,7 +183,8 @@ internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
     // requests, or the leader correctly considers it alive.
     private void ForceLeave(int leader, int[] voters, bool isAnotherRemoved)
     {
-        (int dead, int live) = (voters[0], voters[1]);
+        int dead = voters[0];
+        int live = voters[1];
         ShutDown(dead);
         world.RunFor(world.At(leader).Options.ElectionTimeout / 4);
         SimRequest? removal = isAnotherRemoved ? world.Request(leader, Removal(live)) : null;

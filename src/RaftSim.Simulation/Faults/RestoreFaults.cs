@@ -112,7 +112,8 @@ internal static class RestoreFaults
             int parts = 1 + draw.Below(RestoreKey.Parts, 6);
             for (int part = 0; part < parts; part++)
             {
-                (int from, int to) = (state.Length / parts * part, state.Length / parts * (part + 1));
+                int from = state.Length / parts * part;
+                int to = state.Length / parts * (part + 1);
                 _steps.Add(new RestoreSnapshotRequest(
                     new(RestoreVerb.Write, id, (ulong)part), part == parts - 1 ? state[from..] : state[from..to]));
             }

@@ -67,7 +67,8 @@ internal static class SaveFaults
                 // The reply may have been lost. If the export has been evicted, the operator starts over.
                 if (reply is ErrorReply { Kind: ServerErrorKind.NotFound })
                 {
-                    (_save, part) = (0, 0);
+                    _save = 0;
+                    part = 0;
                     _state.ResetWrittenCount();
                 }
 

@@ -42,7 +42,8 @@ internal sealed class UpgradeMigrationDriver(SimWorld world, FaultInjector injec
         Duration pause = isEarly ? world.Servers[0].Options.InitialAutopilot.ServerStabilizationTime : Duration.Zero;
         for (int i = 0; i < world.ServerCount - late; i++)
         {
-            (int server, bool isNew) = (i, i >= initial);
+            int server = i;
+            bool isNew = i >= initial;
             injector.Later(start + (step * i) + (isNew ? pause : Duration.Zero), () => Prepare(server, isNew));
         }
 

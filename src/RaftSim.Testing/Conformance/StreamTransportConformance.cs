@@ -236,7 +236,8 @@ public abstract class StreamTransportConformance : TransportConformance
         TransportEndpoint from, TransportEndpoint to, ContractRule? rule = null)
     {
         ChannelReader<Stream> accepted = Listen(to);
-        (Stream local, Stream remote) = (Stream.Null, Stream.Null);
+        Stream local = Stream.Null;
+        Stream remote = Stream.Null;
         rule ??= StreamHandler;
         await Watchdog.StepAsync(rule, "OpenStreamAsync", async () => local = await StreamsOf(from).OpenStreamAsync(to.Address));
         Resources.Add(local);

@@ -419,7 +419,8 @@ public abstract class TransportConformance : IAsyncLifetime
             SentMessage sent = Driver.Send(from, to.Address, lane, message);
             if (sent.IsRefused)
             {
-                (refusals, inARow) = (refusals + 1, inARow + 1);
+                refusals = refusals + 1;
+                inARow = inARow + 1;
                 await Task.Delay(TransportHarness.RetryInterval, TimeProvider.System);
             }
             else

@@ -39,7 +39,8 @@ internal sealed class ModelServer
             switch (word.Split('='))
             {
                 case ["leader"]:
-                    (server.IsLeader, server.Votes) = (true, true);
+                    server.IsLeader = true;
+                    server.Votes = true;
                     break;
                 case ["voter"]:
                     server.Votes = true;

@@ -198,7 +198,9 @@ public sealed class LogMergePropertyTests
 
         public Walk(Leader[] leaders, bool writesAtOnce, Seen seen)
         {
-            (_leaders, _writesAtOnce, _seen) = (leaders, writesAtOnce, seen);
+            _leaders = leaders;
+            _writesAtOnce = writesAtOnce;
+            _seen = seen;
             _naiveDisk = _naive;
             _server = Lone.Follower(configure: o => o with { TrailingEntries = (ulong)leaders.Length % 3 });
             Compare();

@@ -303,7 +303,8 @@ public sealed class ProgressPropertyTests
             _next = meets ? index + 1 : Math.Max(_next, index + 1);
             if (meets)
             {
-                (_state, _waits) = (ProgressState.Replicate, false);
+                _state = ProgressState.Replicate;
+                _waits = false;
             }
         }
 
@@ -361,7 +362,8 @@ public sealed class ProgressPropertyTests
             {
                 Progress.SnapshotOffered();
                 LoseTrack(ProgressState.Snapshot);
-                (_waits, _isPingDue) = (false, false);
+                _waits = false;
+                _isPingDue = false;
 
                 // The snapshot ends at or after the start of the log.
                 _sentMost = Math.Max(_sentMost, _start);

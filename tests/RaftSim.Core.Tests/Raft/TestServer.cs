@@ -223,7 +223,8 @@ internal sealed class TestServer
     /// <summary>Stores a snapshot and its state, and reports it to the engine.</summary>
     public void Install(SnapshotHandle snapshot, List<LogEntry> state)
     {
-        (DiskSnapshot, _snapshotState) = (snapshot, state);
+        DiskSnapshot = snapshot;
+        _snapshotState = state;
         Committed.Clear();
         Committed.AddRange(state);
         Node.SnapshotInstalled(snapshot, Now);
@@ -249,7 +250,9 @@ internal sealed class TestServer
     {
         Disk.Clear();
         DiskHardState = default;
-        (DiskStart, DiskSnapshot, _snapshotState) = (default, null, []);
+        DiskStart = default;
+        DiskSnapshot = null;
+        _snapshotState = [];
         Crash();
     }
 

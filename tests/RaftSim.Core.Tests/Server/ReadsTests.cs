@@ -16,7 +16,8 @@ public sealed class ReadsTests
     {
         TestServer leader = Lone.Leader();
         leader.Step(Lone.AppendReply(2, 2, 2));
-        (ConfiguredServer own, ConfiguredServer voter) = (TestCluster.Configured(1), TestCluster.Configured(2));
+        ConfiguredServer own = TestCluster.Configured(1);
+        ConfiguredServer voter = TestCluster.Configured(2);
         ServerOptions options = new() { Name = "s1", Address = own.Address, WallClockOrigin = default, Peers = [] };
         ThisServer self = new(options, engine: null, leader.Now);
         MemberDirectory members = new(self, new Reporter(self, new PartsRig()), 0);

@@ -217,7 +217,8 @@ public sealed class SessionTableTests
         {
             if (use.Verb == SessionVerb.Open && index == id.Value)
             {
-                (lifetime, usedAt) = (use.Lifetime, use.ClusterTime);
+                lifetime = use.Lifetime;
+                usedAt = use.ClusterTime;
             }
 
             bool isOpen = usedAt is { } used && use.ClusterTime <= used + lifetime!.Value;

@@ -125,7 +125,8 @@ public sealed class LiveClientTests : IDisposable
             .AddClusterClient(options => (options.Address, options.RetryTime) = (client.Servers.Options.Address, Quick.SafetyNet))
             .BuildServiceProvider();
         IDistributedLock standard = services.GetRequiredService<IDistributedLockProvider>().CreateLock(path);
-        (int holders, ulong fence) = (0, 0);
+        int holders = 0;
+        ulong fence = 0;
         await Task.WhenAll(Enumerable.Range(0, 6).Select(async _ =>
         {
             await using VariableLock held = await client.LockAsync(path, _lasting, Net);

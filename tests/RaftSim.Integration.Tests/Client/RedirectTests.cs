@@ -20,7 +20,8 @@ public sealed class RedirectTests
     public async Task No_secret_follows_a_redirect_to_another_origin(int status, string? token, string? body)
     {
         await using RedirectingServer first = await RedirectingServer.StartAsync(), other = await RedirectingServer.StartAsync();
-        (first.Origin, first.Status) = (other.Url, status);
+        first.Origin = other.Url;
+        first.Status = status;
 
         ClusterException refusal = (await SendAsync(first.Url, token, body)).ToException();
 

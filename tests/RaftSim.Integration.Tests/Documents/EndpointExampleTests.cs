@@ -215,7 +215,8 @@ public sealed class EndpointExampleTests
                 return;
             }
 
-            (JsonNode example, JsonNode actual) = (operation.ExampleOf(form).DeepClone(), JsonNode.Parse(response.Bytes)!);
+            JsonNode example = operation.ExampleOf(form).DeepClone();
+            JsonNode actual = JsonNode.Parse(response.Bytes)!;
             foreach (string name in operation.Varying)
             {
                 if (example[name] is JsonObject { Count: 0 } && actual[name] is JsonObject omitted)

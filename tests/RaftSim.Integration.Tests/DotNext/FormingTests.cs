@@ -65,8 +65,10 @@ public sealed class FormingTests
         await Quick.HealthAsync(cluster, first, state => state is { Healthy: true, Voters.Count: 2 });
 
         // The next entries are the configuration with the third server, and the members.
-        (GatedLog log, Term term) = (logs.First(), first.Status.Term);
-        (long members, Func<long?> majority) = (log.LastEntryIndex + 2, log.Majority);
+        GatedLog log = logs.First();
+        Term term = first.Status.Term;
+        long members = log.LastEntryIndex + 2;
+        Func<long?> majority = log.Majority;
         log.Majority = () =>
         {
             long? stored = majority();

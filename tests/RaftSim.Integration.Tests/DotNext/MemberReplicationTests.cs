@@ -22,7 +22,8 @@ public sealed class MemberReplicationTests
         await cluster.StartAsync(3);
         await cluster.BlockRequestsAsync(2);
         await CommitOneByOneAsync(cluster);
-        (GatedLog log, long last) = (cluster[2].Node.Log, cluster.Leader.Node.Log.LastEntryIndex);
+        GatedLog log = cluster[2].Node.Log;
+        long last = cluster.Leader.Node.Log.LastEntryIndex;
         ConcurrentQueue<long> lastIndexes = [];
         log.OnLeaderContact += () => lastIndexes.Enqueue(log.LastEntryIndex);
 
@@ -184,7 +185,9 @@ public sealed class MemberReplicationTests
     public async Task A_commit_that_takes_two_election_timeouts_stops_the_heartbeats()
     {
         await using EngineHost host = new(1);
-        (MonoTime now, TaskCompletionSource<long> flush, TaskCompletionSource<Duration> hang) = (default, new(), new());
+        MonoTime now = default;
+        TaskCompletionSource<long> flush = new();
+        TaskCompletionSource<Duration> hang = new();
         BackgroundCommit commits = new(host.Options, () => now, hang.SetResult);
         Assert.Equal(0, await commits.CommitAsync(() => flush.Task));
         now += (EngineHost.ElectionTimeout * 2) - new Duration(1);

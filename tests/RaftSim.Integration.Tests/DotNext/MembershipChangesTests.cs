@@ -251,11 +251,13 @@ public sealed class MembershipChangesTests
     [Fact]
     public void A_response_without_an_acknowledgement_keeps_the_match_index()
     {
-        (long acked, MonoTime now) = (7, new(1));
+        long acked = 7;
+        MonoTime now = new(1);
         MemberProgress progress = new(() => now);
         progress.RecordResponse(acked);
 
-        (acked, now) = (0, new(2));
+        acked = 0;
+        now = new(2);
         progress.RecordResponse(acked);
 
         Assert.Equal((7, now), (progress.Match, progress.RespondedAt));

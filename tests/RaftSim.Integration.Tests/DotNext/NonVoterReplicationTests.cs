@@ -59,7 +59,8 @@ public sealed class NonVoterReplicationTests
         SteppedServer replica = await cluster.AddNonVoterAsync();
         await cluster.BlockRequestsAsync(2);
         await cluster.CommitAsync(cluster.Propose());
-        (GatedLog log, long last) = (replica.Node.Log, cluster.Leader.Node.Log.LastEntryIndex);
+        GatedLog log = replica.Node.Log;
+        long last = cluster.Leader.Node.Log.LastEntryIndex;
         ConcurrentQueue<long> lastIndexes = [];
         log.OnLeaderContact += () =>
         {

@@ -107,7 +107,8 @@ public sealed class StoredFilesTests : IDisposable
     public async Task Entries_beyond_the_checkpoint_are_noted_and_discarded()
     {
         await RunAsync();
-        (byte[] checkpoint, byte[] marker) = (File.ReadAllBytes(At(Checkpoint)), File.ReadAllBytes(At(Replacing)));
+        byte[] checkpoint = File.ReadAllBytes(At(Checkpoint));
+        byte[] marker = File.ReadAllBytes(At(Replacing));
         long last = new StoredEntries(At("dotnext/log")).ReadCheckpoint().Last;
         await RunAsync();
         await File.WriteAllBytesAsync(At(Checkpoint), checkpoint);

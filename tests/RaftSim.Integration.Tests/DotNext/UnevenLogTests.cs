@@ -105,7 +105,8 @@ public sealed class UnevenLogTests
         configure: options =>
         {
             _network.Attach(options);
-            (options.SnapshotEntries, options.TrailingEntries) = (20, 4);
+            options.SnapshotEntries = 20;
+            options.TrailingEntries = 4;
             Quick.KeepDeadServers(options);
         },
         engine: engine);

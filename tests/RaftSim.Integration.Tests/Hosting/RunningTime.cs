@@ -73,7 +73,8 @@ internal sealed class RunningTime : TimeProvider
 
         public Alarm(RunningTime time, Action ring)
         {
-            (_time, _ring) = (time, ring);
+            _time = time;
+            _ring = ring;
             _real = System.CreateTimer(_ => Check(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         }
 

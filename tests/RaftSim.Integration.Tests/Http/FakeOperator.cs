@@ -136,7 +136,8 @@ internal sealed class FakeOperator : IOperator
         bool applies = set.Cas is null || set.Cas == _modifyIndex.Value;
         if (applies)
         {
-            (_config, _modifyIndex) = (set.Config, _lastIndex);
+            _config = set.Config;
+            _modifyIndex = _lastIndex;
         }
 
         return new(applies);

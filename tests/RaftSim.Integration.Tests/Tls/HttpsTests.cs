@@ -55,7 +55,8 @@ public sealed class HttpsTests : IDisposable
         tls.RemoteCertificateValidationCallback = static (_, _, _, errors) =>
             errors is SslPolicyErrors.None or SslPolicyErrors.RemoteCertificateNameMismatch;
         using HttpClient client = new(new SocketsHttpHandler { SslOptions = tls });
-        (client.DefaultRequestVersion, client.DefaultRequestHeaders.Host) = (new Version(version), host);
+        client.DefaultRequestVersion = new Version(version);
+        client.DefaultRequestHeaders.Host = host;
         client.DefaultRequestHeaders.Add("User-Agent", "Mozilla/5.0");
         using HttpResponseMessage reply = await client.GetAsync(web.Urls.Single() + Path);
         Assert.Equal(status, reply.StatusCode);

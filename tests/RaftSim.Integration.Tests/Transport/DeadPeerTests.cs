@@ -16,7 +16,8 @@ public sealed class DeadPeerTests
     {
         ListeningLogger log = new();
         await using TcpHarness world = new(logger: log);
-        (TransportEndpoint a, TransportEndpoint b) = (await world.StartAsync(), await world.StartAsync());
+        TransportEndpoint a = await world.StartAsync();
+        TransportEndpoint b = await world.StartAsync();
         using TcpProxy proxy = new(b.Address);
         (Stream outgoing, Stream incoming) = await OpenStreamAsync(a, b, proxy);
         SendOnEveryLane(a, proxy);
@@ -38,7 +39,8 @@ public sealed class DeadPeerTests
     {
         ListeningLogger log = new();
         await using TcpHarness world = new(logger: log);
-        (TransportEndpoint a, TransportEndpoint b) = (await world.StartAsync(), await world.StartAsync());
+        TransportEndpoint a = await world.StartAsync();
+        TransportEndpoint b = await world.StartAsync();
         using TcpProxy proxy = new(b.Address) { BytesPerSecond = 100_000, IdleTimeout = TimeSpan.FromSeconds(4) };
         (Stream outgoing, Stream incoming) = await OpenStreamAsync(a, b, proxy);
         SendOnEveryLane(a, proxy);
@@ -58,7 +60,8 @@ public sealed class DeadPeerTests
     public async Task What_is_written_before_a_stream_is_disposed_arrives_on_a_slow_link()
     {
         await using TcpHarness world = new();
-        (TransportEndpoint a, TransportEndpoint b) = (await world.StartAsync(), await world.StartAsync());
+        TransportEndpoint a = await world.StartAsync();
+        TransportEndpoint b = await world.StartAsync();
         using TcpProxy proxy = new(b.Address) { BytesPerSecond = 100_000 };
         (Stream outgoing, Stream incoming) = await OpenStreamAsync(a, b, proxy);
         byte[] written = [.. Enumerable.Range(0, 300_000).Select(static number => (byte)(number % 251))];

@@ -12,7 +12,8 @@ public sealed class FaultyNetworkTests : StreamTransportConformance
     [Fact]
     public async Task Partitions_add_up_and_apply_to_later_servers()
     {
-        (TransportEndpoint a, TransportEndpoint b) = (await Harness.StartAsync(), await Harness.StartAsync());
+        TransportEndpoint a = await Harness.StartAsync();
+        TransportEndpoint b = await Harness.StartAsync();
         _network.Partition(a.Address);
         _network.Partition(b.Address);
         TransportEndpoint c = await Harness.StartAsync();
@@ -27,7 +28,8 @@ public sealed class FaultyNetworkTests : StreamTransportConformance
     [Fact]
     public async Task A_block_stops_one_direction_and_stalls_its_streams()
     {
-        (TransportEndpoint a, TransportEndpoint b) = (await Harness.StartAsync(), await Harness.StartAsync());
+        TransportEndpoint a = await Harness.StartAsync();
+        TransportEndpoint b = await Harness.StartAsync();
         TaskCompletionSource<Stream> accepted = new();
         ((IStreamTransport)b.Transport!).TakeStreams(accepted.SetResult);
         await using Stream near = await ((IStreamTransport)a.Transport!).OpenStreamAsync(b.Address);
@@ -47,7 +49,8 @@ public sealed class FaultyNetworkTests : StreamTransportConformance
     [Fact]
     public async Task Loss_drops_its_share_and_latency_keeps_the_order()
     {
-        (TransportEndpoint a, TransportEndpoint b) = (await Harness.StartAsync(), await Harness.StartAsync());
+        TransportEndpoint a = await Harness.StartAsync();
+        TransportEndpoint b = await Harness.StartAsync();
         FaultyLink link = _network.Link(a.Address, b.Address);
         (link.LossPercent, link.Latency) = (30, TimeSpan.FromMilliseconds(50));
 

@@ -63,7 +63,9 @@ internal sealed class FlawedTransport : IStreamTransport, IAsyncDisposable
 
     public FlawedTransport(FlawedHub hub, ServerAddress address, Action<Envelope> received)
     {
-        (_flaw, _received, _hub) = (hub.Flaw, received, hub);
+        _flaw = hub.Flaw;
+        _received = received;
+        _hub = hub;
         HangIf(_flaw == OpenHangs);
         _inner = hub.Loopback.Connect(address, Receive);
         TakeStreams(null);

@@ -52,7 +52,8 @@ public sealed class TcpTransportTests
     {
         ListeningLogger logger = new();
         await using TcpHarness world = new(logger: logger);
-        (TransportEndpoint a, TransportEndpoint b) = (await world.StartAsync(), await world.StartAsync());
+        TransportEndpoint a = await world.StartAsync();
+        TransportEndpoint b = await world.StartAsync();
         Assert.False(a.Send(b, Lane.Control, ServerMessage.Of(default(RaftMessage))));
         Assert.False(a.Send(b, (Lane)9, ServerMessage.Of(new StatsRequest(1))));
         _ = await logger.LineWithAsync("cannot be written");
@@ -136,7 +137,8 @@ public sealed class TcpTransportTests
     {
         TimeSpan backoff = TimeSpan.FromHours(1);
         await using TcpHarness world = new(TcpHarness.Quick with { BackoffMin = backoff, BackoffMax = backoff });
-        (TransportEndpoint leader, TransportEndpoint follower) = (await world.StartAsync(), await world.StartAsync());
+        TransportEndpoint leader = await world.StartAsync();
+        TransportEndpoint follower = await world.StartAsync();
         ServerMessage message = ServerMessage.Of(new StatsRequest(1));
         await TransportHarness.CloseAsync(follower);
         Assert.True(await world.RunUntilAsync(() => !leader.Send(follower, Lane.Bulk, message), static () => { }));
@@ -190,7 +192,8 @@ public sealed class TcpTransportTests
     public async Task Corruption_in_transit_is_survived()
     {
         await using TcpHarness world = new();
-        (TransportEndpoint a, TransportEndpoint b) = (await world.StartAsync(), await world.StartAsync());
+        TransportEndpoint a = await world.StartAsync();
+        TransportEndpoint b = await world.StartAsync();
         using TcpProxy relay = new(b.Address) { DamagedByte = 100 };
         ulong round = 0;
         Assert.True(await world.RunUntilAsync(
@@ -248,7 +251,8 @@ public sealed class TcpTransportTests
     public async Task Disposal_leaks_nothing()
     {
         await using TcpHarness world = new();
-        (TransportEndpoint a, TransportEndpoint b) = (await world.StartAsync(), await world.StartAsync());
+        TransportEndpoint a = await world.StartAsync();
+        TransportEndpoint b = await world.StartAsync();
         foreach (Lane lane in Enum.GetValues<Lane>())
         {
             Assert.True(a.Send(b, lane, ServerMessage.Of(new StatsRequest(1))));
@@ -295,7 +299,8 @@ public sealed class TcpTransportTests
     public async Task Many_threads_send_while_the_receiver_comes_and_goes()
     {
         await using TcpHarness world = new();
-        (TransportEndpoint a, TransportEndpoint b) = (await world.StartAsync(), await world.StartAsync());
+        TransportEndpoint a = await world.StartAsync();
+        TransportEndpoint b = await world.StartAsync();
         ITransport transport = a.Transport!;
         ServerAddress address = b.Address;
         using StopSignal stop = new();

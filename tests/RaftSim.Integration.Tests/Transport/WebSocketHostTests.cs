@@ -43,7 +43,8 @@ public sealed class WebSocketHostTests
     public async Task A_request_in_flight_uses_Raft_while_its_host_stops(string engine, bool isDecorated)
     {
         await using WebHosts hosts = new(engine: engine);
-        (TaskCompletionSource arrived, TaskCompletionSource released) = (new(), new());
+        TaskCompletionSource arrived = new();
+        TaskCompletionSource released = new();
         await hosts.StartAllAsync(new()
         {
             Builder = builder => _ = isDecorated ? null : builder.WebHost.UseKestrelCore(),

@@ -218,7 +218,8 @@ public sealed class LivenessUnderFaultsTests
             Configure = (_, options) => options with { AppendEntriesMax = 1, InflightAppendsMax = 1 },
         });
         int leader = world.AwaitLeader();
-        (int follower, int other) = ((leader + 1) % 3, (leader + 2) % 3);
+        int follower = (leader + 1) % 3;
+        int other = (leader + 2) % 3;
         world.Await(() => world.Status(leader).Commit == world.Status(other).Commit, "all know the log");
         Cut(world, leader, other);
         for (int i = 0; i < 900; i++)

@@ -124,7 +124,8 @@ internal sealed class FileCounter(Storing storing) : IDiskStateMachine
 
         public void Commit(byte[] checkpoint)
         {
-            (counter.Count, counter._late) = (BitConverter.ToInt64(_state.WrittenSpan), null);
+            counter.Count = BitConverter.ToInt64(_state.WrittenSpan);
+            counter._late = null;
             counter.Store(counter.Count, checkpoint);
         }
 

@@ -153,7 +153,8 @@ internal sealed record MembershipModel(int Terms, int Changes, int Commands)
 
     private void Propose(ModelState state, int server, List<ModelStep> steps)
     {
-        (int lists, int commands) = (0, 0);
+        int lists = 0;
+        int commands = 0;
         for (int id = 1; id < state.EntryCount; id++)
         {
             ModelEntry entry = state.Entries[id];
@@ -240,7 +241,8 @@ internal sealed record MembershipModel(int Terms, int Changes, int Commands)
     // The votes are cast at once. Failed campaigns only raise terms, so the winner takes the lowest term that its voters allow.
     private void Elect(ModelState state, int server, int list, int quorum, List<ModelStep> steps)
     {
-        (int term, int highest) = (0, 0);
+        int term = 0;
+        int highest = 0;
         for (int other = 0; other < ModelState.ServerCount; other++)
         {
             term = (quorum & (1 << other)) != 0 ? Math.Max(term, state.Servers[other].Term + 1) : term;

@@ -48,7 +48,8 @@ internal static class ComparisonTable
         }
 
         string recorded = Round(Comparison.Median(timing.Recorded)) + (Math.Abs(timing.Error) > 1 ? "†" : "");
-        (string first, string last) = (Round(timing.Predicted[0]), Round(timing.Predicted[^1]));
+        string first = Round(timing.Predicted[0]);
+        string last = Round(timing.Predicted[^1]);
         string range = first.Equals(last, StringComparison.Ordinal) ? "" : $" ({first}–{last})";
         return $"{recorded} / {Round(Comparison.Median(timing.Predicted))}{range}";
 

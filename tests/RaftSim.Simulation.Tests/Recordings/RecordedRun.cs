@@ -86,7 +86,8 @@ internal sealed partial class RecordedRun
     public Course Observe()
     {
         Course course = new(this, _longestWait);
-        (string leader, string[] nonVoters) = (_leader, FirstNonVoters);
+        string leader = _leader;
+        string[] nonVoters = FirstNonVoters;
         string[] voters = [.. Founders.Except(nonVoters, StringComparer.Ordinal)];
         int tolerance = 0;
         foreach ((decimal at, string source, string text) in _lines)
@@ -99,7 +100,8 @@ internal sealed partial class RecordedRun
                 Note(at, ReportEventKind.Promoted, List(text, "voters"), voters);
                 Note(at, ReportEventKind.Removed, [.. voters, .. nonVoters], members);
                 leader = string.Concat(List(text, "leader"));
-                (voters, nonVoters) = (List(text, "voters"), List(text, "nonvoters"));
+                voters = List(text, "voters");
+                nonVoters = List(text, "nonvoters");
             }
             else if (Health().Match(text) is { Success: true } health)
             {

@@ -62,7 +62,8 @@ internal static class StoredFormat
     {
         uint salt = Checksum(segment[16..24], Checksum(segment[24..40]));
         ulong ordinal = Long(segment, 40);
-        (ulong batch, ulong synced) = (0, ordinal - 1);
+        ulong batch = 0;
+        ulong synced = ordinal - 1;
         int at = SegmentHead;
         while (IsFrame(segment, at, salt, ordinal) && segment[at + 40] != Continued)
         {

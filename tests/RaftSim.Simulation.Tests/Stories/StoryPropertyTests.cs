@@ -113,12 +113,14 @@ public sealed class StoryPropertyTests
             if (Find(text, $"^{Names} stops leading because it ") is { } former)
             {
                 Assert.Equal(leader ?? former, former);
-                (leader, isExplained) = (null, true);
+                leader = null;
+                isExplained = true;
             }
             else if (Find(text, $"^{Names} becomes the leader") is { } next)
             {
                 Assert.True(isExplained || Find(text, "(because|operator's request)") is not null, $"no reason: {text}");
-                (leader, isExplained) = (next, false);
+                leader = next;
+                isExplained = false;
             }
         }
 

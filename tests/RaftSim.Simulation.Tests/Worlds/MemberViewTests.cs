@@ -101,7 +101,8 @@ public sealed class MemberViewTests
     {
         SimWorld world = new(seed: 1, servers: 4);
         int leader = world.AwaitLeader();
-        (int successor, int gone) = (world.Next(leader), world.Next(world.Next(leader)));
+        int successor = world.Next(leader);
+        int gone = world.Next(world.Next(leader));
         world.RunFor(Duration.Seconds(5));
         ServerId id = world.Status(gone).Self;
         world.Kill(gone);

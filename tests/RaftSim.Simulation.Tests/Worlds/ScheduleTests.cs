@@ -122,7 +122,8 @@ public sealed class ScheduleTests
         string code, int number, Func<FaultBudget, int, bool> isAllowed, Action<BudgetedCluster, int> action) =>
             new(code, async run =>
     {
-        (BudgetedCluster cluster, int server) = ((BudgetedCluster)run.Cluster, run.Resolve(number));
+        BudgetedCluster cluster = (BudgetedCluster)run.Cluster;
+        int server = run.Resolve(number);
         if (number % 2 == 0 && cluster.Count > 2)
         {
             await new ConvergenceCheck(run).ConvergeAsync();

@@ -46,7 +46,8 @@ public sealed class TightSpotTests
         public void Observe(in ServerObservation observation)
         {
             _statuses[observation.Server] = observation.Now;
-            (RaftStatus before, RaftStatus now) = (observation.Before, observation.Now);
+            RaftStatus before = observation.Before;
+            RaftStatus now = observation.Now;
             HasHalfRemoval |= now.Role == RaftRole.PreCandidate && !now.Configuration.Contains(now.Self);
             HasContradictedTail |= now.Snapshot != before.Snapshot && now.LastIndex < before.LastIndex;
         }

@@ -95,7 +95,8 @@ internal static class RaftPeerCommands
             ?? throw UsageException.Verbatim(ErrorPrefix + "an address or id is required for the destination peer");
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
         bool isOption = parsed.GetValue(_server) is null;
-        (string idKind, string value) = (parsed.GetValue(_id) is null ? "address" : "id", target);
+        string idKind = parsed.GetValue(_id) is null ? "address" : "id";
+        string value = target;
         ServerLabel? server = null;
         if (!isOption || !(idKind is "id" ? IsUuid(target) : target.Contains(':', StringComparison.Ordinal)))
         {

@@ -48,7 +48,8 @@ internal static class StorageInspection
         List<LogEntry> listed = [];
         reading.ForEachEntry(
             entry => listed.AddRange(entry.Index.Value >= range.First && entry.Index.Value <= range.Last ? [entry] : []));
-        (LogIndex start, LogIndex last) = (reading.State.LogStart.Index, reading.State.LastIndex);
+        LogIndex start = reading.State.LogStart.Index;
+        LogIndex last = reading.State.LastIndex;
         return listed.Count > 0 ? listed : throw new UsageException(start == last
             ? $"--entries \"{text}\": the log has no entries"
             : $"--entries \"{text}\": the log contains entries {start.Next} to {last}");

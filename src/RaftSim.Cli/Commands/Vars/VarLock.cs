@@ -56,7 +56,8 @@ internal static class VarLock
 
     private static LockOptions LockOptionsOf(VarContext context, VarData variable)
     {
-        (VarOptions options, LockOptions defaults) = (context.Options, new());
+        VarOptions options = context.Options;
+        LockOptions defaults = new();
         Duration ttl = options.DurationOf("ttl", variable.Lock?.TTL) ?? defaults.Ttl;
         string lockedMessage = $"\"{variable.Path}\" is locked; {(options.Flag("early-return") ? "nothing was run" : "waiting")}";
         return new()

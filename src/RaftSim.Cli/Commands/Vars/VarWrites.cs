@@ -49,7 +49,8 @@ internal sealed class VarWrites(VarContext context)
     /// <summary>Deletes a variable.</summary>
     public async Task<int> PurgeAsync(CancellationToken cancellation)
     {
-        (string path, ulong? index) = (context.Options.Path, context.Options.CheckIndex);
+        string path = context.Options.Path;
+        ulong? index = context.Options.CheckIndex;
         try
         {
             await context.Client.DeleteVariableAsync(path, index, cancellation);

@@ -91,7 +91,8 @@ internal sealed class RecordTable
     {
         _records.Clear();
         _changeLog.Clear();
-        (_changeLogStart, _changeLogChars) = (index, 0);
+        _changeLogStart = index;
+        _changeLogChars = 0;
         _bytes = 0;
         foreach (ClusterRecord record in records)
         {

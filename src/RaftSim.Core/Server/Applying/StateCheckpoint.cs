@@ -32,7 +32,8 @@ internal sealed record StateCheckpoint(DiskId Disk, ClusterId Cluster, LogPositi
     /// <summary>Decodes a checkpoint, or returns <see langword="null"/> and the validation error.</summary>
     public static StateCheckpoint? TryDecode(ReadOnlyMemory<byte> bytes, out List<Session> sessions, out string decodeError)
     {
-        (sessions, decodeError) = ([], "");
+        sessions = [];
+        decodeError = "";
         try
         {
             return Decode(bytes, sessions);

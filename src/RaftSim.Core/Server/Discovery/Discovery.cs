@@ -108,7 +108,8 @@ internal sealed class Discovery
             ReportDuplicateName(envelope, announcement);
         }
 
-        (member.Announcement, member.AnnouncedAt) = (announcement, now);
+        member.Announcement = announcement;
+        member.AnnouncedAt = now;
         if (!announcement.TwinAt.IsNone && !announcement.TwinAt.IsSameAs(_self.Options.Address))
         {
             Duplicates.RecordDuplicate(announcement.TwinAt, isOriginal: false, now);

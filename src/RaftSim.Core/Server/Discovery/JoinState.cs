@@ -48,7 +48,8 @@ internal sealed class JoinState(ThisServer self)
         bool isSilent = now - _formerClusterHeardAt > self.Options.FailureTimeout * 2;
         if (isSilent)
         {
-            (_formerClusterHeardAt, IsJoining) = (null, false);
+            _formerClusterHeardAt = null;
+            IsJoining = false;
         }
 
         return isSilent;

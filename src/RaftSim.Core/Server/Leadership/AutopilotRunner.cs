@@ -25,7 +25,8 @@ internal sealed class AutopilotRunner(
     public void Stop()
     {
         autopilot.Stop();
-        (_actionId, _admissionIndex) = (0, LogIndex.Zero);
+        _actionId = 0;
+        _admissionIndex = LogIndex.Zero;
     }
 
     /// <summary>Records that the latest configuration admits a server.</summary>

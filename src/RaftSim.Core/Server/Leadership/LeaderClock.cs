@@ -37,7 +37,9 @@ internal sealed class LeaderClock(ThisServer self, ClusterState state, Compatibi
         if (state.Clock > time)
         {
             // Entries of earlier leaders, or a restore, were committed since.
-            (time, _base, _baseAt) = (state.Clock, state.Clock, now);
+            time = state.Clock;
+            _base = state.Clock;
+            _baseAt = now;
         }
 
         return time;

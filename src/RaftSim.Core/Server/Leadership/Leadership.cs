@@ -77,7 +77,9 @@ internal sealed class Leadership
         RestoreSteps.Stop();
         _ticks.Stop();
         Proposer.Stop();
-        (Term, _isReady, _isInitializing) = (leaderTerm, false, false);
+        Term = leaderTerm;
+        _isReady = false;
+        _isInitializing = false;
         if (leaderTerm is not null)
         {
             _members.BeginTerm(now);

@@ -85,7 +85,9 @@ internal sealed class LeadershipSessions(ThisServer self, IdGenerator identities
             : null;
         if (epoch != _epoch)
         {
-            (_epoch, _nextConfirmAt, _confirmedUntil) = (epoch, now, now);
+            _epoch = epoch;
+            _nextConfirmAt = now;
+            _confirmedUntil = now;
             _pendingReads.Clear();
             _sessions.ForEach(static session => session.Entry = null);
         }

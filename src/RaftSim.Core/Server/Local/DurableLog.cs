@@ -106,7 +106,8 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
                     self.Skips.Lookahead.Scan(_wal.Recovered);
                     return true;
                 case WriteAheadLogEventKind.Durable when _bootstrapState is not null:
-                    (bootstrapped, _bootstrapState) = (_bootstrapState, null);
+                    bootstrapped = _bootstrapState;
+                    _bootstrapState = null;
                     return true;
                 case WriteAheadLogEventKind.Durable when logEvent.Sequence > BootstrapSequence:
                     self.Raft.WriteCompleted(logEvent.Sequence - BootstrapSequence, now);
@@ -117,7 +118,8 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
                     WaitForSpace(now);
                     break;
                 case WriteAheadLogEventKind.SpaceBack:
-                    (NextDeadline, IsDiskFull) = (MonoTime.Never, false);
+                    NextDeadline = MonoTime.Never;
+                    IsDiskFull = false;
                     events.Raise(
                         ServerEventKind.Disk, new(EventAction.WriteLog, EventPhase.Done), "there is space on the disk again");
                     break;

@@ -52,7 +52,8 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
     public string? FindEngineMismatch(in Envelope envelope, Announcement other)
     {
         const string Setting = "Engine (--engine)";
-        (string name, string engine) = (self.Options.Name, self.Options.EngineName);
+        string name = self.Options.Name;
+        string engine = self.Options.EngineName;
         if (engine.Length == 0 || other.Engine.Length == 0 || string.Equals(other.Engine, engine, StringComparison.Ordinal))
         {
             return null;

@@ -46,7 +46,8 @@ internal sealed class InDoubtWrites(ThisServer self, PendingRequests requests)
     {
         if (term != _committedTerm)
         {
-            (_committedTermBefore, _committedTerm) = (_committedTerm, term);
+            _committedTermBefore = _committedTerm;
+            _committedTerm = term;
         }
     }
 

@@ -59,7 +59,8 @@ internal sealed class RequestTable(
         }
 
         Proposer proposer = leadership.Proposer;
-        (CommandId id, WallTime time) = (pending.Command, self.WallTimeAt(now));
+        CommandId id = pending.Command;
+        WallTime time = self.WallTimeAt(now);
         switch (pending.Request)
         {
             case ProposeRequest { Session: null } propose:

@@ -62,7 +62,8 @@ internal sealed class LogCompactor(
 
         if (sender.IsFullSnapshotNeeded)
         {
-            (sender.IsFullSnapshotNeeded, _isForPeer) = (false, true);
+            sender.IsFullSnapshotNeeded = false;
+            _isForPeer = true;
             checkpoints.Persist();
             taker.Begin();
         }
@@ -102,7 +103,8 @@ internal sealed class LogCompactor(
 
         if (_nextCheckpoint is null || _nextCheckpoint.Index < StoredEnd)
         {
-            (_nextCheckpoint, _checkAt) = (IsCompactionDue(durable) ? durable : null, now);
+            _nextCheckpoint = IsCompactionDue(durable) ? durable : null;
+            _checkAt = now;
         }
 
         if (_nextCheckpoint is null || now < _checkAt)

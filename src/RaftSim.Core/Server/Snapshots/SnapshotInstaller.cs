@@ -67,7 +67,8 @@ internal sealed class SnapshotInstaller(
     public void HandleChunk(ReadOnlyMemory<byte> chunk, bool isLast, MonoTime now)
     {
         SnapshotRestore restore = _restore!;
-        (restore.ReadTag, restore.IsAtEnd) = (null, isLast);
+        restore.ReadTag = null;
+        restore.IsAtEnd = isLast;
         ReadOnlyMemory<byte> content = restore.Consume(chunk[SnapshotFormat.ChunkHeaderBytes..]);
         if (restore.Manifest is { IsMetadataOnly: true })
         {

@@ -62,7 +62,8 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
     /// <summary>Records that a server has requested a chunk of the stored snapshot.</summary>
     public void RecordRequest(ServerId from, MonoTime now)
     {
-        (_servedUntil, _commitAtCheck) = (now + PeerTimeout, null);
+        _servedUntil = now + PeerTimeout;
+        _commitAtCheck = null;
         if (!_fetchers.Contains(from))
         {
             _fetchers.Add(from);

@@ -78,7 +78,8 @@ internal sealed class EventBuffer
         }
 
         List<EventBatch> page = [];
-        (long events, long bytes) = (0, 0);
+        long events = 0;
+        long bytes = 0;
         for (int at = FirstAfter(after); at < _batches.Count; at++)
         {
             if (events >= PageEventsMax || bytes >= PageBytesMax)
@@ -124,7 +125,8 @@ internal sealed class EventBuffer
 
     private int FirstAfter(LogIndex index)
     {
-        (int low, int high) = (_first, _batches.Count);
+        int low = _first;
+        int high = _batches.Count;
         while (low < high)
         {
             int middle = (low + high) / 2;

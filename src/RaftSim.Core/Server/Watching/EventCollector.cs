@@ -24,7 +24,8 @@ internal sealed class EventCollector
     public EventBatch? Close(LogIndex index)
     {
         EventBatch? batch = _events is null ? null : new(index, _events.AsReadOnly());
-        (_isOpen, _events) = (false, null);
+        _isOpen = false;
+        _events = null;
         return batch;
     }
 }

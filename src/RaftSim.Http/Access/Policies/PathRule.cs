@@ -39,7 +39,8 @@ internal sealed class PathRule
             int order = best is null ? 1 : rule.CompareTo(best);
             if (order >= 0 && rule.Matches(name))
             {
-                (best, allowed) = (rule, order > 0 ? rule._allows : allowed | rule._allows);
+                best = rule;
+                allowed = order > 0 ? rule._allows : allowed | rule._allows;
             }
         }
 

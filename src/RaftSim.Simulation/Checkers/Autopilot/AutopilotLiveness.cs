@@ -60,7 +60,10 @@ internal sealed class AutopilotLiveness(AutopilotModel model, Contacts contacts,
         bool isSame = expected == state.Expected && epoch == state.Epoch && ReferenceEquals(current.Config, state.View?.Config);
         bool isBusy = current.Status.ConfigurationIndex > current.Status.Commit || !current.Status.TransferTarget.IsNone;
         string? dead = ReferenceEquals(current.Config, state.View?.Config) && !isBusy ? state.DueRemoval : null;
-        (state.View, state.Expected, state.Epoch, state.DueRemoval) = (view, expected, epoch, null);
+        state.View = view;
+        state.Expected = expected;
+        state.Epoch = epoch;
+        state.DueRemoval = null;
         if (expected is null || isBusy || intervalOf(current.Server) is not { } interval)
         {
             state.Since = null;

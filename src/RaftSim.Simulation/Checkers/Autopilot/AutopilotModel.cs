@@ -68,7 +68,8 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
         }
         else if (raised.Code.Phase is EventPhase.Done or EventPhase.Failed)
         {
-            (leader.Issued, leader.EndedAt) = (null, now);
+            leader.Issued = null;
+            leader.EndedAt = now;
         }
     }
 
@@ -144,8 +145,9 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
             return [];
         }
 
-        (int leader, ServerId self, Configuration before) =
-            (observation.Server, observation.Now.Self, observation.Before.Configuration);
+        int leader = observation.Server;
+        ServerId self = observation.Now.Self;
+        Configuration before = observation.Before.Configuration;
         VoterBounds bounds = VoterTargets.Of(observation.Before, observation.Log);
         return
         [

@@ -178,7 +178,8 @@ internal sealed class Contacts(Func<int, LiveServerState> viewOf, Func<int, Auto
         {
             if (_incarnation != incarnation)
             {
-                (_incarnation, _last) = (incarnation, null);
+                _incarnation = incarnation;
+                _last = null;
                 _senders.Clear();
                 _originals.Clear();
             }

@@ -25,7 +25,8 @@ internal sealed class StallChecker
         SortedDictionary<ServerId, Lag> lags = [];
         foreach (AutopilotServerState one in state.Servers)
         {
-            (ServerId id, ServerStats stats) = (one.Server.Id, one.Stats);
+            ServerId id = one.Server.Id;
+            ServerStats stats = one.Stats;
             Lag lag = new(stats.LastIndex, leader.Now, 0);
             if (_lags.TryGetValue(id, out Lag known) && known.Index == stats.LastIndex)
             {

@@ -27,8 +27,9 @@ internal sealed class TolerancePreservation(AutopilotModel model) : IChecker
     private static string? DemotionError(ModelCluster view, ModelMember demoted)
     {
         int unhealthy = view.Voters.Length - view.HealthyVoters;
-        (int before, int now, int end) =
-            (Tolerance(view.HealthyVoters), Tolerance(view.HealthyVoters - 1), Tolerance(FinalVoters(view)));
+        int before = Tolerance(view.HealthyVoters);
+        int now = Tolerance(view.HealthyVoters - 1);
+        int end = Tolerance(FinalVoters(view));
         return demoted.IsHealthy && now < Math.Min(before, end)
             ? $"so the failure tolerance fell from {before} to {now}, although it will be {end} in the end"
             : null;

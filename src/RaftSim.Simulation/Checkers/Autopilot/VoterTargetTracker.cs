@@ -51,7 +51,8 @@ internal sealed class VoterTargetTracker(ServerRegistry registry)
     /// <param name="before">The members before the change; <see langword="null"/> if the leader's view is uncertain.</param>
     public void RecordChange(in ServerObservation observation, AutopilotStepKind action, ServerId subject, ModelCluster? before)
     {
-        (Configuration old, Configuration now) = (observation.Before.Configuration, observation.Now.Configuration);
+        Configuration old = observation.Before.Configuration;
+        Configuration now = observation.Now.Configuration;
 
         // The voters come from the configuration, because the leader's state may already lack a server that this change removes.
         VoterBounds bounds = Of(observation.Before, observation.Log).Advance(before?.VoterTarget.Upgrade, old.VoterCount);

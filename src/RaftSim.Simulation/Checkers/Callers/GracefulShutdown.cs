@@ -54,7 +54,8 @@ internal sealed class GracefulShutdown(
     private string? ShutdownError(SimServer server, PendingShutdown shutdown, bool isStopping)
     {
         HasJudged = true;
-        (MonoTime now, Duration timeout) = (server.TimeAt(world.Timeline.Now), server.Options.ElectionTimeout);
+        MonoTime now = server.TimeAt(world.Timeline.Now);
+        Duration timeout = server.Options.ElectionTimeout;
         if (now - shutdown.Since >= timeout)
         {
             return isStopping ? null : $"still runs {(now - shutdown.Since).Rounded()} after it had to stop";

@@ -121,12 +121,14 @@ public static class HistorySearch
             int last = _head;
             foreach (int eventId in SortedEvents())
             {
-                (_next[last], _previous[eventId]) = (eventId, last);
+                _next[last] = eventId;
+                _previous[eventId] = last;
                 last = eventId;
                 _remaining += eventId < operations.Length ? 0 : 1;
             }
 
-            (_next[last], _previous[_head]) = (_head, last);
+            _next[last] = _head;
+            _previous[_head] = last;
         }
 
         public long TriesLeft { get; private set; }
@@ -154,7 +156,8 @@ public static class HistorySearch
 
                     if (_visited.Add(VisitedKey(), true) && !HasFailedWithFewerUnknown())
                     {
-                        (at, isUnknownPass) = (_next[_head], false);
+                        at = _next[_head];
+                        isUnknownPass = false;
                         continue;
                     }
                 }
@@ -162,7 +165,8 @@ public static class HistorySearch
                 {
                     // Operations with an unknown outcome are tried only when no other operation fits: mostly they are
                     // not needed.
-                    (at, isUnknownPass) = (_next[_head], true);
+                    at = _next[_head];
+                    isUnknownPass = true;
                     continue;
                 }
                 else

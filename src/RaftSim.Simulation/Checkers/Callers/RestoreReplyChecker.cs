@@ -151,7 +151,8 @@ internal sealed class RestoreReplyChecker(SimWorld world, CommitHistory history,
 
         open.MayHaveFailed |= isValid != true;
         open.Steps.Add(entry.Index);
-        (open.IdleSince, open.DropBy) = (null, null);
+        open.IdleSince = null;
+        open.DropBy = null;
         _open = step.Verb is RestoreVerb.Commit or RestoreVerb.Abandon ? null : open;
     }
 

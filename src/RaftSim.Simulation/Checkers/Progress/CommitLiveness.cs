@@ -108,7 +108,8 @@ internal sealed class CommitLiveness(Func<int, MonoTime> clock) : IChecker
             (_lastStatus, Log) = (observation.SharedNow, observation.Log);
             if (!isSame)
             {
-                (_quorumIndex, _isDirty) = (QuorumIndex(), false);
+                _quorumIndex = QuorumIndex();
+                _isDirty = false;
             }
         }
 

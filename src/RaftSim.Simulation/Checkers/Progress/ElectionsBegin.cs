@@ -73,7 +73,9 @@ public sealed class ElectionsBegin(Func<int, MonoTime> clock, Func<int, Duration
         }
         else
         {
-            (follower.Incarnation, follower.TimerResetAt, follower.Previous) = (observation.Incarnation, at, null);
+            follower.Incarnation = observation.Incarnation;
+            follower.TimerResetAt = at;
+            follower.Previous = null;
         }
 
         follower.LastStatus = observation.SharedNow;

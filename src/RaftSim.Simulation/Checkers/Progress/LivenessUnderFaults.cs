@@ -120,7 +120,8 @@ internal sealed class LivenessUnderFaults(SimWorld world)
         long now = world.Now.Nanos;
         if (observed.Now.Term > _newestTerm)
         {
-            (_newestTerm, _newestTermAt) = (observed.Now.Term, now);
+            _newestTerm = observed.Now.Term;
+            _newestTermAt = now;
         }
 
         if (observed.BecameLeader)
@@ -202,7 +203,8 @@ internal sealed class LivenessUnderFaults(SimWorld world)
         _committed = world.Committed;
         if (progress > _progress)
         {
-            (_progress, _progressAt) = (progress, now);
+            _progress = progress;
+            _progressAt = now;
             Array.Clear(_writes);
         }
     }

@@ -150,7 +150,10 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
         public void Start(in ServerObservation seen, MonoTime at)
         {
             (Incarnation, Disk, IsLive) = (seen.Incarnation, seen.Disk, true);
-            (Since, Leader, _pendingContact, _currentLeader) = (at, default, null, default);
+            Since = at;
+            Leader = default;
+            _pendingContact = null;
+            _currentLeader = default;
             _allowed.Clear();
         }
 

@@ -89,7 +89,8 @@ public sealed class PromisesKept : IChecker
 
         if (term > promised.VotedIn)
         {
-            (promised.VotedIn, promised.Vote) = (term, candidate);
+            promised.VotedIn = term;
+            promised.Vote = candidate;
         }
     }
 
@@ -127,7 +128,8 @@ public sealed class PromisesKept : IChecker
         {
             if (term > AcknowledgedIn)
             {
-                (AcknowledgedIn, Acknowledged) = (term, index);
+                AcknowledgedIn = term;
+                Acknowledged = index;
             }
             else if (term == AcknowledgedIn)
             {

@@ -43,7 +43,8 @@ internal sealed class StepDownChecker(Func<int, MonoTime> clock, Func<int, Durat
         }
         else if (now.DurableIndex > leader.Durable)
         {
-            (leader.Durable, leader.BehindSince) = (now.DurableIndex, null);
+            leader.Durable = now.DurableIndex;
+            leader.BehindSince = null;
         }
     }
 
@@ -81,7 +82,9 @@ internal sealed class StepDownChecker(Func<int, MonoTime> clock, Func<int, Durat
         }
 
         // The step in which a timeout expires may still send a heartbeat, so only a later one fails.
-        (MonoTime now, Duration timeout, string? before) = (clock(server), timeoutOf(server), leader.Reason);
+        MonoTime now = clock(server);
+        Duration timeout = timeoutOf(server);
+        string? before = leader.Reason;
         (leader.NextCheckAt, leader.Reason) = (now + (timeout / ChecksPerTimeout), StepDownReason(leader, now, timeout));
         HasJudged |= now - leader.Since > timeout;
         if (before is not null && leader.Reason is not null)

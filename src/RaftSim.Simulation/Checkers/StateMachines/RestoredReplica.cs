@@ -99,7 +99,8 @@ internal sealed class RestoredReplica(ReplicaFactory replicas, ReplicaKind kind)
     {
         bool isOnDisk = _replica.Machine is IDiskStateMachine;
         int interval = 1 + (log.Count(static one => one.IsCommand) / (isOnDisk ? DiskRestoresMax + 1 : RestoresMax));
-        (int commands, bool isInRestore) = (0, false);
+        int commands = 0;
+        bool isInRestore = false;
         foreach (AppliedResult applied in log)
         {
             while (queries.TryPeek(out ObservedQuery? query) && query.Index < applied.Entry.Index)

@@ -96,7 +96,8 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
         CatchUp(_checkpointReplica, server.Applied);
         foreach (byte[] query in queries)
         {
-            (QueryResult actual, QueryResult expected) = (server.Query(query), _checkpointReplica.Query(query));
+            QueryResult actual = server.Query(query);
+            QueryResult expected = _checkpointReplica.Query(query);
             if (!Same(actual, expected))
             {
                 throw StateMismatch(

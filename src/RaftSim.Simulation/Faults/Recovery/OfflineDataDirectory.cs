@@ -19,7 +19,9 @@ internal sealed class OfflineDataDirectory
     /// <summary>Copies the data directory of a running or stopped server, and reads it.</summary>
     public OfflineDataDirectory(SimServer server, CommitHistory history, Prng random)
     {
-        (Server, _history, _random) = (server, history, random);
+        Server = server;
+        _history = history;
+        _random = random;
         Disk = new SimDisk(random, new SimDiskOptions(), (token, _) => _token = token);
         Disk.CopyFrom(server.Disk, random);
         State = (server.StateDirectory?.Copy(random) as TallyStateDirectory)?.Last;

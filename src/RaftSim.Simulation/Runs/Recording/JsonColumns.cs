@@ -26,7 +26,8 @@ internal static class JsonColumns
         json.WriteColumn(name, items, item =>
         {
             long value = valueOf(item);
-            (long delta, previous) = (value - previous, value);
+            long delta = value - previous;
+            previous = value;
             return delta;
         });
     }

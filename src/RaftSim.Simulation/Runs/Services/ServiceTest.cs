@@ -23,7 +23,8 @@ public sealed class ServiceTest<TMachine>
     {
         ArgumentNullException.ThrowIfNull(machine);
         ArgumentNullException.ThrowIfNull(workload);
-        (_machine, _workload) = (machine, workload);
+        _machine = machine;
+        _workload = workload;
     }
 
     /// <summary>How long faults and requests last in each world, before it must recover. Default 30 s.</summary>

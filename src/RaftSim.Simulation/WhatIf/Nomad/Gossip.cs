@@ -28,7 +28,8 @@ internal sealed class Gossip
     /// <param name="changed">Called when a server has joined, failed or left.</param>
     public Gossip(AgentProcess process, NomadNetwork network, int servers, AutopilotServer tags, Action<int> changed)
     {
-        (_process, _network) = (process, network);
+        _process = process;
+        _network = network;
         Members = new(process, servers, tags, QueueBroadcast, changed);
     }
 

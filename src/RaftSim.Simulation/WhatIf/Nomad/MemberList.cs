@@ -26,7 +26,9 @@ internal sealed class MemberList
     public MemberList(
         AgentProcess process, int servers, AutopilotServer tags, Action<GossipUpdate> broadcast, Action<int> changed)
     {
-        (_process, _broadcast, _changed) = (process, broadcast, changed);
+        _process = process;
+        _broadcast = broadcast;
+        _changed = changed;
         _members = new Member?[servers];
         Store(new(process.Number, GossipStatus.Alive, 1, tags, process.Number));
     }

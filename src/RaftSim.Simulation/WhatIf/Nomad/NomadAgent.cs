@@ -26,7 +26,9 @@ internal sealed class NomadAgent
     /// <summary>Creates a server, which does nothing before <see cref="Start"/> or <see cref="Resume"/>.</summary>
     public NomadAgent(AgentProcess process, NomadDisk disk, AutopilotServer tags, NomadContext context)
     {
-        (Process, _disk, _context) = (process, disk, context);
+        Process = process;
+        _disk = disk;
+        _context = context;
         Elections = new(process, disk, context.Network, context.Timeouts, ChangeRole);
         Gossip = new(process, context.Network, context.Servers, tags, Reconcile);
     }
@@ -147,7 +149,9 @@ internal sealed class NomadAgent
     private void ChangeRole()
     {
         Leadership?.End();
-        (Leadership, _autopilot, IsReady) = (null, null, false);
+        Leadership = null;
+        _autopilot = null;
+        IsReady = false;
         if (!Elections.IsLeader)
         {
             return;

@@ -79,7 +79,8 @@ internal sealed class NomadLeadership(
         {
             if (server.Address == to && server.Suffrage == Suffrage.Voter)
             {
-                (Term term, LogTip tip) = (disk.Term, Tip);
+                Term term = disk.Term;
+                LogTip tip = Tip;
                 _transferUntil = process.Scheduler.Now + timeouts.Election;
                 network.Call(process, replication.Follower, agent =>
                 {

@@ -124,7 +124,10 @@ internal sealed record ScenarioCluster
         string format = new('0', last.Length - stem.Length);
         if (!int.TryParse(last.AsSpan(stem.Length), NumberStyles.None, CultureInfo.InvariantCulture, out int number))
         {
-            (stem, format, number, suffix) = ("s", "0", server - 1, "");
+            stem = "s";
+            format = "0";
+            number = server - 1;
+            suffix = "";
         }
 
         string[] taken = [.. Enumerable.Range(0, server).Select(NameOf)];

@@ -71,7 +71,8 @@ internal sealed class WorldBackend(SimWorld world, SimScenario scenario) : SimBa
             record.Result ??= world.Result;
         }
 
-        (world.Trace, world.Record) = (null, null);
+        world.Trace = null;
+        world.Record = null;
         world.RunFor(span);
     }
 

@@ -99,7 +99,8 @@ internal sealed class HealthTracker(SimBackend backend, ReportEventLog log, Memb
                 log.Add(ReportEventKind.HealthyAgain, $"{Who} is healthy again", member.Number);
             }
 
-            (member.WasHealthy, member.HasFailed) = (true, false);
+            member.WasHealthy = true;
+            member.HasFailed = false;
         }
         else if (member.WasHealthy)
         {

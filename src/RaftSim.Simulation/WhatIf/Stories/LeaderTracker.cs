@@ -36,7 +36,10 @@ internal sealed class LeaderTracker(SimBackend backend, ReportEventLog log, Memb
         if (leader is int server && (leader != _leader || _loss is not null))
         {
             ReportNewLeader(server);
-            (_leader, _loss, _transfer, _processEvent) = (leader, null, null, null);
+            _leader = leader;
+            _loss = null;
+            _transfer = null;
+            _processEvent = null;
         }
     }
 

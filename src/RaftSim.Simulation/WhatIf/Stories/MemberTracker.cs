@@ -100,7 +100,8 @@ internal sealed class MemberTracker(SimBackend backend, ReportEventLog log)
     /// <summary>Returns the cluster's actual resilience. Reachability is relative to the given leader.</summary>
     public Resilience ResilienceOf(int? leader)
     {
-        (int voters, int working) = (0, 0);
+        int voters = 0;
+        int working = 0;
         foreach (TrackedMember member in All)
         {
             voters += member.IsVoter ? 1 : 0;

@@ -70,7 +70,9 @@ internal sealed class OutageTracker(SimBackend backend, ReportEventLog log, Memb
                 RecordOutage(since, backend.SinceStart, hasEnded: true);
             }
 
-            (_since, _hadNoLeader, _awaitsCommit) = (null, false, false);
+            _since = null;
+            _hadNoLeader = false;
+            _awaitsCommit = false;
         }
 
         _since ??= canCommit ? null : backend.SinceStart;

@@ -183,7 +183,8 @@ internal sealed class ReportRecorder
             Poll();
         }
 
-        (_isListening, _log.IsRecording) = (false, true);
+        _isListening = false;
+        _log.IsRecording = true;
         _leaders.End();
         int? leader = _backend.Leader;
         (string Name, ServerFault Fault)[] faults = _members.FaultsOf(leader, _members.All);

@@ -76,7 +76,8 @@ internal static class RunComparison
         {
             if (item.Kind == ReportEventKind.Action)
             {
-                (actions, last) = (actions + (item.At == last ? 0 : 1), item.At);
+                actions = actions + (item.At == last ? 0 : 1);
+                last = item.At;
                 lastActions[item.Server] = lastActions[-1] = actions;
             }
 

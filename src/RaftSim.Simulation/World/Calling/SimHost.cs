@@ -28,7 +28,8 @@ internal sealed class SimHost
 
     public SimHost(SimWorld world, SimServer server)
     {
-        (_world, _server) = (world, server);
+        _world = world;
+        _server = server;
         _draw = Draw.Of(world.Seed, RandomStream.Host).At(server.Number).At(server.Incarnation);
 
         // A batch of the real size would seldom be full.

@@ -23,7 +23,8 @@ internal sealed class SimSession
 
     public SimSession(SimWorld world, Draw draw, int firstServer)
     {
-        (_world, _firstServer) = (world, firstServer);
+        _world = world;
+        _firstServer = firstServer;
         Duration lifetime = Duration.Seconds(1 << draw.Below(SessionKey.Lifetime, 5));
 
         // A window of the real size would seldom be full.

@@ -24,7 +24,9 @@ internal sealed class SimJobs
 
     public SimJobs(SimWorld world, Func<ulong, byte[]> command, LeaderJobs checker)
     {
-        (_world, _command, _checker) = (world, command, checker);
+        _world = world;
+        _command = command;
+        _checker = checker;
         _runs = new JobRun?[world.ServerCount];
         ScheduleNext();
     }
@@ -84,7 +86,8 @@ internal sealed class SimJobs
 
         // On a slow network, a leadership confirmation may arrive too late without any fault.
         SimServer server = _world.At(_world.Leader!.Value);
-        (JobRun run, Term term) = (_runs[server.Number]!, server.Status.Term);
+        JobRun run = _runs[server.Number]!;
+        Term term = server.Status.Term;
         if (_world.Options.Network.DelayMean <= _lowLatencyMax
             && _world.RunUntil(() => !run.IsActive, server.Options.ElectionTimeout * 2)
             && server.Status.Term == term && server.TimeAt(_world.Timeline.Now) >= run.ExpiresAt)

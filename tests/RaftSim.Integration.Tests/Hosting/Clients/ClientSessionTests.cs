@@ -55,7 +55,8 @@ public sealed class ClientSessionTests
     [Fact]
     public async Task A_server_that_is_listed_later_is_asked()
     {
-        (Scripted first, Scripted second) = (new(), new());
+        Scripted first = new();
+        Scripted second = new();
         List<IOperator> servers = [first];
         Task<ClientSession> opening = ClientSession.OpenAsync(servers, new() { KeepsAlive = false });
         first.Answer(new SessionReply(new(3)));

@@ -38,7 +38,8 @@ public sealed class AutopilotPolicyTests
     {
         await using LocalCluster cluster = await StartAsync(engine, 1, static options =>
         {
-            (options.SnapshotEntries, options.TrailingEntries) = (20, 2);
+            options.SnapshotEntries = 20;
+            options.TrailingEntries = 2;
             options.NonVotingServer = options.Name is "s2";
         });
         LocalServer first = cluster.Servers[0];

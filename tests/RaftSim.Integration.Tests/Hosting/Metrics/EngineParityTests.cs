@@ -60,7 +60,9 @@ public sealed partial class EngineParityTests : IDisposable
                 Quick.Configure(options);
                 Quick.KeepDeadServers(options);
                 (options.Name, options.Engine) = (prefix + options.Name, Engines.Of(engine));
-                (options.SnapshotEntries, options.TrailingEntries, options.ClockDriftPpmMax) = (Writes / 2, 4, 1_000);
+                options.SnapshotEntries = Writes / 2;
+                options.TrailingEntries = 4;
+                options.ClockDriftPpmMax = 1_000;
             },
         });
         await cluster.StartAsync().WaitAsync(Quick.SafetyNet);

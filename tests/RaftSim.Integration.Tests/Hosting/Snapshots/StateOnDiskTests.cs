@@ -167,7 +167,8 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         LogIndex commit = Assert.IsType<CommandReply>(await StepAsync(new(RestoreVerb.Verify, restore, 1))).Index.Next;
         Assert.All(Machine.Persisted, index => Assert.True(index < restore));
 
-        (Machine.Lags, Machine.Fails) = (true, fails);
+        Machine.Lags = true;
+        Machine.Fails = fails;
         Assert.Equal(fails, await StepAsync(new(RestoreVerb.Commit, restore, 1)) is ErrorReply);
         (LogIndex, RestoreReason)[] told = [(commit, RestoreReason.Operator)];
         Assert.Equal(fails ? [] : told, Machine.Restores);

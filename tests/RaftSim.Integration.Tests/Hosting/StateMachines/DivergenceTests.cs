@@ -25,7 +25,8 @@ public sealed class DivergenceTests
             },
         });
         await cluster.StartAsync().WaitAsync(Quick.SafetyNet);
-        (LocalServer right, LocalServer wrong) = (cluster.Servers[0], cluster.Servers[2]);
+        LocalServer right = cluster.Servers[0];
+        LocalServer wrong = cluster.Servers[2];
         await Quick.UntilAsync(cluster, async () => await right.RequestAsync(new ProposeRequest(default)) as CommandReply);
 
         machines[wrong.Name].Drift();

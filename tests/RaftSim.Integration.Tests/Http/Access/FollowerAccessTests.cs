@@ -78,7 +78,8 @@ public sealed class FollowerAccessTests
         await using LocalCluster cluster = await Quick.StartAsync(
             stateMachine: name => new StubStateMachine { OnApply = name is "s3" ? (_, _) => apply.Pass() : null },
             configure: static options => options.LogMemoryBytes = 1 << 20);
-        (LocalServer leader, LocalServer slow) = (cluster.Servers[0], cluster.Servers[2]);
+        LocalServer leader = cluster.Servers[0];
+        LocalServer slow = cluster.Servers[2];
         await Quick.LeadAsync(cluster, leader);
         await using GuardedApi first = await OfAsync(leader), behind = await OfAsync(slow);
         await first.BootstrapAsync();

@@ -239,7 +239,8 @@ public sealed class StrangerScriptTests : FormedClusterTests
     public void A_member_takes_the_address_of_one_that_stays_away(ulong seed)
     {
         Form(seed);
-        (int away, int[] moved) = (3 - Follower, [Leader, Follower]);
+        int away = 3 - Follower;
+        int[] moved = [Leader, Follower];
         Array.ForEach([0, 1, 2], World.Kill);
         World.Addresses.Move(
             [Leader, Follower, away], [World.Addresses.NewAddress(), World.AddressOf(away), World.Addresses.NewAddress()]);

@@ -51,7 +51,8 @@ public sealed class SessionScriptTests
     {
         TimedCluster cluster = new(seed);
         cluster.Form(static options => options with { SnapshotEntries = 4, TrailingEntries = 0 });
-        (LogIndex closed, LogIndex kept) = (Open(cluster), Open(cluster, seconds: 1));
+        LogIndex closed = Open(cluster);
+        LogIndex kept = Open(cluster, seconds: 1);
         cluster.World.RunFor(Soon);
         cluster.Loses = (_, to, _) => to == cluster.Follower;
         cluster.Ask<DoneReply>(Leader, new CloseSessionRequest(closed));

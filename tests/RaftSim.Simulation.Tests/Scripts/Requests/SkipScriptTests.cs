@@ -17,7 +17,8 @@ public sealed class SkipScriptTests
     {
         TimedCluster cluster = new(seed);
         cluster.Form(static usual => usual with { LogMemoryBytes = 4 << 10, UncommittedEntriesMax = 32, SnapshotEntries = 1 });
-        (SimWorld world, int late) = (cluster.World, cluster.Follower);
+        SimWorld world = cluster.World;
+        int late = cluster.Follower;
         LogIndex before = cluster.Write();
         world.RunFor(Soon);
         string setting = StopAll(cluster, CountingMachine.Fatal);
@@ -84,7 +85,8 @@ public sealed class SkipScriptTests
     {
         TimedCluster cluster = new(seed);
         string setting = LeaveBehind(cluster);
-        (int behind, Func<int, int, ServerMessage, bool> asBefore) = (cluster.Follower, cluster.Loses!);
+        int behind = cluster.Follower;
+        Func<int, int, ServerMessage, bool> asBefore = cluster.Loses!;
         cluster.Loses = static (_, _, message) => message.Kind == ServerMessageKind.Announcement;
         cluster.Restart(cluster.Other);
         cluster.ReplyTo<QueryReply>(cluster.Send(cluster.Other, Count), Soon);
@@ -111,7 +113,8 @@ public sealed class SkipScriptTests
     {
         TimedCluster cluster = new(seed);
         string setting = LeaveBehind(cluster);
-        (SimWorld world, int mended) = (cluster.World, cluster.Follower);
+        SimWorld world = cluster.World;
+        int mended = cluster.Follower;
         for (ulong starts = 1 + cluster.Random.Below(2); starts > 0; starts--)
         {
             cluster.Restart(mended);

@@ -92,7 +92,8 @@ internal sealed class InterruptedSnapshots
     // Returns how many operations have found no space.
     private int Strike(Mishap mishap)
     {
-        (int refusals, int left) = (0, mishap == Mishap.Failure ? 1 : _random.Within(1, 3));
+        int refusals = 0;
+        int left = mishap == Mishap.Failure ? 1 : _random.Within(1, 3);
         Action strike = mishap switch
         {
             Mishap.Abandoned => _store.Abandon,
@@ -153,7 +154,8 @@ internal sealed class InterruptedSnapshots
 
     private void Begin(ulong index, int chunkBytes = SnapshotFormat.ChunkBytesMin)
     {
-        (_writing, _next) = (new(new(_random.NextUInt64(), 1), new(1, 2), new(new(index), new(1)), chunkBytes), 0);
+        _writing = new(new(_random.NextUInt64(), 1), new(1, 2), new(new(index), new(1)), chunkBytes);
+        _next = 0;
         _store.Create(_writing);
         _store.Write(ChunkOf(_writing, _next++));
     }

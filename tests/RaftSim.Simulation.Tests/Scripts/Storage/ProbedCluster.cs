@@ -43,7 +43,8 @@ internal sealed class ProbedCluster : ScriptedCluster
         foreach (SimServer server in World.Servers)
         {
             World.Wipe(server.Number);
-            (server.StateDirectory, server.Code.IsNewInstalled) = (new TallyStateDirectory(() => World.Now), true);
+            server.StateDirectory = new TallyStateDirectory(() => World.Now);
+            server.Code.IsNewInstalled = true;
             Start(server.Number);
         }
 

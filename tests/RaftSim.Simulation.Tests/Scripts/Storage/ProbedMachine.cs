@@ -101,7 +101,9 @@ internal sealed class ProbedMachine : IStateMachine
 
         public Part(ProbedMachine machine, ISnapshotSource? source, ISnapshotSink? sink)
         {
-            (_machine, _source, _sink) = (machine, source, sink);
+            _machine = machine;
+            _source = source;
+            _sink = sink;
             machine.OpenParts++;
         }
 

@@ -92,7 +92,8 @@ internal sealed class StateStreams(Prng random)
     // A state machine may rename files, so its folder is synced whenever it may have stored a state.
     private static void SyncFolder()
     {
-        (int syncs, TallyStateDirectory files) = (0, NewFiles());
+        int syncs = 0;
+        TallyStateDirectory files = NewFiles();
         StateMachineRunner runner = OpenOnDisk(new(), files, _ => syncs++);
         BeginRestore(runner);
         runner.CarryOut(new(3, SnapshotOpKind.CommitRestore) { Checkpoint = Checkpoint });
@@ -104,7 +105,8 @@ internal sealed class StateStreams(Prng random)
     // The state has settings from index 1, and one command.
     private byte[] Save()
     {
-        (ReplicatedState state, ProbedMachine probe) = (new(), new());
+        ReplicatedState state = new();
+        ProbedMachine probe = new();
         SessionMachine machine = new(probe);
         SetAutopilotCommand settings = new(AutopilotConfig.Default, null) { Id = default, Time = default };
         state.Apply(settings, new(1), new(1), out _);
@@ -127,7 +129,8 @@ internal sealed class StateStreams(Prng random)
 
     private void Restore(byte[] saved)
     {
-        (ReplicatedState state, ProbedMachine probe) = (new(), new());
+        ReplicatedState state = new();
+        ProbedMachine probe = new();
         using (ReplicatedRestore restore = state.BeginRestore(new(probe)))
         {
             foreach (byte[] piece in saved.Chunk(random.OneOf(1, 7, 100)))

@@ -17,7 +17,8 @@ internal sealed record AgentInfo(
     /// <summary>Reads the body of <c>/v1/agent/self</c>.</summary>
     public static AgentInfo Read(JsonFields self)
     {
-        (JsonFields config, ClusterMember member) = (self["config"], new(self["member"]));
+        JsonFields config = self["config"];
+        ClusterMember member = new(self["member"]);
         return new(
             config["NodeName"].Text,
             config[nameof(Region)].Text,

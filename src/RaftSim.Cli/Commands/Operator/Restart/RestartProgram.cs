@@ -19,7 +19,8 @@ internal sealed class RestartProgram
     /// <summary>Resolves the program up front, so that a wrong name fails before any server is restarted.</summary>
     public RestartProgram(string command, Terminal terminal)
     {
-        (_command, _terminal) = (command, terminal);
+        _command = command;
+        _terminal = terminal;
 
         // Only a shell can run a script without a #! line.
         _args = IsInline || OperatingSystem.IsWindows() ? ["-c", command, "raftsim"] : ["-c", "exec \"$@\"", "raftsim", Locate()];

@@ -236,7 +236,8 @@ internal sealed class RollingRestart(
             }
             catch (UsageException e)
             {
-                (wasHealthy, healthySince) = (false, null);
+                wasHealthy = false;
+                healthySince = null;
                 TimeSpan waited = terminal.Time.GetElapsedTime(startedAt);
                 if (waited >= Timeout)
                 {

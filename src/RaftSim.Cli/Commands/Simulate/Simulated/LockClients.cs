@@ -88,7 +88,8 @@ internal sealed class LockClients : ISimCaller
 
     private void ActAsHolder(Holder holder, SimWorld world, int server, Prng random)
     {
-        (string path, string id) = (holder.Path, holder.Parameters.Id);
+        string path = holder.Path;
+        string id = holder.Parameters.Id;
         switch (random.Below(20))
         {
             case 0:

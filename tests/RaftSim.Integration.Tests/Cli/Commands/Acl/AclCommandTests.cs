@@ -102,7 +102,8 @@ public sealed partial class AclCommandTests : IAsyncLifetime, IDisposable
         await RunAsync("bootstrap -", Manager);
         await RunAsync("policy apply board -", Rules);
         string json = await RunAsync("token create -policy board -ttl 90m -global -json");
-        (string accessor, string secret) = ($"{JsonNode.Parse(json)!["AccessorID"]}", $"{JsonNode.Parse(json)!["SecretID"]}");
+        string accessor = $"{JsonNode.Parse(json)!["AccessorID"]}";
+        string secret = $"{JsonNode.Parse(json)!["SecretID"]}";
         Assert.Equal(
             """{"ExpirationTTL":"1h30m0s","AccessorID":"ID","SecretID":"ID","Name":"","Type":"client","Policies":["board"],"""
             + "\"Roles\":null,\"Global\":true,\"CreateTime\":\"(day)T(time)Z\","

@@ -58,7 +58,8 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
     [InlineData(false, 1, "s2 has not restarted")]
     public async Task A_restart_needs_proof_also_without_metrics(bool isUpgraded, int exit, string text)
     {
-        (_cluster.HasMetrics, _cluster.Servers[1].IsOld) = (false, true);
+        _cluster.HasMetrics = false;
+        _cluster.Servers[1].IsOld = true;
         _cluster.Restarted = server => server.IsOld = !isUpgraded;
         Assert.Contains(text, await RunAsync(exit, "s2"), StringComparison.Ordinal);
     }

@@ -20,7 +20,8 @@ public sealed class ProcessTests
         await cluster.StartAsync(All);
         Health whole = await cluster.HealthyAsync(0);
         Assert.Equal(1, whole.FailureTolerance);
-        (int victim, int witness) = ((whole.Leading + 1) % 3, (whole.Leading + 2) % 3);
+        int victim = (whole.Leading + 1) % 3;
+        int witness = (whole.Leading + 2) % 3;
 
         await cluster[victim].KillAsync();
         await cluster.HealthAsync(witness, health => health is { Status: HttpStatusCode.TooManyRequests, Voters.Count: 3 });
@@ -101,7 +102,8 @@ public sealed class ProcessTests
         await using ProcessCluster cluster = new(engine);
         await cluster.StartAsync(All);
         Health whole = await cluster.HealthyAsync(0);
-        (int victim, int witness) = ((whole.Leading + 1) % 3, (whole.Leading + 2) % 3);
+        int victim = (whole.Leading + 1) % 3;
+        int witness = (whole.Leading + 2) % 3;
 
         await cluster[victim].KillAsync();
         Directory.Delete(cluster.FolderOf(victim), recursive: true);
