@@ -59,7 +59,8 @@ internal sealed class WorldCheckers(SimWorld world)
     /// <summary>Creates the checkers of the world's profile, before any server starts.</summary>
     public void Create()
     {
-        (Times, Contacts) = (new RunTimesRecorder(world), NewContacts());
+        Times = new RunTimesRecorder(world);
+        Contacts = NewContacts();
         States = new StateCoverage(world.ServerCount, () => world.Now, Contacts.ViewOf);
         Order = new CommandOrder(
             () => world.Now,
@@ -84,7 +85,8 @@ internal sealed class WorldCheckers(SimWorld world)
         _all.AddRange(
             world.Has(Profile.Service) ? [.. world.Options.Checkers.Select(custom => new UserCheckerGuard(custom)), States] : []);
         _all.AddRange(world.Options.CheckersOf(world));
-        (_listeners, _cloneListeners) = (new(_all), new([.. _all.Where(ObservesClones)]));
+        _listeners = new(_all);
+        _cloneListeners = new([.. _all.Where(ObservesClones)]);
     }
 
     /// <summary>Returns the checker of a type; <see langword="null"/> if this world has none.</summary>

@@ -93,8 +93,8 @@ internal sealed class CorruptionCheck(SimWorld world) : IChecker
             (pair.First.Term, pair.First.Kind) == (pair.Second.Term, pair.Second.Kind)
             && pair.First.Payload.Span.SequenceEqual(pair.Second.Payload.Span));
 
-    // A directory has two snapshots until the previous one is deleted. That one suffices if the log reaches from it to the newer
-    // one.
+    // A directory has two snapshots until the older one is deleted. A server can fall back to the older one if the log has all
+    // entries between the two.
     private static bool FallsBack(DataDirectoryCopy intact, DataDirectoryCopy corrupt, LogReading inspection) =>
         inspection.Snapshot is { } previous && intact.Inspect().Snapshot is { } newer
         && intact.Files.TryGetValue(previous.File, out byte[]? bytes) && bytes.SequenceEqual(corrupt.Files[previous.File])

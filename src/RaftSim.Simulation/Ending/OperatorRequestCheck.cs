@@ -5,7 +5,7 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Ending;
 
 /// <summary>
-/// Requires that an operator can write and read records, and save and restore the state, once the cluster has recovered. During
+/// Requires that an operator can write and read ACL records, and save and restore the state, after the faults. During
 /// faults a leader has reasons to reject these that no checker can see, such as a server whose version it does not know yet.
 /// </summary>
 internal sealed class OperatorRequestCheck(SimWorld world)
@@ -46,8 +46,8 @@ internal sealed class OperatorRequestCheck(SimWorld world)
         }
     }
 
-    // Under faults, a leader seldom lasts long enough for the checker of restores to see a restore expire. That checker runs only
-    // when something has changed, which the writes ensure.
+    // Lets a restore reach its idle timeout, because under faults a leader seldom lasts that long. The writes trigger
+    // RestoreReplyChecker, which runs only when a server's state changes.
     private void LetRestoreExpire(int server)
     {
         if (Begin(server) is { } restore)

@@ -13,7 +13,7 @@ internal abstract class ServiceCheck(SimWorld world) : IChecker
     // Some checks cost much memory or time for each server.
     private const int ServersMax = 15;
 
-    // A server that autopilot removes while it restarts needs several rounds to return.
+    // A server that autopilot removes while it restarts needs several autopilot rounds to return.
     private static readonly Duration _bound = Duration.Seconds(180);
 
     /// <inheritdoc/>

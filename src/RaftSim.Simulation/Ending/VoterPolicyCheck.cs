@@ -39,6 +39,7 @@ internal sealed class VoterPolicyCheck(SimWorld world)
     }
 
     /// <summary>
+    /// Requests the removal of a retired server, if the leader's configuration still has one.
     /// Returns whether every server's configuration has exactly the servers that are present, with the correct suffrage.
     /// </summary>
     public bool IsSatisfied()
@@ -113,6 +114,7 @@ internal sealed class VoterPolicyCheck(SimWorld world)
         return ExpectedChange.Find(view) is { } expected ? (expected.Checker, expected.Reason) : ("", "");
     }
 
+    // Returns whether a retired server is still a member. Only one removal request is pending at a time.
     private bool IsRemovingRetired(int leader)
     {
         for (int server = 0; server < world.ServerCount; server++)

@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Faults;
 // Faults that run a clone of a server (a copy of its data directory) beside the original, as when a machine is cloned.
 internal static class CloneFaults
 {
-    // The part of a clone's draw that belongs to its clients. The disturbances have the parts from 1 on.
+    // The sub-stream of a clone's draw for its clients. The disturbances use the sub-streams from 1 on.
     private const int RequestPart = 0;
 
     private static readonly Duration _lifetimeMin = Duration.Seconds(2);

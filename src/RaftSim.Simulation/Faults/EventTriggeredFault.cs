@@ -17,8 +17,8 @@ internal sealed class EventTriggeredFault(FaultContext fault) : IFaultTrigger
     // The part of a trigger event's draw that belongs to the second injection.
     private const int SecondPart = 1;
 
-    // An injection's part number determines its action, so that it behaves the same when the others are left out. Below the first
-    // of these families, the action is one of the six common ones.
+    // An injection's part number encodes its action, so that it behaves the same when shrinking removes the others. Each
+    // special action below has its own range of FamilyStride part numbers. Lower numbers select one of the six common actions.
     private const int FamilyStride = 1_000_000;
     private const int Transfer = 1;
     private const int CrashBeforeSync = 2;

@@ -57,7 +57,8 @@ internal static class ForeignClusterFaults
         bool isOfOtherRegion = random.Chance(1, 2);
         SimWorld other = WorldOf(
             random.NextUInt64(), options => isOfOtherRegion ? options with { Region = "other", WaitToJoin = true } : options);
-        (other.Trace, other.IsCancelled) = (fault.World.Trace, fault.World.IsCancelled);
+        other.Trace = fault.World.Trace;
+        other.IsCancelled = fault.World.IsCancelled;
         fault.World.Log($"in another world, a server of another {(isOfOtherRegion ? "region" : "cluster")} asks to join");
         try
         {

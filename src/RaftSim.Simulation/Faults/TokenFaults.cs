@@ -116,7 +116,7 @@ internal static class TokenFaults
             }
         }
 
-        // The client may have its records from another server, which is ahead or behind.
+        // The client may have its ACL records from another server, which is ahead or behind.
         private void Read(int server) => fault.Send(
             server,
             new GetRecordsRequest(

@@ -22,7 +22,7 @@ internal sealed class UpgradeReboots(SimWorld world, FaultInjector injector, Dra
                 Await(static (older, newer) => older.Length > 1 && newer.Length > 1 ? older[..1] : [], deadline);
                 break;
             case 1 or 2:
-                // The other newer voters are no majority of them.
+                // Reboots so many newer voters that at most half of them stay up.
                 Await(static (older, newer) => older.Length > 1 && newer.Length > 1 ? newer[..^(newer.Length / 2)] : [],
                     deadline);
                 break;

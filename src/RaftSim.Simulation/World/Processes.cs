@@ -24,7 +24,7 @@ internal sealed class Processes(SimWorld world)
         WallClockOrigin = new WallTime(WallClockStart),
         SegmentBytes = 64 << 10,
 
-        // The same in every release: it is part of the messages, so another one would change the run of every seed.
+        // Fixed across releases: the version is sent in messages, so changing it would change the run of every seed.
         Version = "0.1.0",
 
         // Longer than the default of servers. Another value would change the run of every seed.
@@ -351,7 +351,8 @@ internal sealed class Processes(SimWorld world)
         }
     }
 
-    // A server may reach the skip entry before its state machine has reached the fatal command. Its error then names the setting.
+    // A server may reach the skip entry before its state machine has reached the fatal command. Its error then names the
+    // setting. The value is taken from the message, as an operator would take it, which tests that the message's advice works.
     private bool TryRestartWithSkip(SimServer server, string reason)
     {
         if (world.Options.FatalCommand is null || reason.Split($"{server.Options.SkipSetting}=") is not [_, string rest])

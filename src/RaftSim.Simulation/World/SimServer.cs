@@ -85,7 +85,11 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     public SimClock Clock
     {
         get;
-        set => (field, _cached.SimTime) = (value, -1);
+        set
+        {
+            field = value;
+            _cached.SimTime = -1;
+        }
     }
 
     public SimApplyStage? Apply { get; set; }
@@ -231,7 +235,7 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
         }
     }
 
-    /// <summary>Returns how long the server is busy after a step, on average.</summary>
+    /// <summary>Returns the mean busy time after a step. Counts the effect of a fault that has raised it.</summary>
     public Duration StepTime(Duration baseline)
     {
         if (StepMean <= baseline)
@@ -243,7 +247,7 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
         return StepMean;
     }
 
-    /// <summary>Returns how long the state machine takes for a batch, on average.</summary>
+    /// <summary>Returns the mean time to apply a batch. Counts the effect of a fault that has raised it.</summary>
     public Duration ApplyTime(Duration baseline)
     {
         if (ApplyMean <= baseline)

@@ -24,11 +24,12 @@ internal sealed class AutopilotLiveness(AutopilotModel model, Contacts contacts,
     /// <inheritdoc/>
     public void Raised(int server, in ServerEvent raised)
     {
-        // A server may fail and recover between two states, and a round may have seen that.
+        // A server may fail and recover between two states, and an autopilot round may have seen that.
         if (raised.Code.Action == EventAction.Contact
             || (raised.Code.Phase == EventPhase.Issued && AutopilotModel.IsAction(raised)))
         {
-            (_leaders[server].Since, _leaders[server].DueRemoval) = (null, null);
+            _leaders[server].Since = null;
+            _leaders[server].DueRemoval = null;
         }
         else if (raised.Code is { Action: EventAction.AddServer, Phase: EventPhase.Issued })
         {
@@ -87,14 +88,15 @@ internal sealed class AutopilotLiveness(AutopilotModel model, Contacts contacts,
         }
     }
 
-    // The commit of an admission begins a round of removals, which must be over at the next state.
+    // Committing a new member triggers dead server cleanup, which must be complete by the next autopilot state.
     private static void RecordAdmission(LeaderState state, in ServerObservation observation)
     {
         ref readonly RaftStatus now = ref observation.Now;
         if (state.IsAdmitting)
         {
             bool isCurrent = (state.Epoch.Term, state.Epoch.Configuration) == (now.Term, observation.Before.ConfigurationIndex);
-            (state.IsAdmitting, state.Admission) = (false, isCurrent ? (now.Term, now.ConfigurationIndex) : null);
+            state.IsAdmitting = false;
+            state.Admission = isCurrent ? (now.Term, now.ConfigurationIndex) : null;
         }
         else if (state.Admission == (now.Term, now.ConfigurationIndex) && now.TransferTarget.IsNone
             && observation.Before.Commit < now.ConfigurationIndex && now.ConfigurationIndex <= now.Commit)

@@ -8,8 +8,8 @@ namespace RaftSim.Simulation.Checkers;
 /// </summary>
 internal sealed class StallChecker
 {
-    // The polling round of the first report after a state may have started before the commit. The leader then starts counting
-    // when the second round ends, so the third may add almost no time.
+    // The first report after a state may come from a stats poll that started before the commit.
+    // The leader then starts its stall timer when the second poll ends, so the third may add almost no time.
     private const int UncountedReports = 3;
 
     private SortedDictionary<ServerId, Lag> _lags = [];
@@ -47,7 +47,7 @@ internal sealed class StallChecker
                 return $"shows {id} as stalled for {stats.StalledFor}, which has lacked entries for {leader.Now - lag.Since}";
             }
 
-            // Rounds may begin late, but of any three, the first and the last are more than an interval apart.
+            // Stats polls may begin late, but of any three, the first and the last are more than an interval apart.
             if (stats.StalledFor == Duration.Zero
                 && (Int128)((lag.Reports - UncountedReports) / 2) * leader.StateInterval.Nanos >= timeout)
             {

@@ -65,8 +65,8 @@ internal sealed class GracefulShutdown(
         bool leads = status.Role == RaftRole.Leader;
         if (leads && shutdown.LeaderTerm != status.Term)
         {
-            (shutdown.LeaderTerm, shutdown.HasSuccessor) =
-                (status.Term, contacts[server.Number].HasSuccessor(status, timeout, now));
+            shutdown.LeaderTerm = status.Term;
+            shutdown.HasSuccessor = contacts[server.Number].HasSuccessor(status, timeout, now);
             if (shutdown.HasSuccessor && status.TransferTarget.IsNone)
             {
                 return "has to stop and is in contact with another voter, but does not transfer leadership";

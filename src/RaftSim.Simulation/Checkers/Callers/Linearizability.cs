@@ -129,7 +129,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex o
         const int resultBytes = 2 * sizeof(ulong);
         ApplyRestores(index);
 
-        // An alarm may precede it.
+        // The time of a scheduled wake-up may precede the tally.
         state = state.Length == sizeof(long) + TallyMachine.StateBytes ? state[sizeof(long)..] : state;
         return state.Length == TallyMachine.StateBytes && state[resultBytes..].SequenceEqual(state[..^resultBytes])
             && (ResultsMayDiffer || TraceHash.Of(state[..resultBytes], 0) == ResultAt(LastCommandAt(index), resultBytes));

@@ -5,9 +5,8 @@ using RaftSim.Wire;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Compares the records of every server, and every reply about records, with <see cref="RecordModel"/>. Tokens and policies
-/// are such records. A read includes everything that was committed before it; a stale read includes everything that its
-/// server had applied.
+/// Compares the ACL records (tokens and policies) of every server, and every reply about them, with <see cref="RecordModel"/>.
+/// A read includes everything that was committed before it; a stale read includes everything that its server had applied.
 /// </summary>
 internal sealed class RecordHistory(SimWorld world, CommitHistory history) : IChecker
 {
@@ -27,10 +26,10 @@ internal sealed class RecordHistory(SimWorld world, CommitHistory history) : ICh
     string IChecker.Name => Name;
 
     /// <inheritdoc/>
-    /// <remarks>Many worlds have no records.</remarks>
+    /// <remarks>Many worlds have no ACL records.</remarks>
     public bool? HasJudged { get; private set; }
 
-    /// <summary>The records of the committed log.</summary>
+    /// <summary>The ACL records of the committed log.</summary>
     public RecordModel Model { get; } = new();
 
     /// <inheritdoc/>

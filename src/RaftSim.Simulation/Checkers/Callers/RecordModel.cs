@@ -5,7 +5,7 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Every version of the cluster's records, as the committed log defines them. Source: the comments of
+/// Every version of the cluster's ACL records, as the committed log defines them. Source: the comments of
 /// <see cref="WriteRecordsRequest"/>, and docs/OPERATIONS.md for restores.
 /// </summary>
 internal sealed class RecordModel

@@ -37,7 +37,10 @@ internal sealed class RestoreHistory
         RestoreStep step = command.Step;
         if (step.Verb == RestoreVerb.Begin)
         {
-            (_restoreId, _term, _parts, _written) = (entry.Index, entry.Term, 0, new());
+            _restoreId = entry.Index;
+            _term = entry.Term;
+            _parts = 0;
+            _written = new();
         }
         else if (_restoreId == LogIndex.Zero || step.Restore != _restoreId || entry.Term != _term
             || (step.Verb != RestoreVerb.Abandon && step.Number != _parts))

@@ -265,7 +265,11 @@ internal sealed class RestoreReplyChecker(SimWorld world, CommitHistory history,
 
         public Duration LongestIdle(Duration now) => now - _appliedAt > _longestIdle ? now - _appliedAt : _longestIdle;
 
-        public void RecordApplied(Duration now) =>
-            (_longestIdle, _appliedAt, AppliedSteps) = (LongestIdle(now), now, AppliedSteps + 1);
+        public void RecordApplied(Duration now)
+        {
+            _longestIdle = LongestIdle(now);
+            _appliedAt = now;
+            AppliedSteps++;
+        }
     }
 }

@@ -40,7 +40,7 @@ internal sealed class WaitReplyChecker(CommitHistory history) : IReplyChecker
             return "the client's wait condition is not met";
         }
 
-        // After a restore, clients count indexes differently.
+        // After a restore, client-visible indexes differ from log indexes by the restore index offset.
         bool isOverdue = call.Elapsed > Duration.Zero && history.Restores.Committed.Count == 0
             && awaited <= AppliedBefore(call.Server.Number, call.Now);
         return isOverdue ? $"it had applied index {awaited} earlier" : null;

@@ -48,7 +48,9 @@ public sealed class CallersAnswered(
         ref readonly RaftStatus now = ref observation.Now;
         if (now.Term != state.Term || now.Leader != state.Leader)
         {
-            (state.Term, state.Leader, state.Since) = (now.Term, now.Leader, state.SteppedAt);
+            state.Term = now.Term;
+            state.Leader = now.Leader;
+            state.Since = state.SteppedAt;
         }
 
         if (now.Role == RaftRole.Leader)

@@ -105,7 +105,8 @@ internal sealed class CommitLiveness(Func<int, MonoTime> clock) : IChecker
         {
             bool isSame = observation.Now.ConfigurationIndex == Status.ConfigurationIndex;
             _isDirty |= observation.Now.DurableIndex != Status.DurableIndex;
-            (_lastStatus, Log) = (observation.SharedNow, observation.Log);
+            _lastStatus = observation.SharedNow;
+            Log = observation.Log;
             if (!isSame)
             {
                 _quorumIndex = QuorumIndex();

@@ -90,7 +90,11 @@ public sealed class ElectionsBegin(Func<int, MonoTime> clock, Func<int, Duration
         {
             MonoTime at = clock(server);
             RequireElection(server, follower, at);
-            (follower.SteppedAt, follower.TimerResetAt) = (at, resetsTimer ? at : follower.TimerResetAt);
+            follower.SteppedAt = at;
+            if (resetsTimer)
+            {
+                follower.TimerResetAt = at;
+            }
         }
     }
 

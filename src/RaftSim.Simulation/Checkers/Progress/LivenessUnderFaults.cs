@@ -197,7 +197,8 @@ internal sealed class LivenessUnderFaults(SimWorld world)
         {
             // The leader or the voters have changed, so the values cannot be compared.
             bool hasCommitted = world.Committed > _committed;
-            (_progressOf, _progress) = (progressOf, hasCommitted ? 0 : progress);
+            _progressOf = progressOf;
+            _progress = hasCommitted ? 0 : progress;
         }
 
         _committed = world.Committed;

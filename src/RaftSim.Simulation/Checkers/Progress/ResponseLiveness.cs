@@ -140,7 +140,8 @@ internal sealed class ResponseLiveness(
             throw new ViolationException(Name, $"server {server} is running but has not replied to a client");
         }
 
-        (follower.SteppedAt, follower.IsClientOverdue) = (at, isClientOverdue(server));
+        follower.SteppedAt = at;
+        follower.IsClientOverdue = isClientOverdue(server);
     }
 
     private sealed class Follower

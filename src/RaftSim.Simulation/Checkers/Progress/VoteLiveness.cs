@@ -70,8 +70,10 @@ internal sealed class VoteLiveness(Func<int, MonoTime> clock, Func<int, Duration
         MonoTime at = clock(observation.Server);
         if (voter.Incarnation != observation.Incarnation)
         {
-            (voter.Incarnation, voter.Disk, voter.LeaderHeardAt, voter.HeardAt) =
-                (observation.Incarnation, observation.Disk, at, at);
+            voter.Incarnation = observation.Incarnation;
+            voter.Disk = observation.Disk;
+            voter.LeaderHeardAt = at;
+            voter.HeardAt = at;
         }
 
         Require(observation.Server, voter, observation.Now);

@@ -33,15 +33,35 @@ internal sealed class DeferredClaims
     /// <summary>Entries that the server has sent, but that were not in its log before the step.</summary>
     public List<AppendContent> Appends { get; } = [];
 
-    public void Acknowledge(LogIndex index) => (HasAny, Acknowledged) = (true, LogIndex.Max(Acknowledged, index));
+    public void Acknowledge(LogIndex index)
+    {
+        HasAny = true;
+        Acknowledged = LogIndex.Max(Acknowledged, index);
+    }
 
-    public void RecordCommit(LogIndex index) => (HasAny, Commit) = (true, LogIndex.Max(Commit, index));
+    public void RecordCommit(LogIndex index)
+    {
+        HasAny = true;
+        Commit = LogIndex.Max(Commit, index);
+    }
 
-    public void ClaimLeadership() => (HasAny, ClaimsLeadership) = (true, true);
+    public void ClaimLeadership()
+    {
+        HasAny = true;
+        ClaimsLeadership = true;
+    }
 
-    public void RecordTimeoutNow(ServerId server) => (HasAny, TimeoutNowTarget) = (true, server);
+    public void RecordTimeoutNow(ServerId server)
+    {
+        HasAny = true;
+        TimeoutNowTarget = server;
+    }
 
-    public void RecordPreVote(LogPosition last) => (HasAny, PreVotePosition) = (true, last);
+    public void RecordPreVote(LogPosition last)
+    {
+        HasAny = true;
+        PreVotePosition = last;
+    }
 
     /// <summary>
     /// Records sent entries; the same entries for several servers count once. Appends beyond the capacity are not checked.

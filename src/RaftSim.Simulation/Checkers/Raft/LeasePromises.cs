@@ -149,7 +149,9 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
 
         public void Start(in ServerObservation seen, MonoTime at)
         {
-            (Incarnation, Disk, IsLive) = (seen.Incarnation, seen.Disk, true);
+            Incarnation = seen.Incarnation;
+            Disk = seen.Disk;
+            IsLive = true;
             Since = at;
             Leader = default;
             _pendingContact = null;
@@ -163,7 +165,11 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
             StartupMessages.Clear();
         }
 
-        public void Update(in RaftStatus status) => (_term, _currentLeader) = (status.Term, status.Leader);
+        public void Update(in RaftStatus status)
+        {
+            _term = status.Term;
+            _currentLeader = status.Leader;
+        }
 
         public void RecordLeaderMessage(Term term, ServerId from, MonoTime at) => _pendingContact = (term, from, at);
 
@@ -177,7 +183,8 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
             {
                 if (heard.Term == _term && heard.From == _currentLeader)
                 {
-                    (Since, Leader) = (heard.At, heard.From);
+                    Since = heard.At;
+                    Leader = heard.From;
                     _allowed.Clear();
                 }
 
@@ -189,7 +196,11 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
             candidate == Leader || candidate == _currentLeader || candidate == _pendingContact?.From;
 
         /// <summary>Ends the promise, because the leader itself requests a vote and so no longer leads.</summary>
-        public void Release() => (Since, _pendingContact) = (null, null);
+        public void Release()
+        {
+            Since = null;
+            _pendingContact = null;
+        }
 
         public void Allow(Term term, ServerId candidate) => _allowed.Add((term, candidate));
 

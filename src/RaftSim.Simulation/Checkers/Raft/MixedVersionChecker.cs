@@ -65,7 +65,7 @@ internal sealed class MixedVersionChecker(SimWorld world, int level) : IChecker
     }
 
     // Returns the feature level that a command requires. Once the cluster clock has started, it keeps running whichever
-    // servers join. Once records exist, they are written even while the version of a server that joined later is unknown.
+    // servers join. Once ACL records exist, they are written even while the version of a server that joined later is unknown.
     private int RequiredLevel(in LogEntry entry)
     {
         ClusterCommand command = WireCodec.DecodeCommand(entry.Payload);

@@ -61,7 +61,9 @@ internal sealed class ModelServer(int number)
         if (seen.Disk != Disk)
         {
             // A server with another disk counts as another server.
-            (_ackedIn, _acked, Disk) = (Term.Zero, LogIndex.Zero, seen.Disk);
+            _ackedIn = Term.Zero;
+            _acked = LogIndex.Zero;
+            Disk = seen.Disk;
         }
 
         Incarnation = seen.Incarnation;
@@ -207,8 +209,11 @@ internal sealed class ModelServer(int number)
     public LogIndex MatchOf(ServerId server) => _matches.TryFind(server, out LogIndex index) ? index : LogIndex.Zero;
 
     /// <summary>Records how far the server has acknowledged its log to a term's leader. This survives a crash.</summary>
-    public void RecordAck(Term term, LogIndex index) =>
-        (_ackedIn, _acked) = (term, term == _ackedIn ? LogIndex.Max(_acked, index) : index);
+    public void RecordAck(Term term, LogIndex index)
+    {
+        _acked = term == _ackedIn ? LogIndex.Max(_acked, index) : index;
+        _ackedIn = term;
+    }
 
     /// <summary>Handles a message that is meant for the server.</summary>
     public void Receive(in RaftMessage message, DiskId from)
@@ -377,5 +382,9 @@ internal sealed class ModelServer(int number)
         _positionsOverflowed = false;
     }
 
-    private void SetStatus(in ServerObservation seen) => (_lastStatus, Log) = (seen.SharedNow, seen.Log);
+    private void SetStatus(in ServerObservation seen)
+    {
+        _lastStatus = seen.SharedNow;
+        Log = seen.Log;
+    }
 }

@@ -85,7 +85,8 @@ internal sealed class StepDownChecker(Func<int, MonoTime> clock, Func<int, Durat
         MonoTime now = clock(server);
         Duration timeout = timeoutOf(server);
         string? before = leader.Reason;
-        (leader.NextCheckAt, leader.Reason) = (now + (timeout / ChecksPerTimeout), StepDownReason(leader, now, timeout));
+        leader.NextCheckAt = now + (timeout / ChecksPerTimeout);
+        leader.Reason = StepDownReason(leader, now, timeout);
         HasJudged |= now - leader.Since > timeout;
         if (before is not null && leader.Reason is not null)
         {

@@ -3,21 +3,23 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks what a state machine relies on for leases and fencing. Every server gives a command the same time and index. The
-/// cluster time is monotonic and never runs faster than real time. After a restore, indexes are above those of the saved state.
+/// Checks the ordering that state machines rely on for leases and fencing tokens. All servers apply a command with the same
+/// cluster time and client-visible index (its log index plus the restore index offset). Cluster time is monotonic and never
+/// runs faster than real time. After a restore, client-visible indexes are above those of the saved state.
 /// </summary>
 /// <param name="now">The real time.</param>
 /// <param name="areClocksInBounds">Whether clocks drift no more than the servers assume.</param>
 internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBounds) : IChecker
 {
-    // The resolution of a TimeSpan, and the first timestamp.
+    // The tolerance for rounding to the resolution of a TimeSpan, and for the first timestamp.
     private static readonly Duration _rounding = Duration.Microseconds(2);
 
-    private readonly PagedList<(TimeSpan Time, ulong Shift)> _commands = new();
-    private readonly List<(LogIndex From, ulong Shift)> _shifts = [(LogIndex.Zero, 0)];
+    private readonly PagedList<(TimeSpan Time, ulong Offset)> _commands = new();
+    private readonly List<(LogIndex From, ulong Offset)> _shifts = [(LogIndex.Zero, 0)];
     private (LogIndex Index, TimeSpan Time) _last;
 
-    // The minimum lead of the cluster time over real time when a command was requested. Cluster time can only fall behind.
+    // The smallest difference so far between a command's cluster time and the real time of its request. Cluster time never runs
+    // faster than real time, so no later command may be further ahead when it is applied.
     private (Duration Ahead, LogIndex Index)? _bound;
 
     /// <inheritdoc/>
@@ -30,18 +32,18 @@ internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBou
     public LogIndex ToLogIndex(LogIndex clientIndex)
     {
         int at = _shifts.Count - 1;
-        while (_shifts[at].From + _shifts[at].Shift > clientIndex)
+        while (_shifts[at].From + _shifts[at].Offset > clientIndex)
         {
             at--;
         }
 
-        return new(clientIndex.Value - _shifts[at].Shift);
+        return new(clientIndex.Value - _shifts[at].Offset);
     }
 
     /// <summary>Handles the last step of a restore, when a server applies it.</summary>
     public void Restored(in AppliedEntry commit)
     {
-        if (commit.IndexShift > _shifts[^1].Shift)
+        if (commit.IndexShift > _shifts[^1].Offset)
         {
             _shifts.Add((commit.Index, commit.IndexShift));
         }
@@ -66,7 +68,7 @@ internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBou
         }
 
         Require(entry.ClusterTime >= _last.Time, observation, "the time has gone back");
-        Require(entry.IndexShift == _shifts[^1].Shift, observation, "its index does not follow from the last restore");
+        Require(entry.IndexShift == _shifts[^1].Offset, observation, "its index does not follow from the last restore");
         if (_bound is var (ahead, index) && Duration.FromTimeSpan(entry.ClusterTime) - now() > ahead + _rounding
             && areClocksInBounds())
         {
@@ -81,7 +83,7 @@ internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBou
     /// <inheritdoc/>
     public void Replied(in ReplyObservation observation)
     {
-        // In a session, the command may come from an earlier request.
+        // Session commands are excluded: a retry may get the reply of an entry that was timestamped before this request.
         if (observation is { Request: ProposeRequest { Session: null }, Reply: CommandReply reply } && reply.Index <= _last.Index)
         {
             Duration ahead = Duration.FromTimeSpan(_commands[checked((int)reply.Index.Value - 1)].Time) - observation.AskedAt;

@@ -139,7 +139,7 @@ internal sealed class RestoredReplica(ReplicaFactory replicas, ReplicaKind kind)
         switch (kind)
         {
             case ReplicaKind.LateRead:
-                // Applying an idempotent command again would hide that the snapshot has it.
+                // If the snapshot wrongly includes an idempotent command, applying the command again would hide that.
                 (byte[], QueryResult)[] before =
                     [.. end.Queries.Take(LateQueriesMax).Select(sample => (sample.Query, source.Query(sample.Query)))];
                 Restore(toOlder: false, () => source.Apply(next));
@@ -170,7 +170,10 @@ internal sealed class RestoredReplica(ReplicaFactory replicas, ReplicaKind kind)
             return;
         }
 
-        (_replica, _restoredFrom, _isOlder, _spare) = (target, index, toOlder, kind == ReplicaKind.UsedInstance ? source : null);
+        _replica = target;
+        _restoredFrom = index;
+        _isOlder = toOlder;
+        _spare = kind == ReplicaKind.UsedInstance ? source : null;
         if (error.Length > 0)
         {
             throw new ViolationException(

@@ -161,7 +161,8 @@ internal sealed class RecoveredCluster(SimWorld origin, List<OfflineDataDirector
             Profile = Profile.RecordOnly,
         });
         Array.ForEach(fork.Servers, server => fork.Wipe(server.Number));
-        (fork.Trace, fork.IsCancelled) = (origin.Trace, origin.IsCancelled);
+        fork.Trace = origin.Trace;
+        fork.IsCancelled = origin.IsCancelled;
         ReplicaLog[] replicas = [.. logs.Select(_ => new ReplicaLog(fork.Observer.PrefixHashes))];
         for (int i = 0; i < logs.Count; i++)
         {

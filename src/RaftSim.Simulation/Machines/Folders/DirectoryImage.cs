@@ -13,8 +13,11 @@ internal sealed class DirectoryImage
 
     private readonly SortedDictionary<string, byte[]> _files;
 
-    private DirectoryImage(SortedDictionary<string, byte[]> files, string[] subdirectories) =>
-        (_files, Subdirectories) = (files, subdirectories);
+    private DirectoryImage(SortedDictionary<string, byte[]> files, string[] subdirectories)
+    {
+        _files = files;
+        Subdirectories = subdirectories;
+    }
 
     /// <summary>The subdirectories, by relative path.</summary>
     public string[] Subdirectories { get; }

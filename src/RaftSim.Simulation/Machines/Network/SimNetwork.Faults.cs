@@ -186,7 +186,7 @@ public sealed partial class SimNetwork
         return verdict.IsDropped;
     }
 
-    // Returns whether a partition or a cut link drops a message. Checked both on send and on arrival.
+    // Drops a message that a partition or a cut link blocks, and returns whether it did. Called both on send and on arrival.
     private bool IsCut(Link link, in Envelope envelope)
     {
         bool isPartitioned = _side[link.From] != _side[link.To];

@@ -66,7 +66,8 @@ internal sealed class RecordedCluster
             return bytes;
         }
 
-        (_state, _configuration) = (state, status.ConfigurationIndex);
+        _state = state;
+        _configuration = status.ConfigurationIndex;
         return bytes + Add(new ClusterChange(
             now, server, state.Healthy, state.FailureTolerance, MembersOf(status.Configuration, state, numbers)));
     }

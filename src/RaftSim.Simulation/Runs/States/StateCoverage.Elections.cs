@@ -92,10 +92,14 @@ internal sealed partial class StateCoverage
 
         _leaders++;
         Mark(SimState.TwoLeaders, _leaders >= 2);
-        (node.LedTerm, node.LedIncarnation, node.LedFrom) = (term, step.Incarnation, now());
+        node.LedTerm = term;
+        node.LedIncarnation = step.Incarnation;
+        node.LedFrom = now();
         if (term > _leaderTerm)
         {
-            (_leaderTerm, _leader, _leaderSince) = (term, step.Server, now());
+            _leaderTerm = term;
+            _leader = step.Server;
+            _leaderSince = now();
             _firstLeaderAt ??= now();
         }
     }

@@ -151,6 +151,8 @@ internal sealed partial class StateCoverage
             Mark(SimState.ChunkAskedAgain, !isNewSource && request.Chunk <= node.LastChunk);
         }
 
-        (node.FetchIndex, node.FetchedFrom, node.LastChunk) = (request.Last.Index, from, request.Chunk);
+        node.FetchIndex = request.Last.Index;
+        node.FetchedFrom = from;
+        node.LastChunk = request.Chunk;
     }
 }

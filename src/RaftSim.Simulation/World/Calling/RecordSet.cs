@@ -3,7 +3,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation;
 
-/// <summary>A view of the raw, undecoded records. The simulated API does not read their values.</summary>
+/// <summary>A view of the raw, undecoded ACL records. The simulated API does not read their values.</summary>
 /// <param name="Records">The records by their names.</param>
 internal sealed record RecordSet(ImmutableSortedDictionary<string, ClusterRecord> Records) : IRecordView<RecordSet>
 {

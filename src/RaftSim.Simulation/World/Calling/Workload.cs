@@ -106,7 +106,7 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
     // Enough for checkers that need some writes, and cheap to simulate.
     private static readonly Duration _lowLoadGap = Duration.Milliseconds(160);
 
-    // A steady load costs most of a run's time, and finds little that periodic waves of load do not.
+    // Periodic load peaks find nearly as many defects as a steady high load, which would take most of a run's time.
     private const ulong WavePeriod = 65;
     private const ulong WaveRequests = 40;
 

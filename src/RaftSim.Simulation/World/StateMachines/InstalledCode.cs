@@ -12,5 +12,9 @@ internal sealed class InstalledCode
     /// <summary>Whether any start has used it.</summary>
     public bool HasRunNew { get; private set; }
 
-    public void Start() => (RunsNew, HasRunNew) = (IsNewInstalled, HasRunNew || IsNewInstalled);
+    public void Start()
+    {
+        RunsNew = IsNewInstalled;
+        HasRunNew |= IsNewInstalled;
+    }
 }

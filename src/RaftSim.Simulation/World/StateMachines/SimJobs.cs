@@ -139,7 +139,11 @@ internal sealed class SimJobs
 
         public int Commands { get; set; }
 
-        public void Begin(ulong fencingToken, MonoTime expiresAt) => (FencingToken, ExpiresAt) = (fencingToken, expiresAt);
+        public void Begin(ulong fencingToken, MonoTime expiresAt)
+        {
+            FencingToken = fencingToken;
+            ExpiresAt = expiresAt;
+        }
 
         public void Extend(MonoTime expiresAt) => ExpiresAt = expiresAt;
 

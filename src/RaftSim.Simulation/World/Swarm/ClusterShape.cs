@@ -18,7 +18,7 @@ internal sealed record ClusterShape
 
     private static readonly FaultKind[] _shapeFaults = [FaultKind.ZoneLoss, FaultKind.ZoneCut, FaultKind.UpgradeTransfer];
 
-    // A cluster with two voters survives none of these.
+    // A cluster with two voters cannot survive the loss of a disk.
     private static readonly FaultKind[] _diskLossFaults =
         [FaultKind.Wipe, FaultKind.LyingSync, FaultKind.MisdirectedWrite, FaultKind.BitRot];
 
