@@ -38,7 +38,11 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
     /// <summary>Initializes from the server's persisted state.</summary>
     public DotNextConsensus(ConsensusStart start, EngineServices services, DotNextEngine engine)
     {
-        (_start, _options, _services, _protocolLevel, _now) = (start, start.Options, services, engine.ProtocolLevel, start.Now);
+        _start = start;
+        _options = start.Options;
+        _services = services;
+        _protocolLevel = engine.ProtocolLevel;
+        _now = start.Now;
         _committed = new(start.Disk);
         _bootstrap = new(start, services, engine, _committed);
         _cursor = new(_committed);

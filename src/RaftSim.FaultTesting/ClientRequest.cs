@@ -18,7 +18,11 @@ public enum RequestOutcome
 /// <summary>A command or query, with its outcome so far.</summary>
 public sealed class ClientRequest
 {
-    internal ClientRequest(bool isQuery, ReadOnlyMemory<byte> payload) => (IsQuery, Payload) = (isQuery, payload);
+    internal ClientRequest(bool isQuery, ReadOnlyMemory<byte> payload)
+    {
+        IsQuery = isQuery;
+        Payload = payload;
+    }
 
     /// <summary>Whether it is a query.</summary>
     public bool IsQuery { get; }

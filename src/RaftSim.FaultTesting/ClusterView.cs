@@ -13,7 +13,9 @@ public sealed class ClusterView<TMachine>
         ClusterDriver cluster = run.Cluster;
         Servers = [.. Enumerable.Range(0, cluster.Count).Select(server => new ServerView(cluster, server, health))];
         Leader = cluster.Leader is int leader && leader < Servers.Count ? Servers[leader] : null;
-        (FailureTolerance, IsHealthy, Autopilot) = (health?.FailureTolerance, health?.Healthy, autopilot);
+        FailureTolerance = health?.FailureTolerance;
+        IsHealthy = health?.Healthy;
+        Autopilot = autopilot;
         StateMachines = [.. run.Members.Select(cluster.StateMachineOf).OfType<TMachine>()];
         Requests = run.History.Requests;
     }

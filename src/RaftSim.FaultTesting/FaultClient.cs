@@ -7,7 +7,12 @@ public sealed class FaultClient
 {
     private ClientSession? _session;
 
-    internal FaultClient(int number, RaftClient raft, TimeProvider time) => (Number, Raft, Time) = (number, raft, time);
+    internal FaultClient(int number, RaftClient raft, TimeProvider time)
+    {
+        Number = number;
+        Raft = raft;
+        Time = time;
+    }
 
     /// <summary>The number of the client, unique in its run.</summary>
     public int Number { get; }

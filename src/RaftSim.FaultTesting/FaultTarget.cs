@@ -7,7 +7,11 @@ public sealed class FaultTarget
 {
     private readonly string _name;
 
-    internal FaultTarget(string name, Func<ClusterSetup, ClusterDriver> create) => (_name, Create) = (name, create);
+    internal FaultTarget(string name, Func<ClusterSetup, ClusterDriver> create)
+    {
+        _name = name;
+        Create = create;
+    }
 
     /// <summary>The deterministic simulator, in virtual time. Its checkers also verify every step of Raft.</summary>
     public static FaultTarget Simulator { get; } = new("the simulator", static setup => new SimulatedCluster(setup));

@@ -10,7 +10,9 @@ public sealed class ServerView
     {
         NodeState state = cluster.StateOf(number);
         ConfiguredServer[] configured = [.. state.Configuration.Servers];
-        (Number, IsRunning, Term) = (number, cluster.IsRunning(number), state.Term.Value);
+        Number = number;
+        IsRunning = cluster.IsRunning(number);
+        Term = state.Term.Value;
         IsHealthy = health?.Find(state.Id)?.Health.Healthy;
         Voters = NumbersOf(Suffrage.Voter);
         NonVoters = NumbersOf(Suffrage.NonVoter);

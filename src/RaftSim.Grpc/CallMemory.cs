@@ -18,10 +18,21 @@ internal sealed class CallMemory
     private static readonly long _unit = Math.Min(64 << 20, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 12);
 
     /// <summary>Creates the budgets of a web server.</summary>
-    public CallMemory() => (Calls, Messages, Requests, Replies) = (new(2 * _unit), new(_unit), new(_unit), new(_unit));
+    public CallMemory()
+    {
+        Calls = new(2 * _unit);
+        Messages = new(_unit);
+        Requests = new(_unit);
+        Replies = new(_unit);
+    }
 
-    private CallMemory(CallMemory parent) => (Calls, Messages, Requests, Replies) =
-        (parent.Calls.HalfShare(), parent.Messages.HalfShare(), parent.Requests.HalfShare(), parent.Replies.HalfShare());
+    private CallMemory(CallMemory parent)
+    {
+        Calls = parent.Calls.HalfShare();
+        Messages = parent.Messages.HalfShare();
+        Requests = parent.Requests.HalfShare();
+        Replies = parent.Replies.HalfShare();
+    }
 
     /// <summary>The reply to a call that exceeds a budget.</summary>
     public static ErrorReply Exhausted { get; } =

@@ -21,15 +21,17 @@ internal sealed class BackgroundCommit(ServerOptions options, Func<MonoTime> clo
 
     /// <summary>
     /// Starts a commit unless one is pending, and waits for a heartbeat interval at most. Returns the number of entries that it
-    /// has committed by then. DotNext calls again after its next round.
+    /// has committed by then. DotNext calls again after its next replication round.
     /// </summary>
     public async ValueTask<long> CommitAsync(Func<Task<long>> commit)
     {
         if (Pending.IsCompleted)
         {
-            // A failure of the log stops the server, and a cancellation belongs to an earlier term.
+            // Marks the previous commit's exception as observed. It needs no handling here: a log failure stops the server, and
+            // a cancellation belongs to an earlier term.
             _ = Pending.Exception;
-            (_startedAt, Pending) = (clock(), commit());
+            _startedAt = clock();
+            Pending = commit();
         }
 
         await ((Task)Pending).WaitAsync(options.HeartbeatInterval.ToTimeSpan())
@@ -42,7 +44,7 @@ internal sealed class BackgroundCommit(ServerOptions options, Func<MonoTime> clo
                 return 0;
             }
 
-            // Without heartbeats, the followers elect a leader whose disk works.
+            // Waiting for the commit stops the heartbeats, so the followers elect a leader whose disk works.
             diskHangs(elapsed);
         }
 

@@ -18,7 +18,7 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
     // The data directory ids of the servers that have responded to a heartbeat, which proves that their nodes are running.
     private readonly HashSet<DiskId> _responded = [];
 
-    // The commands that were accepted in this round of the server loop, and the index of the last one.
+    // The commands that were accepted in this iteration of the server loop, and the index of the last one.
     private readonly List<BufferedEntry> _proposed = [];
     private long _lastProposed;
 
@@ -43,7 +43,7 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
     /// <summary>The latest configuration, committed or not.</summary>
     public Configuration Configuration => Membership.Proposed?.Configuration ?? committed.Current.Configuration;
 
-    /// <summary>Returns the target of the transfer in progress; none if there is none.</summary>
+    /// <summary>Returns the target of the transfer in progress; the default if there is none.</summary>
     public ServerId TransferTargetAt(MonoTime now) => now < _transfer.Until ? _transfer.Target : default;
 
     /// <summary>Records that a server has responded to a heartbeat.</summary>
@@ -57,14 +57,15 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
             return new(ProposeResult.ChangePending, default, term, default);
         }
 
-        // Read before the check, because the next leader may truncate the log, and an index must not be given out twice.
+        // Read the last index before checking leadership. In the other order, a new leader could truncate the log in between,
+        // and an index would be assigned twice.
         long last = node.Log.LastEntryIndex + _proposed.Count;
         if (!node.IsLeaderIn((long)term.Value))
         {
             return new(ProposeResult.NotLeader, default, term, start.Id);
         }
 
-        // The server never applies DotNext's internal entries.
+        // DotNext's internal entries never reach the server, so they count as applied once it has applied all others.
         long appliedIndex = applied >= node.Entries.Queue.Last ? node.Log.LastCommittedEntryIndex : (long)applied.Value;
         if (last - appliedIndex + batch.Length > _options.UncommittedEntriesMax && !batch[0].BypassesLimits)
         {
@@ -111,7 +112,11 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
             _ when !Configuration.IsVoter(to) => ProposeResult.TargetNonVoter,
             _ => ProposeResult.Accepted,
         };
-        _transfer = result == ProposeResult.Accepted ? (to, now + _options.ElectionTimeout, false) : _transfer;
+        if (result == ProposeResult.Accepted)
+        {
+            _transfer = (to, now + _options.ElectionTimeout, false);
+        }
+
         return new(result, default, term, to);
     }
 

@@ -135,7 +135,8 @@ internal sealed class DeliveryQueue(Action wake)
         {
             _copied.Add(new(new((ulong)entry.Index), new((ulong)entry.Term), (EntryKind)entry.CommandId!, payload.ToArray()));
             _unapplied.Enqueue((entry.Index, (int)payload.Length + EntryOverhead));
-            (_copiedThrough, _bytes) = (entry.Index, _bytes + payload.Length + EntryOverhead);
+            _copiedThrough = entry.Index;
+            _bytes += payload.Length + EntryOverhead;
         }
     }
 

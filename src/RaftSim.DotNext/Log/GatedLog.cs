@@ -83,8 +83,8 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     public long ElectedTerm => Volatile.Read(ref _electedTerm);
 
     /// <summary>
-    /// Whether this server has been elected since a leader last wrote to it. DotNext's last round may still commit while the node
-    /// stores a higher term or stops, so neither the term nor the node's state can tell.
+    /// Whether this server has been elected since a leader last wrote to it. DotNext's last replication round may still commit
+    /// while the node stores a higher term or stops, so neither the term nor the node's state can tell.
     /// </summary>
     public bool CommitsAsLeader => _commitsAsLeader;
 

@@ -127,8 +127,8 @@ internal sealed class LogDirectory(string path)
     }
 
     /// <summary>
-    /// Records that an entry is flushed and committed, so that an older checkpoint is detected. It needs no sync, because every
-    /// earlier value is true, too.
+    /// Records that an entry is flushed and committed, so that an older checkpoint file is detected. It needs no sync, because
+    /// every earlier value is true, too.
     /// </summary>
     public void RecordCommit(long index)
     {

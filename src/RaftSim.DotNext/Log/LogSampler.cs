@@ -15,7 +15,8 @@ internal sealed class LogSampler : ILogEntryConsumer<IRaftLogEntry, (long? Snaps
     /// <inheritdoc cref="ISampledConsensus.Sample"/>
     public static RaftSample? Sample(DotNextNode node, LogIndex from)
     {
-        // The commit index is read before the entries and the term after them, so that neither claims too much.
+        // The commit index is read before the entries and the term after them, so that concurrent changes cannot make the
+        // commit index too high or the term too low for them.
         long elected = node.Log.ElectedTerm;
         long commit = node.Log.LastCommittedEntryIndex;
         long last = node.Log.LastEntryIndex;

@@ -13,7 +13,7 @@ namespace RaftSim.DotNext;
 // 6. A term is stored before any entry of it is appended, and a node has term 1 at least before it receives anything.
 // 7. Only uncommitted entries are replaced, and their pages exist.
 //
-// These are no invariants: pages may have entries beyond the checkpoint, and a member list may be ahead of the log. A leader's
+// These are not invariants: pages may have entries beyond the checkpoint, and a member list may be ahead of the log. A leader's
 // snapshot may be ahead of the checkpoint, and of the term, because the server fetches the latest one.
 //
 // With a marker of format 1, invariant 5 stands in for the recorded index. That also refuses a follower that a crash has left

@@ -118,7 +118,7 @@ internal sealed class DotNextNode : IAsyncDisposable
     /// <summary>Whether the node is in standby. DotNext also puts it there after a failed attempt to lead.</summary>
     public bool IsStandby => Volatile.Read(ref _cluster) is { Standby: true };
 
-    // Those of the term in which this server was last elected.
+    // The replicators of the term in which this server was last elected.
     private MemberReplicators Replicators
     {
         get

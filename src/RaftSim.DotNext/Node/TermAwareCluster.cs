@@ -11,8 +11,8 @@ internal sealed class TermAwareCluster(RaftCluster.NodeConfiguration configurati
     private const int Draws = 50;
 
     /// <summary>
-    /// Creates a node with about this election timeout. It cannot be set: each node draws its own. The others are never started,
-    /// and hold no resources.
+    /// Creates a node with about this election timeout. DotNext picks each node's timeout at random, so this creates several
+    /// and keeps the closest. The others are never started, and hold no resources.
     /// </summary>
     public static TermAwareCluster WithTimeoutNear(TimeSpan timeout, Func<TermAwareCluster> create) =>
         Enumerable.Range(0, Draws).Select(_ => create()).MinBy(node => (node.ElectionTimeout - timeout).Duration())!;

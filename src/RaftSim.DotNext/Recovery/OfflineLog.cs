@@ -30,7 +30,8 @@ internal sealed class OfflineLog
     public OfflineLog(string directory, LogReading server)
     {
         string engine = Path.Combine(directory, _engine);
-        (LogPath, MembersPath) = (Path.Combine(engine, "log"), Path.Combine(engine, "members"));
+        LogPath = Path.Combine(engine, "log");
+        MembersPath = Path.Combine(engine, "members");
         _entries = new(LogPath);
         Start = server.Snapshot?.Snapshot.Last ?? default;
         bool hasFiles = new StoredFiles(engine).Check(server.State.HardState.Term.Value, Start);
@@ -165,7 +166,12 @@ internal sealed class OfflineLog
 
     private void Adopt(NamedConfiguration configuration, bool isCommitted)
     {
-        (Latest, Committed) = (configuration, isCommitted ? configuration : Committed);
+        Latest = configuration;
+        if (isCommitted)
+        {
+            Committed = configuration;
+        }
+
         foreach ((string name, ConfiguredServer server) in configuration.Servers)
         {
             _serversByName[name] = server.Id;

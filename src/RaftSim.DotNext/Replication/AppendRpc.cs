@@ -60,7 +60,8 @@ internal sealed class AppendRpc(
         where TList : IReadOnlyList<TEntry>
     {
         (int count, long bytes) = snapshotIndex is null ? limits.Fit<TEntry, TList>(entries) : (entries.Count, 0);
-        (IsPartial, IsSnapshot) = (count < entries.Count, snapshotIndex is not null);
+        IsPartial = count < entries.Count;
+        IsSnapshot = snapshotIndex is not null;
         Result<ReplicationStatus> response = default;
         if (NeverHoldsLock && snapshotIndex is { } end)
         {

@@ -27,8 +27,9 @@ internal sealed class NonVoterReplicators(DotNextNode node, NodeSettings setting
         _tasks.RemoveAll(static task => task.IsCompleted);
         foreach (Target target in desired.Where(target => !_running.ContainsKey(target)))
         {
-            (NonVoterReplicator replicator, CancellationTokenSource stop) =
-                _running[target] = (new(node, term, settings.Limits, services.Clock), new());
+            NonVoterReplicator replicator = new(node, term, settings.Limits, services.Clock);
+            CancellationTokenSource stop = new();
+            _running[target] = (replicator, stop);
             string localName = node.Name!;
             CancellationToken token = stop.Token;
             _tasks.Add(Task.Run(() => RunAsync(replicator, localName, target.Name, token), CancellationToken.None));

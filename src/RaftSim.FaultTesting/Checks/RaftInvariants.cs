@@ -5,7 +5,7 @@ using RaftSim.Server;
 namespace RaftSim.Testing;
 
 /// <summary>
-/// Checks Raft's invariants (dissertation, figure 3.2) on real nodes, from a sample of each server after each of its rounds.
+/// Checks Raft's invariants (dissertation, figure 3.2) on real nodes, from a sample of each server after each loop iteration.
 /// It compares the terms of entries; <see cref="ResultComparison"/> compares their contents. Thread-safe.
 /// </summary>
 internal sealed class RaftInvariants

@@ -9,9 +9,9 @@ namespace RaftSim.Testing;
 /// </summary>
 /// <remarks>
 /// Nothing is known about the user's state machine, so its requests are checked by their log indexes. Values are checked on
-/// counters in the cluster's own records, which share the log, the snapshots and the read path with the state machine. A counter
-/// is monotonic and updated by check-and-set, so its history is linearizable if no response regresses and each value is written
-/// once.
+/// counters in cluster records, like those of ACLs, which share the log, the snapshots and the read path with the state
+/// machine. A counter is monotonic and updated by check-and-set, so its history is linearizable if no response regresses and
+/// each value is written once.
 /// </remarks>
 internal sealed class RequestHistory(ClusterDriver cluster)
 {

@@ -18,34 +18,34 @@ internal sealed class BackgroundClients(ClusterDriver cluster, RequestHistory hi
 
     public void Start(int server)
     {
-        Repeat(cluster.WriteIntervalMilliseconds, 0, (round, responded) => Write(server, round, responded));
+        Repeat(cluster.WriteIntervalMilliseconds, 0, (count, responded) => Write(server, count, responded));
         Repeat(cluster.ReadIntervalMilliseconds, 0, (_, responded) => history.Read(server, responded));
     }
 
     public void Stop() => _isStopped = true;
 
     // Most writes go to a per-server counter and succeed. The shared counter causes contention.
-    private void Write(int server, long round, Action<ServerReply> responded)
+    private void Write(int server, long count, Action<ServerReply> responded)
     {
-        if (cluster.BackgroundCommand is { } command && round % 2 == 0)
+        if (cluster.BackgroundCommand is { } command && count % 2 == 0)
         {
             history.Send(server, command, responded);
         }
         else
         {
-            history.Increment(server, round % 4 == 3 ? "shared" : $"s{server}", responded);
+            history.Increment(server, count % 4 == 3 ? "shared" : $"s{server}", responded);
         }
     }
 
-    private void Repeat(int milliseconds, long round, Action<long, Action<ServerReply>> send) => cluster.After(milliseconds, () =>
+    private void Repeat(int milliseconds, long count, Action<long, Action<ServerReply>> send) => cluster.After(milliseconds, () =>
     {
         if (_isPaused && !_isStopped)
         {
-            Repeat(milliseconds, round, send);
+            Repeat(milliseconds, count, send);
         }
         else if (!_isStopped)
         {
-            send(round, _ => Repeat(milliseconds, round + 1, send));
+            send(count, _ => Repeat(milliseconds, count + 1, send));
         }
     });
 }

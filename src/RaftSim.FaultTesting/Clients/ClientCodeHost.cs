@@ -32,7 +32,9 @@ internal sealed class ClientCodeHost : IOperator
 
     public ClientCodeHost(ScheduleRun run, int number, Func<FaultClient, string, Task<string>> function)
     {
-        (_run, _function, _simulator) = (run, function, run.Cluster.IsSimulated ? Thread.CurrentThread : null);
+        _run = run;
+        _function = function;
+        _simulator = run.Cluster.IsSimulated ? Thread.CurrentThread : null;
         TimeProvider time = run.Cluster.IsSimulated ? new SimulatedTime(run.Cluster, this) : TimeProvider.System;
 
         // Disposing a session that renews itself would continue on the thread pool. A run is shorter than a session's lifetime.
@@ -47,7 +49,9 @@ internal sealed class ClientCodeHost : IOperator
     /// <summary>Calls the function for one operation, beginning at a server.</summary>
     public void Run(Operation operation, ClientRequest call, int server, Action done)
     {
-        (_operation, _server, _call) = (operation, server, Encoding.UTF8.GetString(call.Payload.Span));
+        _operation = operation;
+        _server = server;
+        _call = Encoding.UTF8.GetString(call.Payload.Span);
         if (_simulator is null)
         {
             _ = Task.Run(() => RunAsync(operation, done));

@@ -8,7 +8,7 @@ namespace RaftSim.Testing;
 internal sealed class ScheduledClients(ScheduleRun run)
 {
     /// <summary>
-    /// The time between the calls of a client. It is no multiple of a tick, so faults meet operations in every phase.
+    /// The time between the calls of a client. It is not a multiple of a tick, so faults meet operations in every phase.
     /// </summary>
     public const int IntervalMilliseconds = 19;
 

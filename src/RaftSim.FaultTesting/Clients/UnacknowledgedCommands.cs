@@ -15,7 +15,9 @@ internal sealed class UnacknowledgedCommands(IReadOnlyList<AppliedResult>? log, 
     /// <summary>Whether a command with an unknown outcome may have been applied.</summary>
     public bool MayContain(ReadOnlyMemory<byte> command) => log is null || IndexesOf(command).Any();
 
-    /// <summary>Returns the first index of a command that was not claimed yet. Equal commands make it a guess.</summary>
+    /// <summary>
+    /// Returns the first index of a command that was not claimed yet. For duplicate commands, the index is a guess.
+    /// </summary>
     public LogIndex? Claim(ReadOnlyMemory<byte> command) => IndexesOf(command).Cast<LogIndex?>()
         .FirstOrDefault(index => _claimed.Add(index!.Value));
 

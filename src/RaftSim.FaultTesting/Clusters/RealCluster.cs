@@ -193,7 +193,10 @@ internal class RealCluster : ClusterDriver
         await (_cluster?.DisposeAsync() ?? ValueTask.CompletedTask);
         _directory.Delete();
         _replicaDirectories.CloseAll();
-        _ = _hasCore ? _cores.Release() : 0;
+        if (_hasCore)
+        {
+            _cores.Release();
+        }
     }
 
     protected virtual void Configure(RaftServerOptions options, int server)

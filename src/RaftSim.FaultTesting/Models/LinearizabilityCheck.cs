@@ -65,11 +65,21 @@ internal sealed class LinearizabilityCheck<TState>(ISequentialModel<TState, Clie
     {
         long[] returns = [.. history.Select(static entry => entry.Returned?.Order).OfType<long>().Order()];
         HistoryEntry[] shortest = history;
-        for ((int low, int high) = (0, returns.Length - 1); low <= high;)
+        int low = 0;
+        int high = returns.Length - 1;
+        while (low <= high)
         {
             int middle = (low + high) / 2;
             HistoryEntry[] prefix = Before(history, returns[middle]);
-            (shortest, low, high) = IsIllegal(prefix) ? (prefix, low, middle - 1) : (shortest, middle + 1, high);
+            if (IsIllegal(prefix))
+            {
+                shortest = prefix;
+                high = middle - 1;
+            }
+            else
+            {
+                low = middle + 1;
+            }
         }
 
         foreach (HistoryEntry query in shortest.Where(static entry => entry.Operation.IsQuery))

@@ -14,7 +14,9 @@ public sealed class FaultSchedule
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(servers, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(servers, LocalCluster.ServersMax);
-        (Servers, Seed, Steps) = (servers, seed, [.. steps]);
+        Servers = servers;
+        Seed = seed;
+        Steps = [.. steps];
     }
 
     /// <summary>The number of servers at the start.</summary>

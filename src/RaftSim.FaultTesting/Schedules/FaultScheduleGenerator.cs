@@ -149,7 +149,7 @@ public sealed class FaultScheduleGenerator
 
     private Gen<FaultStep>? StepsOf(FaultStepKind kind, int servers)
     {
-        // One number more, for a server that has joined.
+        // One extra server number, so that steps can also target a server that has joined.
         Gen<int> numbered = Gen.Choose(0, servers);
         Gen<int> any = Gen.Frequency((1, Gen.Constant(FaultStep.Leader)), (2, numbered));
         return kind switch

@@ -20,11 +20,20 @@ public sealed class FaultStep
     private FaultStep(FaultStepKind kind, Func<ScheduleRun, Task> run, params string[] arguments)
         : this($"FaultStep.{kind}({string.Join(", ", arguments)})", run) => Kind = kind;
 
-    private FaultStep(string code, FaultStepKind kind, ServerRequest request) =>
-        (_code, Kind, Request, Run) = (code, kind, request, run => run.SendAsync(this));
+    private FaultStep(string code, FaultStepKind kind, ServerRequest request)
+    {
+        _code = code;
+        Kind = kind;
+        Request = request;
+        Run = run => run.SendAsync(this);
+    }
 
     /// <summary>Creates a step that only this repository's tests have. It counts as a wait.</summary>
-    internal FaultStep(string code, Func<ScheduleRun, Task> run) => (_code, Run) = (code, run);
+    internal FaultStep(string code, Func<ScheduleRun, Task> run)
+    {
+        _code = code;
+        Run = run;
+    }
 
     /// <summary>The kind of the step.</summary>
     public FaultStepKind Kind { get; private init; }

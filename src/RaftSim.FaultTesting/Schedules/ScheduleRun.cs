@@ -262,7 +262,11 @@ internal sealed class ScheduleRun
         }
         else if (Cluster.Count < Cluster.Setup.Capacity)
         {
-            _ = _isUpgrading && Cluster.InstallUpgrade(Cluster.Count);
+            if (_isUpgrading)
+            {
+                Cluster.InstallUpgrade(Cluster.Count);
+            }
+
             await Cluster.AddServerAsync();
             Clients.Start(Cluster.Count - 1);
         }

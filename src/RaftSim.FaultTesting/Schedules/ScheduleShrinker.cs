@@ -7,7 +7,7 @@ internal static class ScheduleShrinker
     private const int SequentialMax = 24;
     private const int PairedStepsMax = 16;
 
-    /// <summary>Returns simpler schedules, the boldest first.</summary>
+    /// <summary>Returns simpler schedules, the largest reductions first.</summary>
     public static IEnumerable<FaultSchedule> CandidatesOf(FaultSchedule schedule)
     {
         FaultStep[] steps = [.. schedule.Steps];
@@ -16,7 +16,7 @@ internal static class ScheduleShrinker
             yield return new(3, schedule.Seed, steps);
         }
 
-        // A state machine's bugs need no fault.
+        // A bug in the state machine may reproduce without any fault.
         FaultStep[] requests = [.. steps.Where(static step => step.Request is not null || step.Kind == FaultStepKind.Clients)];
         IEnumerable<FaultStep[]> candidates = (requests.Length < steps.Length ? [requests] : Array.Empty<FaultStep[]>())
             .Concat(RangesOf(steps.Length).Select(range => Replace(steps, range)))
@@ -54,7 +54,15 @@ internal static class ScheduleShrinker
             }
 
             runsMax--;
-            (failure, next, hasShrunk) = run(candidate) is { } smaller ? (smaller, next, true) : (failure, next + 1, hasShrunk);
+            if (run(candidate) is { } smaller)
+            {
+                failure = smaller;
+                hasShrunk = true;
+            }
+            else
+            {
+                next++;
+            }
         }
 
         // The steps after a failure cannot have caused it.

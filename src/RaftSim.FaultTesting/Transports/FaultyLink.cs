@@ -231,7 +231,11 @@ public sealed class FaultyLink
     {
         int resets = Volatile.Read(ref _resets);
         await due.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.SuppressThrowing);
-        _ = _unblocked is null && resets == Volatile.Read(ref _resets) && deliver();
+        if (_unblocked is null && resets == Volatile.Read(ref _resets))
+        {
+            deliver();
+        }
+
         lock (_gate)
         {
             _delayedMessages--;

@@ -25,8 +25,12 @@ internal sealed class HostedWebSocketTransport : IStreamTransport, IAsyncDisposa
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPEndPoint.Parse(address.Value)));
         builder.Services.AddRoutingCore().AddSingleton<IHostLifetime, SignalFreeLifetime>()
             .AddRaftWebSockets(static options => options.Secrets.Add(_secret))
-            .Configure<RaftServerOptions>(options => (options.Address, options.Tcp, options.SystemTime) =
-                (address, TestTransports.WithShortBackoff, systemTime ?? TimeProvider.System));
+            .Configure<RaftServerOptions>(options =>
+            {
+                options.Address = address;
+                options.Tcp = TestTransports.WithShortBackoff;
+                options.SystemTime = systemTime ?? TimeProvider.System;
+            });
         _app = builder.Build();
         _app.MapRaftWebSockets();
         RaftServerOptions server = _app.Services.GetRequiredService<IOptions<RaftServerOptions>>().Value;

@@ -27,7 +27,11 @@ internal static class LoopbackAddresses
             while (_recent.Contains(endpoint));
 
             _recent.Enqueue(endpoint);
-            _ = _recent.Count > RecentMax && _recent.TryDequeue(out _);
+            if (_recent.Count > RecentMax)
+            {
+                _recent.TryDequeue(out _);
+            }
+
             return new(endpoint.ToString());
         }
     }

@@ -24,11 +24,11 @@ internal sealed class AccessCache(IOperator server, TimeProvider time)
     public RecordCache<AccessState> Latest => _latest;
 
     /// <summary>Refreshes the cache. Returns the error on failure.</summary>
-    /// <param name="isStale">Whether the server's local records suffice; otherwise reads from the leader.</param>
+    /// <param name="isStale">Whether the server's local ACL records suffice; otherwise reads from the leader.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     public async ValueTask<ErrorReply?> UpdateAsync(bool isStale, CancellationToken cancellation)
     {
-        // The server publishes this index before it replies to the client that wrote the records, so most requests need no
+        // The server publishes this index before it replies to the client that wrote the ACL records, so most requests need no
         // round trip through the server's event loop.
         RecordCache<AccessState> cached = _latest;
         if (isStale && server is ServerHost { Status: { IsStarted: true } status } && cached.Includes(status.RecordsIndex))
@@ -48,7 +48,7 @@ internal sealed class AccessCache(IOperator server, TimeProvider time)
         return reply as ErrorReply;
     }
 
-    /// <summary>Fetches the records that the leader has and this server does not have yet.</summary>
+    /// <summary>Fetches the ACL records that the leader has and this server does not have yet.</summary>
     public async Task CatchUpAsync(CancellationToken cancellation)
     {
         AgentReply? agent = await server.RequestAsync(new GetAgentRequest(), cancellation).ConfigureAwait(false) as AgentReply;
@@ -75,7 +75,7 @@ internal sealed class AccessCache(IOperator server, TimeProvider time)
         }
     }
 
-    /// <summary>Waits until the server has records newer than the index, or until the timeout.</summary>
+    /// <summary>Waits until the server has ACL records newer than the index, or until the timeout.</summary>
     public Task WhenChangedAsync(LogIndex index, TimeSpan wait, CancellationToken cancellation) => WithTimeoutAsync(
         wait,
         token =>

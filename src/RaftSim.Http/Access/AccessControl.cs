@@ -45,7 +45,7 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
     }
 
     /// <summary>
-    /// Returns the client's permissions; all of them if ACLs are disabled. Uses the server's local records, so that it works
+    /// Returns the client's permissions; all of them if ACLs are disabled. Uses the server's local ACL records, so that it works
     /// without a leader. A follower checks with its leader before denying a request, because the token may be new.
     /// </summary>
     /// <param name="context">The request.</param>

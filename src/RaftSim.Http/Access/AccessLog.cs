@@ -30,7 +30,9 @@ internal sealed partial class AccessLog(TimeProvider time)
         {
             if (_count == 0 || time.GetElapsedTime(_periodStart) >= _period)
             {
-                (omitted, _count, _periodStart) = (_count - LinesMax, 0, time.GetTimestamp());
+                omitted = _count - LinesMax;
+                _count = 0;
+                _periodStart = time.GetTimestamp();
             }
 
             count = ++_count;

@@ -30,7 +30,7 @@ internal sealed class AccessPipeline(ApiPipeline api, BodyReader bodies, TimePro
     /// <summary>Creates the response to an invalid request.</summary>
     public static ApiResult BadRequest(string message) => ApiResult.Error(StatusCodes.Status400BadRequest, message);
 
-    /// <summary>Writes records and creates the response from the index of the log entry.</summary>
+    /// <summary>Writes ACL records and creates the response from the index of the log entry.</summary>
     /// <param name="request">The request.</param>
     /// <param name="writes">The writes; the first is the one that the client requested.</param>
     /// <param name="respond">Creates the response on success.</param>

@@ -56,12 +56,12 @@ internal sealed record StoredToken(
 internal sealed record Stored<T>(string Name, T Value, LogIndex CreateIndex = default, LogIndex ModifyIndex = default)
 {
     /// <summary>
-    /// The raw index for check-and-set. The other indexes are the client-visible ones, which are shifted up after a restore.
+    /// The raw index for check-and-set. The other indexes are the client-visible ones, which include the restore index offset.
     /// </summary>
     public ulong Cas { get; init; }
 }
 
-/// <summary>Converts policies and tokens to records of the cluster, and back.</summary>
+/// <summary>Converts policies and tokens to ACL records, and back.</summary>
 internal static class AccessRecords
 {
     /// <summary>The prefix of all their names.</summary>
@@ -92,13 +92,15 @@ internal static class AccessRecords
     /// <typeparam name="T">The type of the content.</typeparam>
     public static byte[] Serialize<T>(T value) => JsonSerializer.SerializeToUtf8Bytes(value, typeof(T), _json);
 
-    /// <summary>Deserializes a record, strips the prefix from its name, and adds the index shift to its indexes.</summary>
+    /// <summary>
+    /// Deserializes a record, strips the prefix from its name, and adds the restore index offset to its indexes.
+    /// </summary>
     /// <typeparam name="T">The type of the content.</typeparam>
-    public static Stored<T> Read<T>(ClusterRecord record, string prefix, ulong shift = 0) => new(
+    public static Stored<T> Read<T>(ClusterRecord record, string prefix, ulong restoreIndexOffset = 0) => new(
         record.Name[prefix.Length..],
         (T)JsonSerializer.Deserialize(record.Value.Span, typeof(T), _json)!,
-        record.CreateIndex + shift,
-        record.ModifyIndex + shift)
+        record.CreateIndex + restoreIndexOffset,
+        record.ModifyIndex + restoreIndexOffset)
     {
         Cas = record.ModifyIndex.Value,
     };

@@ -50,12 +50,12 @@ internal sealed record AccessState : IRecordView<AccessState>
     public Stored<StoredToken>? Find(byte[] hash) => ByHash.GetValueOrDefault(Convert.ToHexString(hash));
 
     /// <inheritdoc/>
-    public AccessState With(ClusterRecord record, ulong shift)
+    public AccessState With(ClusterRecord record, ulong restoreIndexOffset)
     {
-        LogIndex changed = record.ModifyIndex + shift;
+        LogIndex changed = record.ModifyIndex + restoreIndexOffset;
         if (IsIn(TokenPrefix, record.Name))
         {
-            Stored<StoredToken> token = Read<StoredToken>(record, TokenPrefix, shift);
+            Stored<StoredToken> token = Read<StoredToken>(record, TokenPrefix, restoreIndexOffset);
             return this with
             {
                 TokenIndex = LogIndex.Max(TokenIndex, changed),
@@ -67,7 +67,7 @@ internal sealed record AccessState : IRecordView<AccessState>
 
         if (IsIn(PolicyPrefix, record.Name))
         {
-            Stored<StoredPolicy> policy = Read<StoredPolicy>(record, PolicyPrefix, shift);
+            Stored<StoredPolicy> policy = Read<StoredPolicy>(record, PolicyPrefix, restoreIndexOffset);
             return this with
             {
                 PolicyIndex = LogIndex.Max(PolicyIndex, changed),

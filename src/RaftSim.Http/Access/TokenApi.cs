@@ -119,7 +119,7 @@ internal sealed class TokenApi(AccessPipeline api)
                 : UpdateAsync(request, body, state)));
 
     // Creating a token also garbage-collects some expired ones. Otherwise a job that creates a token per run would exhaust the
-    // size limit shared by all records.
+    // size limit shared by all ACL records.
     private Task<ApiResult> CreateAsync(ApiRequest request, TokenRequest body, AccessState state)
     {
         string accessor = Guid.NewGuid().ToString();

@@ -21,8 +21,14 @@ public sealed class ApiCall
     private bool _isStale;
     private LogIndex _queriedIndex;
 
-    internal ApiCall(ApiRequest request, string name, AccessControl access, BodyReader bodies, JsonArrayStreamer streamer) =>
-        (_request, Name, _access, _bodies, _streamer) = (request, name, access, bodies, streamer);
+    internal ApiCall(ApiRequest request, string name, AccessControl access, BodyReader bodies, JsonArrayStreamer streamer)
+    {
+        _request = request;
+        Name = name;
+        _access = access;
+        _bodies = bodies;
+        _streamer = streamer;
+    }
 
     /// <summary>The ASP.NET context of the request.</summary>
     public HttpContext Context => _request.Context;

@@ -74,7 +74,7 @@ internal sealed class SafeToStopApi(ApiPipeline api)
     private static Task<ServerReply> SendAsync(ApiRequest request, ServerRequest serverRequest) =>
         request.Server.RequestAsync(serverRequest, request.Context.RequestAborted);
 
-    // This is no verdict, because another server may reach the leader.
+    // An error instead of a verdict, because another server may reach the leader.
     private static ApiResult Failure(params ServerReply[] replies) =>
         ApiResult.Error(StatusCodes.Status500InternalServerError, ErrorText.Of(replies.OfType<ErrorReply>().First()));
 

@@ -36,7 +36,7 @@ internal sealed class ConnectionInput(IDuplexPipe transport, Socket socket, Acti
     {
         try
         {
-            // The checks follow the path of the bytes, so that they miss none that move on meanwhile.
+            // Checks the buffers in the order in which bytes pass through them, so that bytes that move meanwhile are not missed.
             if (socket.Available > 0 || BytesReceived() > Volatile.Read(ref _delivered))
             {
                 return false;

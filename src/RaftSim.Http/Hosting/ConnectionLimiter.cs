@@ -146,7 +146,8 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
                 }
             }
 
-            (_slotFreed, slot.ActiveAt) = (null, time.GetTimestamp());
+            _slotFreed = null;
+            slot.ActiveAt = time.GetTimestamp();
             Release(evicted);
             _idle.AddLast(slot.Node);
             _open++;
@@ -237,7 +238,8 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
             slot.RenewedAt = null;
             slot.Deferrals = 0;
             hasCapacity = slot.Requests++ == 0 || ++_streams <= streamsMax;
-            (slot.ActiveAt, shouldClose) = (time.GetTimestamp(), _slotFreed is not null && !slot.IsPinned);
+            slot.ActiveAt = time.GetTimestamp();
+            shouldClose = _slotFreed is not null && !slot.IsPinned;
         }
 
         // Fairness: while a new connection waits, close busy ones after their response, because they would never become idle.
@@ -354,7 +356,11 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
 
     private sealed class Slot
     {
-        public Slot(ConnectionContext connection) => (Connection, Node) = (connection, new(this));
+        public Slot(ConnectionContext connection)
+        {
+            Connection = connection;
+            Node = new(this);
+        }
 
         public ConnectionContext Connection { get; }
 

@@ -27,7 +27,7 @@ internal sealed class SharedRead(ServerRequest request, Func<ServerReply, ApiRes
         Round round = Join(server, out bool isFirst);
         if (isFirst)
         {
-            // Later rounds serve other clients, so they must not inherit this client's execution context.
+            // Later read rounds serve other clients, so they must not inherit this client's execution context.
             using (ExecutionContext.SuppressFlow())
             {
                 _ = RunAsync(round);

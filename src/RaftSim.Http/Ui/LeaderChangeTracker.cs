@@ -30,7 +30,10 @@ internal sealed class LeaderChangeTracker
         ServerId leader = agent.Status.Leader;
         if (!leader.IsNone)
         {
-            (LeaderlessSince, IsLeaderLost, _observerId, _hasSeenLeader) = (null, false, agent.Status.Self, true);
+            LeaderlessSince = null;
+            IsLeaderLost = false;
+            _observerId = agent.Status.Self;
+            _hasSeenLeader = true;
             RecordIfChanged(history, new HistoryEvent(now, Kind, leader.ToString(), $"{NameOf(leader, agent)} is the leader"));
         }
         else

@@ -15,7 +15,8 @@ internal sealed class LegacySecretPolicy
     /// <summary>An empty file in the data directory, which records that the credential is retired.</summary>
     public const string MarkerName = "websocket-upgraded";
 
-    // An old server that returns with an empty data directory is no member for a moment, between its removal and its admission.
+    // An old server that returns with an empty data directory is not a member for a moment, between its removal and its
+    // admission.
     private const int ReadmissionRounds = 15;
 
     private static readonly TimeSpan _probeInterval = TimeSpan.FromSeconds(1);
@@ -150,7 +151,7 @@ internal sealed class LegacySecretPolicy
         }
     }
 
-    // Open connections can last for months, so the next handshake is not left to chance.
+    // Forces a handshake, because open connections can last for months without one.
     private async Task NotifyAsync(ServerAddress member, TcpTransport transport)
     {
         while (Members().Contains(member) && !await transport.ProbeAsync(member).ConfigureAwait(false))

@@ -23,14 +23,19 @@ internal sealed class PeerUrls(ServerAddress self, string path, WebServerState w
     /// <summary>Records that a URL has not reached the endpoint, so that the next attempt uses the other path.</summary>
     public void RecordMiss(ServerAddress peer, Uri url)
     {
-        // A join request can name any address.
+        // Bounds the set, because a join request can name any address.
         if (_withoutGroup.Count >= Limits.ConfigurationServersMax)
         {
             _withoutGroup.Clear();
         }
 
-        _ = string.Equals(url.AbsolutePath, path, StringComparison.Ordinal)
-            ? _withoutGroup.TryRemove(peer, out _)
-            : _withoutGroup.TryAdd(peer, true);
+        if (string.Equals(url.AbsolutePath, path, StringComparison.Ordinal))
+        {
+            _withoutGroup.TryRemove(peer, out _);
+        }
+        else
+        {
+            _withoutGroup.TryAdd(peer, true);
+        }
     }
 }

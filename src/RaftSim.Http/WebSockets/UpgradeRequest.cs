@@ -74,7 +74,8 @@ internal sealed class UpgradeRequest : DelegatingHandler
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         HttpResponseMessage response = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
-        (Status, _location) = (response.StatusCode, response.Headers.Location?.OriginalString);
+        Status = response.StatusCode;
+        _location = response.Headers.Location?.OriginalString;
         HasVersion = response.Headers.Contains(WebSocketHeaders.Version);
         Challenge = response.Headers.TryGetValues(WebSocketHeaders.Challenge, out IEnumerable<string>? values)
             ? values.First()

@@ -14,7 +14,7 @@ internal sealed class InMemoryDirectory(MemoryDisk disk, Action<DiskCompletion> 
         disk.Submit(op);
         while (disk.TryTakeCompletion(out DiskCompletion completion))
         {
-            // The completion is queued as an input, so the server handles it in its next round.
+            // The completion is queued as an input, so the server handles it in its next loop iteration.
             completed(completion);
         }
     }

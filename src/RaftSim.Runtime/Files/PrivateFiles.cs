@@ -24,8 +24,15 @@ internal static class PrivateFiles
 
         foreach (string next in missing)
         {
-            _ = OperatingSystem.IsWindows() ? Directory.CreateDirectory(next) : Directory.CreateDirectory(
-                next, DirectoryPermissions);
+            if (OperatingSystem.IsWindows())
+            {
+                Directory.CreateDirectory(next);
+            }
+            else
+            {
+                Directory.CreateDirectory(next, DirectoryPermissions);
+            }
+
             if (Path.GetDirectoryName(next) is { } parent)
             {
                 FileSync.SyncDirectory(parent);
@@ -62,14 +69,5 @@ internal static class PrivateFiles
         }
 
         return File.OpenHandle(path, mode, FileAccess.ReadWrite, share);
-    }
-
-    /// <summary>Sets the mode of a directory or file that a library has created.</summary>
-    public static void Restrict(FileSystemInfo created)
-    {
-        if (!OperatingSystem.IsWindows())
-        {
-            created.UnixFileMode = created is DirectoryInfo ? DirectoryPermissions : FilePermissions;
-        }
     }
 }

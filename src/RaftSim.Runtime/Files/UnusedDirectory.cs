@@ -35,7 +35,7 @@ internal static class UnusedDirectory
             using DataFolder exclusive = DataFolder.OpenToRead(server, isExclusive: true);
             if (IsUnused(directory, owner, exclusive))
             {
-                // A marker goes last, so that an interruption leaves an unused directory.
+                // The engine marker is deleted last, so that an interruption leaves an unused directory.
                 DeleteFirstSegment(server);
                 DeleteFirstSegment(directory);
             }

@@ -55,7 +55,11 @@ internal sealed class ApplyStage : IApplyStage
     /// <summary>The directory of an on-disk state machine.</summary>
     public string StateDirectory
     {
-        init => (_runner.StateDirectory, _runner.SyncDirectory) = (value, FileSync.SyncDirectory);
+        init
+        {
+            _runner.StateDirectory = value;
+            _runner.SyncDirectory = FileSync.SyncDirectory;
+        }
     }
 
     /// <summary>Whether this server is the leader in a given term.</summary>
@@ -95,7 +99,9 @@ internal sealed class ApplyStage : IApplyStage
     }
 
     /// <summary>Wakes the thread for commands and queries. Only a stage with <see cref="OnPosted"/> needs this.</summary>
-    /// <param name="isAwaited">Whether a client may be waiting for them. Otherwise, wake-ups are coalesced across rounds.</param>
+    /// <param name="isAwaited">
+    /// Whether a client may be waiting for them. Otherwise, wake-ups are coalesced across loop iterations.
+    /// </param>
     public void Wake(bool isAwaited)
     {
         if (isAwaited || DeferMax is null)

@@ -16,7 +16,7 @@ internal static class HeapHeadroom
     /// </param>
     public static string? FindShortage(bool canAbort)
     {
-        // The limit applies to committed memory, which includes fragmentation and free regions. Both figures are as of the last
+        // The limit applies to committed memory, which includes fragmentation and free regions. Both values are as of the last
         // collection, so the present size of the objects is checked, too.
         GCMemoryInfo last = GC.GetGCMemoryInfo();
         long limit = last.TotalAvailableMemoryBytes;

@@ -13,7 +13,13 @@ internal sealed partial class HighResolutionTimers : IDisposable
     private readonly bool _hasBegun = OperatingSystem.IsWindows() && TryBegin();
 
     /// <inheritdoc/>
-    public void Dispose() => _ = _hasBegun ? TimeEndPeriod(Milliseconds) : 0;
+    public void Dispose()
+    {
+        if (_hasBegun)
+        {
+            _ = TimeEndPeriod(Milliseconds);
+        }
+    }
 
     private static bool TryBegin()
     {

@@ -99,8 +99,8 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
     }
 
     /// <summary>
-    /// Posts an input that can wait for the next round, for <see cref="EndDeferral"/>, or for the timeout, whichever comes first.
-    /// Returns false when the server has stopped.
+    /// Posts an input that can wait for the next loop iteration, for <see cref="EndDeferral"/>, or for the timeout, whichever
+    /// comes first. Returns false when the server has stopped.
     /// </summary>
     public bool TryDefer(in ServerInput input, Duration timeout)
     {

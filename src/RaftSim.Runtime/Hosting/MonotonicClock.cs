@@ -69,7 +69,7 @@ internal sealed class MonotonicClock
             return;
         }
 
-        // The time is rounded up, because waking before the deadline would only cost another round.
+        // The time is rounded up, because waking before the deadline would only cost another loop iteration.
         long milliseconds = Math.Min(((nanos - 1) / NanosPerMillisecond) + 1, int.MaxValue);
         if (IsSystem)
         {

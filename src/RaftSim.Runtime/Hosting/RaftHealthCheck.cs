@@ -44,7 +44,8 @@ internal sealed class RaftHealthCheck(ServerHost server, TimeSpan timeout) : IHe
         };
         if (error is null && status.Divergence is { IsDetected: true } divergence)
         {
-            // A tie flags every server, and a load balancer must not drop them all. Version skew must not block an upgrade.
+            // A tie between state checksums marks every server as diverged, and a load balancer must not drop them all. Version
+            // skew must not block an upgrade.
             HealthStatus health =
                 divergence is { IsTie: false, IsVersionSkew: false } ? context.Registration.FailureStatus : HealthStatus.Degraded;
             return new(health, divergence.DescribeFor(server.Name), data: data);

@@ -419,10 +419,10 @@ public sealed class RaftServerOptions
     /// <summary>Observes the state machine in a fault test; otherwise <see langword="null"/>.</summary>
     internal IApplyObserver? ApplyObserver { get; set; }
 
-    /// <summary>In a fault test, is called by the server loop after each round.</summary>
+    /// <summary>In a fault test, is called by the server loop after each iteration.</summary>
     internal Action<ServerNode>? RoundObserver { get; set; }
 
-    /// <summary>In a fault test, is called before the log is synced, and may block to play a slow disk.</summary>
+    /// <summary>In a fault test, is called before the log is synced, and may block to simulate a slow disk.</summary>
     internal Action? BeforeSync { get; set; }
 
     /// <inheritdoc cref="ServerOptions.RefusesForeignCommands"/>

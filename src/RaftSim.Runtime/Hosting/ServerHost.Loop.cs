@@ -4,8 +4,8 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 // The event loop. Only one thread at a time accesses the server: the loop, or a thread that handles inputs inline while the loop
-// sleeps. Output is buffered during a round and delivered afterwards, so an observer never sees a status older than the event it
-// received.
+// sleeps. Output is buffered during an iteration and delivered afterwards, so an observer never sees a status older than the
+// event it received.
 public sealed partial class ServerHost
 {
     private readonly List<(ulong RequestId, ServerReply Reply)> _replies = [];
@@ -75,7 +75,7 @@ public sealed partial class ServerHost
     // itself.
     private void HandleInline()
     {
-        // This thread has other work, so it runs at most two rounds and leaves the rest to the loop.
+        // This thread has other work, so it runs at most two iterations and leaves the rest to the loop.
         if (HandleBorrowed() && HandleBorrowed())
         {
             _inbox.Wake();
@@ -106,7 +106,7 @@ public sealed partial class ServerHost
         return hasMore;
     }
 
-    // A woken worker may preempt this thread, so workers are woken only after the round, when all their work is queued.
+    // A woken worker may preempt this thread, so workers are woken only after the iteration, when all their work is queued.
     private void WakeWorkers()
     {
         (_disk as FileDisk)?.Wake();
@@ -205,8 +205,8 @@ public sealed partial class ServerHost
         }
     }
 
-    // Called before a message is sent. Its receiver may complete a client's transfer before this round has ended, and the client
-    // may then read this server's status.
+    // Called before a message is sent. Its receiver may complete a client's transfer before this iteration has ended, and the
+    // client may then read this server's status.
     private void PublishLeadership()
     {
         ServerStatus last = _status;

@@ -23,7 +23,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     /// <summary>The name of the source of activities, for a listener such as OpenTelemetry's <c>AddSource</c>.</summary>
     public const string ActivitySourceName = "RaftSim";
 
-    // Enough for several rounds of a large cluster. Messages beyond it are dropped and later retransmitted.
+    // Enough for several loop iterations of a large cluster. Messages beyond it are dropped and later retransmitted.
     private const int ReceivedMax = 4_096;
 
     private readonly RaftServerOptions _options;

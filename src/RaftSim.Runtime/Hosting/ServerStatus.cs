@@ -48,10 +48,10 @@ public sealed record ServerStatus
     /// <summary>The last index that it has applied.</summary>
     public LogIndex Applied { get; init; }
 
-    /// <summary>The index at which the records of the cluster last changed; 0 without records.</summary>
+    /// <summary>The index at which the ACL records last changed; 0 if there are none.</summary>
     internal LogIndex RecordsIndex { get; init; }
 
-    /// <summary>Whether it defers committed entries, including record changes, for example behind a slow state machine.</summary>
+    /// <summary>Whether it defers committed entries, including ACL changes, for example behind a slow state machine.</summary>
     internal bool HasApplyBacklog { get; init; }
 
     /// <summary>Whether its state has diverged from that of the other servers.</summary>

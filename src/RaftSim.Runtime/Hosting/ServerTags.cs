@@ -2,7 +2,9 @@ using RaftSim.Autopilot;
 
 namespace RaftSim.Runtime;
 
-/// <summary>Merges the typed settings of a server into its tags, and finds tags that miss their apparent purpose.</summary>
+/// <summary>
+/// Merges the typed settings of a server into its tags, and finds tags that look like autopilot's but are ignored.
+/// </summary>
 internal static class ServerTags
 {
     /// <summary>The validation message for an invalid upgrade version.</summary>

@@ -108,7 +108,8 @@ internal sealed class WorkQueue<T>
                     return _items.TryDequeue(out item);
                 }
 
-                (_currentTimeout, _nextTimeout) = (_nextTimeout, Timeout.Infinite);
+                _currentTimeout = _nextTimeout;
+                _nextTimeout = Timeout.Infinite;
             }
 
             _added.Wait(_currentTimeout);

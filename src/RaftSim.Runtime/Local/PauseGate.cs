@@ -1,6 +1,6 @@
 namespace RaftSim.Runtime;
 
-/// <summary>Pauses a server's thread between rounds, and lets others wait until it is paused. Thread-safe.</summary>
+/// <summary>Pauses a server's thread between loop iterations, and lets others wait until it is paused. Thread-safe.</summary>
 internal sealed class PauseGate
 {
     // An object for Monitor instead of a Lock, because Wait needs it.

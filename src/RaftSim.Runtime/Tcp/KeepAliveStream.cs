@@ -167,9 +167,15 @@ internal sealed class KeepAliveStream(Stream inner, KeepAliveTimeout timeout, Ac
                 }
 
                 _buffer.AsSpan(_start.._end).CopyTo(_buffer);
-                (_start, _end) = (0, _end - _start);
+                _end -= _start;
+                _start = 0;
                 int count = await inner.ReadAsync(_buffer.AsMemory(_end)).ConfigureAwait(false);
-                (_end, _chunkBytes) = (_end + count, count == 0 ? EndOfStream : _chunkBytes);
+                _end += count;
+                if (count == 0)
+                {
+                    _chunkBytes = EndOfStream;
+                }
+
                 timeout.Reset();
             }
 
@@ -192,7 +198,8 @@ internal sealed class KeepAliveStream(Stream inner, KeepAliveTimeout timeout, Ac
     {
         int count = Math.Min(destination.Length, Math.Min(_chunkBytes, _end - _start));
         _buffer.AsSpan(_start, count).CopyTo(destination);
-        (_start, _chunkBytes) = (_start + count, _chunkBytes - count);
+        _start += count;
+        _chunkBytes -= count;
         lock (_gate)
         {
             _receiving = null;

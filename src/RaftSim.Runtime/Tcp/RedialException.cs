@@ -1,6 +1,8 @@
 namespace RaftSim.Runtime;
 
-/// <summary>A handshake has shown that a second attempt will succeed. If that throws this, too, it is a failure.</summary>
+/// <summary>
+/// Asks the dialer to retry with what the handshake has learned. If the retry throws this, too, the dial fails.
+/// </summary>
 internal sealed class RedialException : IOException
 {
     public RedialException(string message) : base(message) { }

@@ -1,6 +1,6 @@
 namespace RaftSim.Runtime;
 
-/// <summary>Detects that a connection leads nowhere, although it is still open.</summary>
+/// <summary>Detects half-open connections.</summary>
 internal sealed partial class TcpPeerLane
 {
     private readonly KeepAliveTimeout _keepAliveTimeout;

@@ -59,7 +59,10 @@ public sealed partial class TcpTransport
 
         lock (_gate)
         {
-            _ = _isClosed || _keepAliveTimer!.Change(KeepAliveTimeout.Interval, Timeout.InfiniteTimeSpan);
+            if (!_isClosed)
+            {
+                _keepAliveTimer!.Change(KeepAliveTimeout.Interval, Timeout.InfiniteTimeSpan);
+            }
         }
     }
 

@@ -106,7 +106,7 @@ public abstract class TransportConformance : IAsyncLifetime
         }
     });
 
-    // Mistakes in framing show next to a power of two.
+    // Framing bugs show up at sizes near a power of two.
     [Theory]
     [MemberData(nameof(Lanes))]
     public Task Messages_of_up_to_16_MiB_arrive(Lane lane) => CheckAsync(async (a, b) =>
