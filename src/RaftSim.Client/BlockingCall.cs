@@ -26,7 +26,10 @@ internal static class BlockingCall
         }
         finally
         {
-            _ = isRaised && AdjustMinThreads(-1);
+            if (isRaised)
+            {
+                AdjustMinThreads(-1);
+            }
         }
     }
 

@@ -26,7 +26,11 @@ public sealed class ClusterClient : IDisposable
     }
 
     /// <summary>Creates a client with a custom retry policy for operator API requests.</summary>
-    internal ClusterClient(ServerPool servers, RequestSender send) => (Variables, _send) = (new(servers), send);
+    internal ClusterClient(ServerPool servers, RequestSender send)
+    {
+        Variables = new(servers);
+        _send = send;
+    }
 
     /// <summary>Sends a request, with all its retries.</summary>
     internal delegate Task<ApiResponse> RequestSender(
@@ -71,7 +75,7 @@ public sealed class ClusterClient : IDisposable
         bool isApplied = response.Read(static json => json).Bool;
         return isApplied || !response.IsOutcomeUnknown
             ? isApplied
-            : throw (response with { ErrorMessage = "an attempt got no response, and the retry hit a conflict" }).ToException();
+            : throw (response with { Problem = "an attempt got no response, and the retry hit a conflict" }).ToException();
     }
 
     /// <summary>

@@ -46,7 +46,8 @@ internal sealed class SeedWorker(TimeProvider time)
     public void Watch(SimWorld world) => _world = world;
 
     /// <summary>
-    /// Whether the world in progress has not advanced for <see cref="HangTimeout"/>. Only the monitoring thread calls this.
+    /// Records the progress of the current world, and returns whether it has not advanced for <see cref="HangTimeout"/>.
+    /// Only the monitoring thread calls this.
     /// </summary>
     public bool IsHung()
     {
@@ -54,7 +55,9 @@ internal sealed class SeedWorker(TimeProvider time)
         long events = world?.Events ?? 0;
         if (world != _lastWorld || events != _lastEventCount || world is null)
         {
-            (_lastWorld, _lastEventCount, _lastProgressAt) = (world, events, time.GetTimestamp());
+            _lastWorld = world;
+            _lastEventCount = events;
+            _lastProgressAt = time.GetTimestamp();
             _cpuTimeAtProgress = Environment.CpuUsage.TotalTime;
             return false;
         }

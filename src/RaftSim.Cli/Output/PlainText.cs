@@ -56,7 +56,14 @@ internal static class PlainText
         for (int i = 0; i < text.Length; i++)
         {
             bool isKept = !NeedsEscaping(text[i]) || (keepsLines && text.AsSpan(i) is ['\n' or '\t', ..] or ['\r', '\n', ..]);
-            _ = isKept ? plain.Append(text[i]) : plain.Append(CultureInfo.InvariantCulture, $"\\u{(int)text[i]:x4}");
+            if (isKept)
+            {
+                plain.Append(text[i]);
+            }
+            else
+            {
+                plain.Append(CultureInfo.InvariantCulture, $"\\u{(int)text[i]:x4}");
+            }
         }
 
         return plain.ToString();

@@ -170,7 +170,11 @@ internal sealed class LockedProcess : IAsyncDisposable
             }
             else if (signal != Signals.SigWinch)
             {
-                _ = _child is null && _signal == 0 ? _interrupted.CancelAsync() : null;
+                if (_child is null && _signal == 0)
+                {
+                    _ = _interrupted.CancelAsync();
+                }
+
                 _signal = signal;
             }
         }
@@ -190,7 +194,10 @@ internal sealed class LockedProcess : IAsyncDisposable
                 receivers.ForEach(id => Signals.Send(id, signal));
             }
 
-            _ = Signals.JobControl.Contains(signal) ? SuspendWithCommandAsync() : null;
+            if (Signals.JobControl.Contains(signal))
+            {
+                _ = SuspendWithCommandAsync();
+            }
         }
     }
 

@@ -60,7 +60,13 @@ internal static partial class Signals
         });
 
     /// <summary>Sends a signal with kill(2), ignoring errors. No-op on Windows.</summary>
-    public static void Send(int pid, int signal) => _ = OperatingSystem.IsWindows() ? 0 : LibcKill(pid, signal);
+    public static void Send(int pid, int signal)
+    {
+        if (!OperatingSystem.IsWindows())
+        {
+            _ = LibcKill(pid, signal);
+        }
+    }
 
     /// <summary>Restores a signal's default action. Returns whether it was ignored.</summary>
     public static bool Reset(int signal) => LibcSignal(signal, SigDfl) == SigIgn;

@@ -18,7 +18,9 @@ internal sealed class ApiCertificates
     /// <summary>Loads the files.</summary>
     public ApiCertificates(ClusterClientOptions options)
     {
-        (_options, _serverName, _skipVerify) = (options, options.TlsServerName, options.TlsSkipVerify);
+        _options = options;
+        _serverName = options.TlsServerName;
+        _skipVerify = options.TlsSkipVerify;
         if (_serverName is not null && Uri.CheckHostName(_serverName) == UriHostNameType.Unknown)
         {
             throw options.Resolve(NomadEnvironment.ServerName)!.Invalid("must be a host name");

@@ -5,16 +5,25 @@ namespace RaftSim.Client;
 
 /// <summary>The outcome of a request: an HTTP response with any status, or a transport failure.</summary>
 /// <param name="Status">The HTTP status, <see cref="NotSent"/> or <see cref="NoResponse"/>.</param>
-/// <param name="ErrorMessage">The error message to use if the caller did not expect this status.</param>
+/// <param name="Problem">What went wrong, if the caller did not expect this status.</param>
 /// <param name="Body">The body.</param>
 /// <param name="Headers">The headers, if there was a response.</param>
-internal sealed record ApiResponse(int Status, string ErrorMessage, string Body = "", HttpResponseHeaders? Headers = null)
+internal sealed record ApiResponse(int Status, string Problem, string Body = "", HttpResponseHeaders? Headers = null)
 {
     /// <summary>No connection was established, so the request was not executed.</summary>
     public const int NotSent = -1;
 
     /// <summary>The request may have arrived, but no response did.</summary>
     public const int NoResponse = 0;
+
+    /// <summary>A suffix for <see cref="Problem"/> that says how to try another server; empty if that would not help.</summary>
+    public string Hint { get; init; } = "";
+
+    /// <summary>The error message to use if the caller did not expect this status.</summary>
+    public string ErrorMessage => Problem + Hint;
+
+    /// <summary>Whether the TLS handshake failed.</summary>
+    public bool IsTlsFailure { get; init; }
 
     /// <summary>The server that has responded.</summary>
     public string Address { get; init; } = "";

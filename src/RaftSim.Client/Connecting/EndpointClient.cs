@@ -86,8 +86,10 @@ internal sealed class EndpointClient : IDisposable
             cancellation.ThrowIfCancellationRequested();
             result = new(
                 write is { IsSent: false } ? ApiResponse.NotSent : ApiResponse.NoResponse,
-                FormattableString.Invariant(
-                    $"{Address.Url} did not respond within {attemptTimeout.TotalSeconds:0.#} seconds{AddressHint}"));
+                FormattableString.Invariant($"{Address.Url} did not respond within {attemptTimeout.TotalSeconds:0.#} seconds"))
+            {
+                Hint = AddressHint,
+            };
         }
         catch (HttpRequestException e)
         {
@@ -110,10 +112,10 @@ internal sealed class EndpointClient : IDisposable
 
         // These responses come from a proxy or a stopped server of `raftsim cluster`, and only mean that the server is
         // unavailable.
-        bool isUnavailable = status is >= 502 and <= 504 || body.EndsWith(" is not running", StringComparison.Ordinal);
-        string error =
-            status is 200 ? "" : $"Unexpected response code: {status} ({Redact(body)}){(isUnavailable ? AddressHint : "")}";
-        return new(status, error, body, response.Headers) { Address = Address.Url };
+        bool isUnavailable = status is >= 502 and <= 504
+            || (status is not 200 && body.EndsWith(" is not running", StringComparison.Ordinal));
+        string error = status is 200 ? "" : $"Unexpected response code: {status} ({Redact(body)})";
+        return new(status, error, body, response.Headers) { Address = Address.Url, Hint = isUnavailable ? AddressHint : "" };
     }
 
     /// <summary>Converts a transport failure.</summary>
@@ -124,15 +126,17 @@ internal sealed class EndpointClient : IDisposable
 
         // A refused redirect keeps its status, so that it is not retried.
         int status = isUnsent ? ApiResponse.NotSent : (int?)failure.StatusCode ?? ApiResponse.NoResponse;
-        return new(status, Address.Url + failure.InnerException switch
+        string problem = Address.Url + failure.InnerException switch
         {
             AuthenticationException cause => $" cannot be reached: TLS failed: {cause.GetBaseException().Message}",
 
             // With TLS 1.3, the server verifies the client certificate only after the client has completed the handshake.
             IOException when Address.IsSecure => " has closed the connection; it may require a "
-                + $"{_options.NameOf(NomadEnvironment.ClientCert)} from a CA that it trusts{AddressHint}",
-            _ => $" cannot be reached: {failure.GetBaseException().Message.TrimEnd('.')}{AddressHint}",
-        });
+                + $"{_options.NameOf(NomadEnvironment.ClientCert)} from a CA that it trusts",
+            _ => $" cannot be reached: {failure.GetBaseException().Message.TrimEnd('.')}",
+        };
+        bool isTlsFailure = failure.InnerException is AuthenticationException;
+        return new(status, problem) { IsTlsFailure = isTlsFailure, Hint = isTlsFailure ? "" : AddressHint };
     }
 
     /// <summary>

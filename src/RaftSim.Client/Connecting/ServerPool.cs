@@ -20,7 +20,9 @@ internal sealed class ServerPool : IDisposable
     {
         ApiAddress[] addresses = ApiAddress.ParseAll(
             options.Resolve(NomadEnvironment.Address) ?? new("", ApiAddress.Default), options.HasTlsSettings);
-        (Options, Count, _certificates) = (options, addresses.Length, new(options));
+        Options = options;
+        Count = addresses.Length;
+        _certificates = new(options);
         _configured = [.. addresses.Where(static one => one.SocketFile is null).Select(static one => new Uri(one.Url))];
         TimeSpan connectTimeout = TimeSpan.FromSeconds(Count > 1 ? 4 : 30);
         _endpoints =

@@ -43,7 +43,14 @@ internal sealed class LockQueues
                 Waiters queue = _queues[key];
                 queue.Contended = node == turns.First && queue.Contended.Task.IsCompleted ? NewSignal() : queue.Contended;
                 turns.Remove(node);
-                _ = turns.First is { } next ? next.Value.TrySetResult() : _queues.Remove(key);
+                if (turns.First is { } next)
+                {
+                    next.Value.TrySetResult();
+                }
+                else
+                {
+                    _queues.Remove(key);
+                }
             }
         }
     }

@@ -79,7 +79,11 @@ internal sealed class BlockingQueries(ServerPool servers)
             {
                 if (--query.Waiters == 0)
                 {
-                    _ = _shared.GetValueOrDefault((path, index)) == query && _shared.Remove((path, index));
+                    if (_shared.GetValueOrDefault((path, index)) == query)
+                    {
+                        _shared.Remove((path, index));
+                    }
+
                     _ = query.Abandoned.CancelAsync();
                 }
             }

@@ -129,7 +129,7 @@ internal sealed class VarClient(ServerPool servers)
     private static string Cas(ulong? index) => index is null ? "" : $"?cas={index}";
 
     private static ApiResponse WithHint(ApiResponse response) => response is { Status: 404, Body: "" }
-        ? response with { ErrorMessage = $"the server at {response.Address} has no variables: upgrade it" }
+        ? response with { Problem = $"the server at {response.Address} has no variables: upgrade it" }
         : response;
 
     private static ClusterException ConflictError(ApiResponse response, ulong? index)

@@ -1,5 +1,6 @@
 using System.Globalization;
 using RaftSim.Autopilot;
+using RaftSim.Cli.Api;
 using RaftSim.Simulation.Scenarios;
 using RaftSim.Simulation.Stories;
 using static RaftSim.Cli.Advisor.ClusterFindings;
@@ -74,7 +75,7 @@ internal static class ClusterAssumptions
             "is alive but not in the Raft configuration, and is left out.",
             "are alive but not in the Raft configuration, and are left out.");
         yield return DescribeServers(
-            report.Responses.Members.Select(static member => member.Tag("region"))
+            report.Responses.AllMembers.Select(static member => member.Tag("region"))
                 .Except(["", report.Region], StringComparer.Ordinal),
             $"is another region with its own Raft cluster; only {report.Region} is simulated.",
             $"are other regions with their own Raft clusters; only {report.Region} is simulated.");

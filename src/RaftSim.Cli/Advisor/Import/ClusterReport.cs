@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using RaftSim.Autopilot;
+using RaftSim.Cli.Api;
 using RaftSim.Cli.Commands;
 using RaftSim.Client;
 using RaftSim.Simulation;
@@ -18,7 +19,7 @@ internal sealed class ClusterReport
     public ClusterReport(ClusterResponses responses)
     {
         Responses = responses;
-        Servers = WithUsableNames(responses.Servers.Select(server => new ReportedServer(server, responses)));
+        Servers = WithUsableNames(responses.JoinPeers().Select(server => new ReportedServer(server, responses)));
         Leader = Servers.FirstOrDefault(static server => server is { IsLeader: true, IsVoter: true });
         string agentId = responses.Self["member"]["Tags"]["id"].Text;
         QueriedServer = Servers.FirstOrDefault(server => server.Id.Equals(agentId, StringComparison.Ordinal));
@@ -32,7 +33,7 @@ internal sealed class ClusterReport
         Product edition = isEnterprise ? Product.NomadEnterprise : Product.Nomad;
         Product = isNomad ? edition : Product.RaftSim;
         Timing = string.Join(' ', ReadTiming());
-        Autopilot = ReadAutopilot(responses.Settings);
+        Autopilot = ReadAutopilot(responses.RawSettings);
     }
 
     /// <summary>The raw API responses.</summary>
@@ -70,7 +71,7 @@ internal sealed class ClusterReport
         Servers.Select(static server => server.Tag("region")).FirstOrDefault(static region => region.Length > 0, "");
 
     /// <summary>The members of this region that are not in the Raft configuration.</summary>
-    public IEnumerable<ClusterMember> NonRaftMembers => Responses.Members.Where(member =>
+    public IEnumerable<ClusterMember> NonRaftMembers => Responses.AllMembers.Where(member =>
         member.Tag("region").Equals(Region, StringComparison.Ordinal)
             && !Servers.Any(server => server.Member == member));
 

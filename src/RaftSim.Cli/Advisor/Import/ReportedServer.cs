@@ -11,16 +11,13 @@ internal sealed record ReportedServer
     // Longer than any network delay, so a server with an older last contact is not merely slow.
     private static readonly TimeSpan _contactTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Merges the responses' data about a server of the Raft configuration.</summary>
-    public ReportedServer(RaftPeer server, ClusterResponses responses)
+    /// <summary>Interprets the responses' data about a server of the Raft configuration.</summary>
+    public ReportedServer(ObservedPeer observed, ClusterResponses responses)
     {
+        RaftPeer server = observed.Peer;
         Id = server.Id;
-
-        // A member of the same name and another id has replaced the server.
-        Member = responses.Members.FirstOrDefault(member => member.Tag("id") is { Length: > 0 } id
-            ? id.Equals(Id, StringComparison.Ordinal)
-            : member.Name.Equals(server.Name, StringComparison.Ordinal));
-        Label = new(Id, Member?.Name ?? server.Name, server.Address, Tag("region"));
+        Member = observed.Member;
+        Label = observed.Label;
         RealName = Array.Find([Label.Name, new ServerLabel(Id, server.Name, "").Name, Id], static name => name.Length > 0)
             ?? throw new FormatException("a server has neither a name nor an id");
         Name = RealName;
@@ -28,7 +25,7 @@ internal sealed record ReportedServer
         IsVoter = server.IsVoter;
         IsLeader = server.IsLeader && !responses.IsStale;
 
-        PeerHealth? health = responses.Health?.Of(Id);
+        PeerHealth? health = observed.Health;
         IsUnhealthy = health is { IsHealthy: false };
         Status = Member?.Status ?? "";
         IsFailedOrLeft = !IsLeader && (Status is not ("alive" or "leaving") || health?.Status is "failed" or "left");

@@ -22,7 +22,7 @@ internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> 
     {
         try
         {
-            ClusterReport report = new(await ClusterResponses.FetchAsync(client, cancellation));
+            ClusterReport report = new(await ClusterReader.ProbeAsync(client, cancellation));
             RequireKnownQuorumState(report, client.Address);
             if (!SimScenario.TryRead(string.Join('\n', LinesOf(report)), null, out SimScenario cluster, out var error))
             {

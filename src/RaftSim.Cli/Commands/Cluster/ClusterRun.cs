@@ -111,7 +111,8 @@ internal sealed class ClusterRun : IAsyncDisposable
         int position = int.Parse(server.Name.AsSpan(1), CultureInfo.InvariantCulture) - 1;
         ServerSettings.ApplyCommon(_values, server, KnownSettings.OfCluster, Engine);
         ServerSettings.ApplyTags(_values, position, _layout.InitialSize, server);
-        (server.Certificates, server.SystemTime) = (_certificates, _terminal.Time);
+        server.Certificates = _certificates;
+        server.SystemTime = _terminal.Time;
         _values.ThrowIfInvalid(server);
     }
 

@@ -51,7 +51,8 @@ internal static class ServerCommand
         options.DataFolder = options.DataFolder is null ? null : OptionFile.PathOf(options.DataFolder, terminal.CurrentDirectory);
         using ILoggerFactory loggers = LineLoggerProvider.CreateFactory(values, terminal);
         using TlsCertificates? certificates = TlsSettings.Open(values, terminal, loggers);
-        (options.Certificates, options.SystemTime) = (certificates, terminal.Time);
+        options.Certificates = certificates;
+        options.SystemTime = terminal.Time;
         IPEndPoint http = ServerSettings.EndPoint(values, KnownSettings.Http);
         using IDisposable? export = MetricsExport.Start(values, terminal);
         await using ServerHost server = new(options, new VariableStore(), loggers: loggers);

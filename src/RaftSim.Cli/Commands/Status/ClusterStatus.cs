@@ -1,4 +1,5 @@
 using RaftSim.Autopilot;
+using RaftSim.Cli.Api;
 using static System.FormattableString;
 
 namespace RaftSim.Cli.Commands.Status;
@@ -7,7 +8,7 @@ namespace RaftSim.Cli.Commands.Status;
 internal sealed class ClusterStatus
 {
     /// <summary>Evaluates the responses of one server.</summary>
-    public ClusterStatus(StatusResponses responses)
+    public ClusterStatus(ClusterResponses responses)
     {
         Responses = responses;
         Servers = new StatusServerMerger(responses).List();
@@ -22,7 +23,7 @@ internal sealed class ClusterStatus
     }
 
     /// <summary>The responses of the queried server.</summary>
-    public StatusResponses Responses { get; }
+    public ClusterResponses Responses { get; }
 
     /// <summary>The option to append to a suggested command so that it reaches the same server; may be empty.</summary>
     public string AddressOption { get; init; } = "";

@@ -7,6 +7,7 @@ namespace RaftSim.Cli.Commands.Status;
 internal static class StatusCommand
 {
     private const string DefaultTimeout = "3s";
+    private const string ErrorPrefix = "Error reading the status: ";
 
     private static readonly Option<bool> _json = ApiOptions.Flag("json", "Prints one JSON object.");
     private static readonly Option<bool> _verbose = ApiOptions.Flag("verbose", "Lists every server, with its address and id.");
@@ -40,7 +41,7 @@ internal static class StatusCommand
         try
         {
             TimeSpan requestTimeout = TimeSpan.FromTicks(timeout.Nanos / TimeSpan.NanosecondsPerTick);
-            status = new(await StatusResponses.FetchAsync(client, requestTimeout, cancellation))
+            status = new(await ClusterReader.ReadAvailableAsync(client, requestTimeout, ErrorPrefix, cancellation))
             {
                 AddressOption = parsed.GetValue<string?>("--address") is { Length: > 0 } ? $" -address={client.Address}" : "",
             };
@@ -61,7 +62,7 @@ internal static class StatusCommand
         }
 
         return status.Verdict == Verdict.Unknown
-            ? throw UsageException.Verbatim(StatusResponses.ErrorPrefix + status.UnknownReason)
+            ? throw UsageException.Verbatim(ErrorPrefix + status.UnknownReason)
             : (int)status.Verdict;
     }
 }

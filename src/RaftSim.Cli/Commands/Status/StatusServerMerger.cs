@@ -5,27 +5,25 @@ using RaftSim.Server;
 
 namespace RaftSim.Cli.Commands.Status;
 
-/// <summary>
-/// Merges each server's data from the Raft configuration, the member list and the health report. Any of them may be missing.
-/// </summary>
-internal sealed class StatusServerMerger(StatusResponses responses)
+/// <summary>Derives each server's role and health from the responses, any of which may be missing.</summary>
+internal sealed class StatusServerMerger(ClusterResponses responses)
 {
-    private readonly IReadOnlyList<ClusterMember> _members = responses.Members?.Members ?? [];
     private readonly IReadOnlyList<PeerHealth> _health = responses.Health?.Servers ?? [];
 
     /// <summary>Returns the servers: failing ones, then those outside the configuration, the leader, and the rest.</summary>
     public StatusServer[] List()
     {
-        StatusServer[] peers = [.. Peers().Select(Describe)];
+        ObservedPeer[] peers = responses.JoinPeers();
 
         // Nomad lists the members of all regions.
         string region = peers.Select(static peer => peer.Label.Region)
             .FirstOrDefault(static region => region.Length > 0, responses.Members?.ServerRegion ?? "");
         StatusServer[] all =
         [
-            .. peers,
-            .. _members.Select(DescribeNonPeer).Where(member => member.Label.Region.Equals(region, StringComparison.Ordinal)
-                && !peers.Any(peer => peer.Label.Id.Equals(member.Label.Id, StringComparison.Ordinal))),
+            .. peers.Select(Describe),
+            .. responses.AllMembers.Where(member => member.Tag("region").Equals(region, StringComparison.Ordinal)
+                && !peers.Any(peer => peer.Member == member || peer.Label.Id.Equals(member.Tag("id"), StringComparison.Ordinal)))
+                .Select(DescribeNonPeer),
         ];
         ServerLabel[] labels = [.. all.Select(static server => server.Label)];
         return
@@ -46,25 +44,9 @@ internal sealed class StatusServerMerger(StatusResponses responses)
             Version = member.Tag("build"),
         };
 
-    // The health report is a few seconds stale, so it only adds details; it supplies the list of servers only as a last resort.
-    private IEnumerable<RaftPeer> Peers()
+    private StatusServer Describe(ObservedPeer observed)
     {
-        IEnumerable<RaftPeer> reported = _health.Select(static one => one.Peer);
-        return responses.Raft?.Servers is [_, ..] configured ? configured : responses.Peers?.Select(PeerAt) ?? reported;
-
-        RaftPeer PeerAt(string address) => reported.FirstOrDefault(one => one.Address.Equals(address, StringComparison.Ordinal))
-            ?? new(Id: "", Name: "", address, IsLeader: false, IsVoter: false);
-    }
-
-    private StatusServer Describe(RaftPeer peer)
-    {
-        ClusterMember? member = _members.FirstOrDefault(one => peer.Id is ""
-            ? KnownServers.LabelOf(one).HasAddress(peer.Address)
-            : one.Tag("id").Equals(peer.Id, StringComparison.Ordinal));
-        ServerLabel label = member is null
-            ? new(peer.Id, peer.Name, peer.Address)
-            : KnownServers.LabelOf(member) with { Address = peer.Address };
-        PeerHealth? health = responses.Health?.Of(label.Id);
+        (RaftPeer peer, ServerLabel label, ClusterMember? member, PeerHealth? health) = observed;
         bool isReplica = ServerTraits.MarksReadReplica(member?.Tag(ServerTraits.NonVoterTag))
             || responses.Health?.Json["ReadReplicas"].Strings.Contains(label.Id) == true;
         string role = peer switch

@@ -149,12 +149,12 @@ internal static partial class VarFormatter
         StringBuilder quoted = new("\"");
         foreach (char character in text)
         {
-            _ = "\"\\\b\f\n\r\t".IndexOf(character, StringComparison.Ordinal) switch
+            quoted.Append("\"\\\b\f\n\r\t".IndexOf(character, StringComparison.Ordinal) switch
             {
-                >= 0 and int at => quoted.Append('\\').Append("\"\\bfnrt"[at]),
-                _ when character is < ' ' or '<' or '>' or '&' or '\u2028' or '\u2029' => quoted.Append(Escape(character)),
-                _ => quoted.Append(character),
-            };
+                >= 0 and int at => "\\" + "\"\\bfnrt"[at],
+                _ when character is < ' ' or '<' or '>' or '&' or '\u2028' or '\u2029' => Escape(character),
+                _ => character.ToString(),
+            });
         }
 
         return quoted.Append('"').ToString();

@@ -1,12 +1,17 @@
+using RaftSim.Cli.Api;
 using RaftSim.Client;
 
 namespace RaftSim.Cli.Commands.Restart;
 
 /// <summary>The result of one poll of the cluster, from the leader's point of view.</summary>
-/// <param name="Peers">The servers of the Raft configuration, ordered by name.</param>
-/// <param name="Health">Their health.</param>
-internal sealed record ClusterObservation(IReadOnlyList<RaftPeer> Peers, ClusterHealth Health)
+internal sealed class ClusterObservation(ClusterResponses responses)
 {
+    private readonly ObservedPeer[] _peers =
+        [.. responses.JoinPeers().OrderBy(static one => one.Peer.Name, StringComparer.Ordinal)];
+
+    /// <summary>The servers of the Raft configuration, ordered by name.</summary>
+    public IReadOnlyList<RaftPeer> Peers => Array.ConvertAll(_peers, static one => one.Peer);
+
     /// <summary>The number of voters.</summary>
     public int Voters => Peers.Count(static peer => peer.IsVoter);
 
@@ -15,10 +20,10 @@ internal sealed record ClusterObservation(IReadOnlyList<RaftPeer> Peers, Cluster
         Peers.FirstOrDefault(static peer => peer.IsLeader) ?? throw new UsageException("the cluster has no leader");
 
     /// <summary>The index of the leader's last entry at the latest health check.</summary>
-    public ulong LastIndex => Health.Of(Leader.Id)?.LastIndex ?? 0;
+    public ulong LastIndex => _peers.First(one => one.Peer == Leader).Health?.LastIndex ?? 0;
 
     /// <summary>The first server that the health report does not list as healthy, if any.</summary>
-    public RaftPeer? Unhealthy => Peers.FirstOrDefault(peer => Health.Of(peer.Id) is not { IsHealthy: true });
+    public RaftPeer? Unhealthy => _peers.FirstOrDefault(static one => one.Health is not { IsHealthy: true })?.Peer;
 
     /// <summary>Returns the Raft peer with the id that a server reported for itself.</summary>
     public RaftPeer PeerOf(AgentInfo self) =>

@@ -173,7 +173,7 @@ internal sealed class RollingRestart(
             return cluster;
         }
 
-        // Until the first server is upgraded from 0.4.0, none has the check, and the ones above must do.
+        // Release 0.4.0 has no safe-to-stop endpoint, so only the checks above apply until one server is upgraded.
         foreach (RestartServer server in servers)
         {
             if (await server.Api.CheckStopAsync(cluster.ByName(next.Label.Node).Id, cancellation) is { } verdict)

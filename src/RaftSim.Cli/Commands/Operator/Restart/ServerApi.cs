@@ -22,23 +22,24 @@ internal sealed class ServerApi(EndpointClient client, EndpointClient? plaintext
     public string Address => client.Address.Url;
 
     /// <summary>Queries <c>/v1/agent/self</c>.</summary>
-    public Task<AgentInfo> SelfAsync(CancellationToken cancellation) => ReadAsync("/v1/agent/self", AgentInfo.Read, cancellation);
+    public Task<AgentInfo> SelfAsync(CancellationToken cancellation) =>
+        ReadAsync(ClusterReader.SelfPath, AgentInfo.Read, cancellation);
 
     /// <summary>Returns the Raft configuration and the health, as the leader knows them.</summary>
     public async Task<ClusterObservation> ObserveAsync(CancellationToken cancellation)
     {
         RaftConfiguration raft = await ReadAsync(RaftConfiguration.Path, RaftConfiguration.Read, cancellation);
         ClusterHealth health = await ReadAsync(ClusterHealth.Path, ClusterHealth.Read, cancellation);
-        return new([.. raft.Servers.OrderBy(static peer => peer.Name, StringComparer.Ordinal)], health);
+        return new(new ClusterResponses { Raft = raft, Health = health });
     }
 
     /// <summary>Returns the Raft addresses of the server's cluster. This needs no token.</summary>
     public Task<string[]> PeersAsync(CancellationToken cancellation) =>
-        ReadAsync("/v1/status/peers?stale", static peers => peers.Strings, cancellation);
+        ReadAsync(ClusterReader.PeersPath, static peers => peers.Strings, cancellation);
 
     /// <summary>Whether the server's port refuses connections.</summary>
     public async Task<bool> IsDownAsync(CancellationToken cancellation) =>
-        (await SendAsync(HttpMethod.Get, "/v1/agent/self", cancellation)).Status is ApiResponse.NotSent;
+        (await SendAsync(HttpMethod.Get, ClusterReader.SelfPath, cancellation)).Status is ApiResponse.NotSent;
 
     /// <summary>
     /// Returns an opaque value that changes with each start of the server; <see langword="null"/> if it reports none.
@@ -92,15 +93,15 @@ internal sealed class ServerApi(EndpointClient client, EndpointClient? plaintext
             : response;
     }
 
-    // Strips the hint to try another server: a rolling restart needs a response from each one.
+    // Omits the hint to try another server: a rolling restart needs a response from each one.
     private UsageException ToException(ApiResponse response)
     {
-        string problem = response.ErrorMessage.Split("; to ask another server")[0];
+        string problem = response.Problem;
         return new(response.Status switch
         {
             403 => $"{Address}: {problem}; {ApiOptions.TokenOption} must give a management token",
             > 0 => $"{Address}: {problem}",
-            _ when plaintext is null && problem.Contains("TLS failed", StringComparison.Ordinal) =>
+            _ when plaintext is null && response.IsTlsFailure =>
                 $"{problem.TrimEnd('.')}; if the server has no TLS yet, add {RollingRestartCommand.TlsUpgrade}",
             _ => problem,
         });

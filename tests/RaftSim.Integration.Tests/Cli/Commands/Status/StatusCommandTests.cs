@@ -62,7 +62,7 @@ public sealed class StatusCommandTests
     }
 
     [Fact]
-    public async Task A_missing_right_is_named()
+    public async Task A_missing_permission_is_named()
     {
         await using WebApplication api = OperatorWebHost.Create(
             new FakeOperator { Servers = 3 }, "127.0.0.1:0",

@@ -2,12 +2,13 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using RaftSim.Cli;
+using RaftSim.Cli.Api;
 using RaftSim.Cli.Commands.Status;
 using RaftSim.Client;
 
 namespace RaftSim.Integration.Tests.Cli;
 
-/// <summary>Tests what <c>raftsim status</c> makes of answers like Nomad's.</summary>
+/// <summary>Tests what <c>raftsim status</c> makes of responses like Nomad's.</summary>
 [Deterministic]
 [TestGroup(TestGroup.CpuBound)]
 public sealed class StatusScreenTests
@@ -64,8 +65,9 @@ public sealed class StatusScreenTests
                     Build = $"1.{random.Next(9)}.0-a-very-long-name-of-a-build+ent",
                 }),
             ];
-            StatusResponses answers = AnswersOf(servers);
-            string[] lines = Screen(run % 4 > 0 ? answers : answers with { Leader = "", Health = null }).TrimEnd().Split('\n');
+            ClusterResponses responses = AnswersOf(servers);
+            string[] lines =
+                Screen(run % 4 > 0 ? responses : responses with { Leader = "", Health = null }).TrimEnd().Split('\n');
             Assert.InRange(lines.Length, 4, 23);
             Assert.All(lines, static line => Assert.True(line.Length <= 80, line));
         }
@@ -85,8 +87,8 @@ public sealed class StatusScreenTests
     [Fact]
     public void The_health_report_is_enough()
     {
-        StatusResponses answers = AnswersOf(new("n1"), new("n2"), new("n3") { Status = "failed", IsHealthy = false });
-        Assert.Equal(Screen(answers), Screen(answers with { Raft = null, Members = null }));
+        ClusterResponses responses = AnswersOf(new("n1"), new("n2"), new("n3") { Status = "failed", IsHealthy = false });
+        Assert.Equal(Screen(responses), Screen(responses with { Raft = null, Members = null }));
     }
 
     // The advice names a replaced server by its address, because its name also means its successor.
@@ -107,7 +109,7 @@ public sealed class StatusScreenTests
     [Fact]
     public void Equal_plans_share_a_line()
     {
-        StatusResponses answers = AnswersOf(new("n1"), new("n2"), new("n3")) with
+        ClusterResponses responses = AnswersOf(new("n1"), new("n2"), new("n3")) with
         {
             Explanation = JsonFields.Parse("""
                 {"Problem":"","Servers":[
@@ -116,36 +118,36 @@ public sealed class StatusScreenTests
                 """),
         };
         JsonFields upgrade = JsonFields.Parse("""{"Upgrade":{"Status":"await-new-servers","TargetVersion":"2.0.0"}}""");
-        answers = answers with { Health = answers.Health! with { Json = upgrade } };
+        responses = responses with { Health = responses.Health! with { Json = upgrade } };
         Assert.Contains(
             "Upgrade    to 2.0.0: autopilot waits for more new servers\n"
                 + "Autopilot  will promote n2, n3 in the next round: healthy for 11s\n",
-            Screen(answers), StringComparison.Ordinal);
+            Screen(responses), StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Malformed_answers_do_no_harm()
+    public void Malformed_responses_do_no_harm()
     {
         FakeServer[] servers = [new("n1"), new("n2") { Status = "failed", IsHealthy = false }];
         new Fuzz(BytesPerByte: 1_000, FixedBytes: 2 << 20) { Count = 300 }.Json([RepliesOf(servers)], text =>
         {
-            StatusResponses answers = Read(servers, Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)));
-            _ = Screen(answers);
-            return answers.Raft is null ? "no configuration" : null;
+            ClusterResponses responses = Read(servers, Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)));
+            _ = Screen(responses);
+            return responses.Raft is null ? "no configuration" : null;
         });
     }
 
-    private static string Screen(StatusResponses answers, bool isWhole = false)
+    private static string Screen(ClusterResponses responses, bool isWhole = false)
     {
         using StringWriter text = new(CultureInfo.InvariantCulture) { NewLine = "\n" };
-        new StatusScreen(new Terminal { Out = text, Error = text, CurrentDirectory = "." }, isWhole).Print(new(answers));
+        new StatusScreen(new Terminal { Out = text, Error = text, CurrentDirectory = "." }, isWhole).Print(new(responses));
         return text.ToString();
     }
 
     // The first server leads.
-    private static StatusResponses AnswersOf(params FakeServer[] servers) => Read(servers, RepliesOf(servers));
+    private static ClusterResponses AnswersOf(params FakeServer[] servers) => Read(servers, RepliesOf(servers));
 
-    private static StatusResponses Read(FakeServer[] servers, string replies)
+    private static ClusterResponses Read(FakeServer[] servers, string replies)
     {
         ApiResponse all = new(200, "", replies);
         return new()

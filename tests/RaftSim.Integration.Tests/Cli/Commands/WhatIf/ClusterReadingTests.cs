@@ -91,7 +91,7 @@ public sealed class ClusterReadingTests
     [InlineData("alive", 0, "0s", true, "n4 is unhealthy.")]
     [InlineData("alive", 2, "12s", true, "n4 is unhealthy.")]
     [InlineData("alive", 2, "300ms", false, "n4 is assumed to recover")]
-    public async Task An_unhealthy_server_is_down_unless_it_answers(
+    public async Task An_unhealthy_server_is_down_unless_it_responds(
         string? status, int term, string contact, bool isDown, string said)
     {
         WhatIfCluster read = await FakeNomad.With(
@@ -105,7 +105,7 @@ public sealed class ClusterReadingTests
     [Theory]
     [InlineData("1.11.3", true)]
     [InlineData("1.11.3+ent", false)]
-    public async Task A_vote_that_is_overdue_is_pointed_out(string build, bool isOverdue)
+    public async Task An_overdue_promotion_is_reported(string build, bool isOverdue)
     {
         FakeNomad nomad = FakeNomad.With(new FakeServer("n4") { IsVoter = false, StableSeconds = 86_400, Zone = "a" });
         nomad = nomad with { Servers = [.. nomad.Servers.Select(one => one with { Build = build })], Settings = Zones };

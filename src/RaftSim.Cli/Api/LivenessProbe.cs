@@ -1,6 +1,6 @@
 using RaftSim.Client;
 
-namespace RaftSim.Cli.Advisor;
+namespace RaftSim.Cli.Api;
 
 /// <summary>
 /// Detects servers that have failed but are still reported as healthy. The leader fetches every server's stats every 2 s, and
