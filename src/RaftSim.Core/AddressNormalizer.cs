@@ -22,7 +22,11 @@ internal static class AddressNormalizer
         for (int i = 0, run = 0; i < groups.Count; i++)
         {
             run = groups[i] is "0" ? run + 1 : 0;
-            (start, length) = run > length ? (i + 1 - run, run) : (start, length);
+            if (run > length)
+            {
+                start = i + 1 - run;
+                length = run;
+            }
         }
 
         return length < 2

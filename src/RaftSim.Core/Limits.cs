@@ -40,7 +40,7 @@ public static class Limits
     /// <summary>Maximum size of the results that one client session caches, excluding the newest: 1 MiB.</summary>
     public const int SessionAnswerBytesMax = 1 << 20;
 
-    /// <summary>Maximum size of all records of a cluster together, names and values: 8 MiB.</summary>
+    /// <summary>Maximum size of all ACL records of a cluster together, names and values: 8 MiB.</summary>
     public const int RecordBytesMax = 8 << 20;
 
     /// <summary>Maximum size of a server's id in UTF-8, in bytes.</summary>

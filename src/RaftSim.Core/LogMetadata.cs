@@ -64,7 +64,14 @@ internal sealed class LogMetadata
         while (low < high)
         {
             int middle = high - ((high - low) / 2);
-            (low, high) = _runs[middle].First <= index ? (middle, high) : (low, middle - 1);
+            if (_runs[middle].First <= index)
+            {
+                low = middle;
+            }
+            else
+            {
+                high = middle - 1;
+            }
         }
 
         Invariant.Require(high >= 0 && _runs[low].First <= index && index < _runs[low].End, "the index must be in the log");

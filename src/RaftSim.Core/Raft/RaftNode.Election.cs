@@ -30,19 +30,26 @@ public sealed partial class RaftNode
         configuration.TryFind(_options.Self, out ConfiguredServer self) && self.Suffrage == Suffrage.Voter
         && (self.Disk == _options.Disk || _options.Disk.IsNone);
 
-    // §4.2.3: while a leader is alive, a request for votes comes from a server that is partitioned or was removed. Acting on it
-    // would depose a working leader. A request from the leader itself means that it no longer leads.
-    private bool IsDisruptive(in RaftMessage message)
-    {
-        if (message.Kind is not (RaftMessageKind.PreVote or RaftMessageKind.Vote) || message.Term <= _term)
-        {
-            return false;
-        }
+    private bool IsVoteRequestForNewerTerm(in RaftMessage message) =>
+        message.Kind is RaftMessageKind.PreVote or RaftMessageKind.Vote && message.Term > _term;
 
-        if (message.From == _leader)
+    // A request for votes from the leader itself means that it no longer leads.
+    private void ForgetLeaderIfCampaigning(in RaftMessage message)
+    {
+        if (IsVoteRequestForNewerTerm(message) && message.From == _leader)
         {
             SetLeader(default);
             _votesBlockedUntil = null;
+        }
+    }
+
+    // §4.2.3: while a leader is alive, a request for votes comes from a server that is partitioned or was removed. Acting on it
+    // would depose a working leader.
+    private bool IsDisruptive(in RaftMessage message)
+    {
+        if (!IsVoteRequestForNewerTerm(message))
+        {
+            return false;
         }
 
         // An election that the leader requested is not disruptive: it is a leadership transfer.

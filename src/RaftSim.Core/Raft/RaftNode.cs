@@ -141,7 +141,8 @@ public sealed partial class RaftNode : IConsensus
         }
 
         if (_role == RaftRole.Leader
-            && (_now >= _diskMonitor.Deadline || _diskMonitor.IsHung(_durability.DurableIndex, IsMajorityWaitingForDisk(), _now)))
+            && (_now >= _diskMonitor.Deadline
+                || _diskMonitor.IsHung(_durability.DurableIndex, IsMajorityWaitingForDisk(), _now)))
         {
             TransferToSuccessor();
             BecomeFollower(_term);
@@ -165,7 +166,13 @@ public sealed partial class RaftNode : IConsensus
     public void Step(in RaftMessage message, MonoTime now)
     {
         SetNow(now);
-        if (!IsValid(message) || IsDisruptive(message))
+        if (!IsValid(message))
+        {
+            return;
+        }
+
+        ForgetLeaderIfCampaigning(message);
+        if (IsDisruptive(message))
         {
             return;
         }

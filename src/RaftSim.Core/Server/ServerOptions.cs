@@ -177,7 +177,11 @@ public sealed record ServerOptions
     public long LogMemoryBytes
     {
         get => Raft.Budget.Bytes;
-        init => (Raft, HasLogMemoryBytes) = (Raft with { Budget = new(value) }, true);
+        init
+        {
+            Raft = Raft with { Budget = new(value) };
+            HasLogMemoryBytes = true;
+        }
     }
 
     /// <summary>
@@ -189,7 +193,11 @@ public sealed record ServerOptions
     public ulong SnapshotEntries
     {
         get;
-        init => (field, HasSnapshotEntries) = (value, true);
+        init
+        {
+            field = value;
+            HasSnapshotEntries = true;
+        }
     } = 8_192;
 
     /// <summary>
@@ -200,7 +208,11 @@ public sealed record ServerOptions
     public long SnapshotBytes
     {
         get;
-        init => (field, HasSnapshotBytes) = (value, true);
+        init
+        {
+            field = value;
+            HasSnapshotBytes = true;
+        }
     } = 64L << 20;
 
     /// <summary>The number of content bytes in each chunk of a snapshot. 64 to 4 MiB; default 256 KiB.</summary>

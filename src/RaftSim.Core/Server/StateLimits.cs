@@ -5,7 +5,7 @@ namespace RaftSim.Server;
 /// them.
 /// </summary>
 /// <param name="SavedPartBytes">The size of every part of a saved state, except the last one.</param>
-/// <param name="RecordBytes">The maximum size of all records together, names and values.</param>
+/// <param name="RecordBytes">The maximum size of all ACL records together, names and values.</param>
 /// <param name="ChangeLogChars">The capacity of the log of recently changed record names, in characters.</param>
 internal sealed record StateLimits(
     int SavedPartBytes = Limits.CommandBytesMax, int RecordBytes = Limits.RecordBytesMax, int ChangeLogChars = 128 << 10);

@@ -19,7 +19,7 @@ internal readonly record struct LogCheckpoint(ClusterId Cluster, HardState HardS
         Last.Index > LogIndex.Zero && Last.Term == Term.Zero ? Last.Index.Next : Last.Index;
 
     /// <summary>
-    /// Returns the checkpoint after one more batch. Throws <see cref="InvariantException"/> if the batch does not follow.
+    /// Returns the log checkpoint after one more batch. Throws <see cref="InvariantException"/> if the batch does not follow.
     /// </summary>
     internal LogCheckpoint With(in LogBatch batch)
     {

@@ -60,7 +60,14 @@ internal sealed class LogExtents(long extentBytesMax)
         while (low < high)
         {
             int middle = high - ((high - low) / 2);
-            (low, high) = _extents[middle].First <= index ? (middle, high) : (low, middle - 1);
+            if (_extents[middle].First <= index)
+            {
+                low = middle;
+            }
+            else
+            {
+                high = middle - 1;
+            }
         }
 
         Invariant.Require(

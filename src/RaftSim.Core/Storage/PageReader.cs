@@ -23,7 +23,9 @@ internal sealed class PageReader(long pageBytesMax)
     public (FileId File, long Offset, Memory<byte> Buffer) Begin(LogIndex first, LogIndex last)
     {
         _extent = Extents.Find(first);
-        (_next, _last, _bytesLeft) = (first, LogIndex.Min(last, _extent.Last), pageBytesMax);
+        _next = first;
+        _last = LogIndex.Min(last, _extent.Last);
+        _bytesLeft = pageBytesMax;
         int length = (int)(_extent.End - _extent.Offset);
         if (_bytes.Length < length)
         {

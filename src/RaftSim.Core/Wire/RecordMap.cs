@@ -3,7 +3,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Wire;
 
-/// <summary>Converts the cluster's records to and from their generated classes.</summary>
+/// <summary>Converts the cluster's ACL records to and from their generated classes.</summary>
 internal static class RecordMap
 {
     public static Proto.WriteRecordsRequest To(IReadOnlyList<RecordWrite> writes) => new() { Writes = { writes.Select(To) } };

@@ -81,7 +81,9 @@ internal static class RequestMap
         Request<GetAutopilotExplanationRequest>(
             RequestCase.GetAutopilotExplanation, (_, wire) => wire.GetAutopilotExplanation = new(), _ => new()),
         Request<GetRecordsRequest>(
-            RequestCase.GetRecords, (get, wire) => wire.GetRecords = RecordMap.To(get), wire => RecordMap.From(wire.GetRecords)),
+            RequestCase.GetRecords,
+            (get, wire) => wire.GetRecords = RecordMap.To(get),
+            wire => RecordMap.From(wire.GetRecords)),
         Request<WriteRecordsRequest>(
             RequestCase.WriteRecords,
             (write, wire) => wire.WriteRecords = RecordMap.To(write.Writes),
@@ -153,7 +155,9 @@ internal static class RequestMap
             (explained, wire) => wire.AutopilotExplanation = ExplanationMap.To(explained),
             wire => ExplanationMap.From(wire.AutopilotExplanation)),
         Reply<RecordsReply>(
-            ReplyCase.Records, (records, wire) => wire.Records = RecordMap.To(records), wire => RecordMap.From(wire.Records)),
+            ReplyCase.Records,
+            (records, wire) => wire.Records = RecordMap.To(records),
+            wire => RecordMap.From(wire.Records)),
         Reply<WriteRecordsReply>(
             ReplyCase.WriteRecords,
             (written, wire) => wire.WriteRecords = new() { Applied = written.Applied, Index = written.Index.Value },
@@ -182,7 +186,10 @@ internal static class RequestMap
     public static Proto.ForwardedReply To(ForwardedReply forwarded) => Write(
         _replies,
         forwarded.Reply,
-        new() { Command = To(forwarded.Command), Term = forwarded.Term.Value, IndexShift = forwarded.Reply.IndexShift })
+        new()
+        {
+            Command = To(forwarded.Command), Term = forwarded.Term.Value, IndexShift = forwarded.Reply.IndexShift,
+        })
         ?? throw new ArgumentException($"{forwarded.Reply} is not in the schema", nameof(forwarded));
 
     public static ForwardedRequest From(Proto.ForwardedRequest forwarded)

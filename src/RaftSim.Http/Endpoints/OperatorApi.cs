@@ -105,8 +105,7 @@ internal sealed partial class OperatorApi(ApiPipeline api, BodyReader bodies, IL
             reply => ApiResult.Json(AutopilotExplanationBody.Encode(reply.Explanation, request.IsPretty)),
 
             // Nomad has no such endpoint, so the message need not match Nomad's and can include the cause.
-            failure => failure.Kind == ServerErrorKind.NoLeader
-                && failure.Text.StartsWith("No cluster leader: ", StringComparison.Ordinal)
+            failure => ErrorPrefix.ExplainsNoLeader(failure)
                 ? ApiResult.Error(StatusCodes.Status500InternalServerError, failure.Text) : null),
         _ => Task.FromResult(NotFound),
     });

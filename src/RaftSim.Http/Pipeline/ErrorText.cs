@@ -6,7 +6,6 @@ namespace RaftSim.Http;
 internal static class ErrorText
 {
     private const string ForwardedPrefix = "rpc error: ";
-    private const string UnknownPrefix = "outcome unknown";
     private const string Ellipsis = "...";
     private const int LengthMax = 1_000;
 
@@ -16,13 +15,12 @@ internal static class ErrorText
         string text = error.Kind switch
         {
             ServerErrorKind.NoLeader when error.Reason == ReasonCode.Silent => $"the query timed out: {error.Text}",
-            ServerErrorKind.NoLeader or ServerErrorKind.NotLeader => "No cluster leader",
+            ServerErrorKind.NoLeader or ServerErrorKind.NotLeader => ErrorPrefix.NoLeader,
             ServerErrorKind.NotReady => "Not ready to serve consistent reads",
 
             // Every other message means that the request had no effect, so this one must be distinguishable.
-            ServerErrorKind.OutcomeUnknown
-                when !error.Text.StartsWith(UnknownPrefix, StringComparison.OrdinalIgnoreCase) =>
-                $"{UnknownPrefix}, the change may have happened or may still happen: {error.Text}",
+            ServerErrorKind.OutcomeUnknown when !ErrorPrefix.SaysOutcomeUnknown(error) =>
+                $"{ErrorPrefix.OutcomeUnknown}, the change may have happened or may still happen: {error.Text}",
             _ => error.Text.Length > 0 ? error.Text : $"the request failed: {error.Kind}",
         };
 

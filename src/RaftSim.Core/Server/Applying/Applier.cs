@@ -19,7 +19,7 @@ internal sealed class Applier
     private readonly InDoubtWrites _inDoubtWrites;
     private readonly ReplicatedState _replicated = new();
     private readonly WireDecoder _decoder = new();
-    private readonly Queue<(LogIndex Index, CommandId Command, ulong Shift)> _pendingResults = new();
+    private readonly Queue<(LogIndex Index, CommandId Command, ulong IndexOffset)> _pendingResults = new();
     private readonly List<AppliedEntry> _forStateMachine = [];
     private string? _foreignCommandError;
     private bool _isApplying;
@@ -52,7 +52,7 @@ internal sealed class Applier
     /// <summary>The last committed entry that was handled. The state machine may not have applied it yet.</summary>
     public LogIndex Submitted { get; private set; }
 
-    /// <summary><see cref="Submitted"/> plus the index shift, as the state machine and its clients see it.</summary>
+    /// <summary><see cref="Submitted"/> plus the restore index offset, as the state machine and its clients see it.</summary>
     public LogIndex SubmittedShifted => Submitted + State.IndexShift;
 
     /// <summary>The last entry that the state machine has applied, or that was not for it.</summary>
@@ -123,7 +123,8 @@ internal sealed class Applier
         }
 
         int next = 0;
-        while (_pendingResults.TryPeek(out (LogIndex Index, CommandId Command, ulong Shift) awaited) && awaited.Index <= through)
+        while (_pendingResults.TryPeek(out (LogIndex Index, CommandId Command, ulong IndexOffset) awaited)
+            && awaited.Index <= through)
         {
             _pendingResults.Dequeue();
             while (next < results.Count && results[next].Index < awaited.Index)
@@ -136,7 +137,7 @@ internal sealed class Applier
                 : throw new InvariantException($"the apply stage has no result for index {awaited.Index}");
             if (_clients.Pending.Find(awaited.Command) is { } pending)
             {
-                _clients.Complete(pending, ReplyTo(pending, result, awaited.Shift));
+                _clients.Complete(pending, ReplyTo(pending, result, awaited.IndexOffset));
             }
         }
 
@@ -206,9 +207,9 @@ internal sealed class Applier
     }
 
     // The other servers may accept a state that this follower rejects, so the client needs its name.
-    private ServerReply ReplyTo(PendingRequest pending, in ApplyResult result, ulong shift)
+    private ServerReply ReplyTo(PendingRequest pending, in ApplyResult result, ulong indexOffset)
     {
-        ServerReply reply = CommandReplies.Of(pending.Request, result, shift);
+        ServerReply reply = CommandReplies.Of(pending.Request, result, indexOffset);
         return reply is ErrorReply error
             && pending is { Stage: PendingStage.Forwarded, Request: RestoreSnapshotRequest { Step.Verb: not RestoreVerb.Begin } }
             ? error with { Text = RestoreStatus.DescribeRejection(_self.Options.Name, error.Text) }
@@ -308,7 +309,8 @@ internal sealed class Applier
             _clients.Complete(pending, effect switch
             {
                 CommandEffect.RestoreRefused => Restores.AbortedReply,
-                CommandEffect.RecordsWritten => new WriteRecordsReply(true, entry.Index) { IndexShift = State.IndexShift },
+                CommandEffect.RecordsWritten =>
+                    new WriteRecordsReply(true, entry.Index) { IndexShift = State.IndexShift },
                 CommandEffect.RecordsKept => new WriteRecordsReply(false, entry.Index),
                 _ => new SetAutopilotConfigReply(effect == CommandEffect.SettingsWritten),
             });

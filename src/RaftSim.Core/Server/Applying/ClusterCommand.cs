@@ -76,7 +76,7 @@ public sealed record SetAutopilotCommand(AutopilotConfig Config, ulong? Cas) : C
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RestoreCommand(RestoreStep Step, ReadOnlyMemory<byte> Payload) : ClusterCommand;
 
-/// <summary>Writes or deletes records of the cluster, all or none.</summary>
+/// <summary>Writes or deletes ACL records, all or none.</summary>
 /// <param name="Writes">The writes; each name occurs only once.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record WriteRecordsCommand(IReadOnlyList<RecordWrite> Writes) : ClusterCommand;

@@ -3,8 +3,9 @@ using RaftSim.Autopilot;
 namespace RaftSim.Server;
 
 /// <summary>
-/// The built-in replicated state: the autopilot configuration, records and both clocks. Every server applies the same commands in
-/// the same order, inside its event loop. Source: Nomad's autopilot configuration record and its check-and-set rule.
+/// The built-in replicated state: the autopilot configuration, ACL records, session time and cluster time. Every server applies
+/// the same commands in the same order, inside its event loop. Source: Nomad's autopilot configuration record and its
+/// check-and-set rule.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClusterState
@@ -36,7 +37,12 @@ public sealed class ClusterState
     /// </summary>
     internal Duration Clock { get; private set; }
 
-    /// <summary>The offset added to log indexes for the state machine and its clients. Only a restore raises it.</summary>
+    /// <summary>
+    /// The restore index offset. The state machine and its clients see a client index: the log index plus this offset. They use
+    /// it as a fencing token, check-and-set index or watch position, so it must never decrease. But an operator may restore a
+    /// backup into a cluster with a shorter log. The restore then raises the offset, so that client indexes continue above those
+    /// of the backup. Nothing else raises it, and Raft itself uses only log indexes.
+    /// </summary>
     internal ulong IndexShift { get; private set; }
 
     /// <summary>The highest <see cref="IStateMachine.CodeVersion"/> that a command or a restored state has required.</summary>
@@ -51,7 +57,7 @@ public sealed class ClusterState
     /// <summary>The named values of the cluster.</summary>
     internal RecordTable Records { get; } = new();
 
-    /// <summary>The index at which the records last changed; 0 without records.</summary>
+    /// <summary>The index at which the ACL records last changed; 0 without records.</summary>
     public LogIndex RecordsIndex => Records.Index;
 
     /// <summary>
@@ -102,8 +108,8 @@ public sealed class ClusterState
     internal void RaiseUsedVersion(int version) => UsedVersion = Math.Max(UsedVersion, version);
 
     /// <summary>
-    /// Keeps time and indexes monotonic across a restore: they continue above those of the saved state, which is committed at an
-    /// index.
+    /// Keeps time and indexes monotonic across a restore: they continue above those of the saved state. The restore is committed
+    /// at the log index <paramref name="index"/>.
     /// </summary>
     internal void ContinueAfter(SnapshotManifest saved, LogIndex savedIndex, LogIndex index)
     {
@@ -142,7 +148,8 @@ public sealed class ClusterState
 
         if (!Records.All.Any(IsFirstToken) || saved.Records.Any(IsFirstToken))
         {
-            Records.Restore([.. saved.Records.Select(record => record with { CreateIndex = index, ModifyIndex = index })], index);
+            Records.Restore(
+                [.. saved.Records.Select(record => record with { CreateIndex = index, ModifyIndex = index })], index);
         }
     }
 

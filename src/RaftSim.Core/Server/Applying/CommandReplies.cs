@@ -6,11 +6,11 @@ namespace RaftSim.Server;
 internal static class CommandReplies
 {
     /// <summary>Returns the reply to a request whose entry has been applied.</summary>
-    public static ServerReply Of(ServerRequest request, in ApplyResult result, ulong shift) => (result.Outcome, request) switch
+    public static ServerReply Of(ServerRequest request, in ApplyResult result, ulong offset) => (result.Outcome, request) switch
     {
         (ApplyOutcome.Applied, OpenSessionRequest) => new SessionReply(result.Index),
         (ApplyOutcome.Applied, KeepSessionRequest) or (not ApplyOutcome.Repeated, CloseSessionRequest) => new DoneReply(),
-        (ApplyOutcome.Applied, _) => new CommandReply(result.Index + shift, result.Result),
+        (ApplyOutcome.Applied, _) => new CommandReply(result.Index + offset, result.Result),
         (ApplyOutcome.Repeated, _) => new CommandReply(result.RepeatOf, result.Result),
         (ApplyOutcome.RestoreRefused, _) => new ErrorReply(
             ServerErrorKind.Refused, Encoding.UTF8.GetString(result.Result.Span)),

@@ -16,7 +16,8 @@ internal sealed class DiskMachine(IDiskStateMachine machine, SessionTable sessio
     /// <param name="syncDirectory">Syncs a directory (fsync), so that its entries are durable.</param>
     public SnapshotOpResult Open(string directory, Action<string>? syncDirectory)
     {
-        (_isOpen, _syncDirectory) = (true, () => syncDirectory?.Invoke(directory));
+        _isOpen = true;
+        _syncDirectory = () => syncDirectory?.Invoke(directory);
         if (machine.Open(directory) is not { Length: > 0 } stored)
         {
             return new(SnapshotOpKind.Open);

@@ -207,6 +207,6 @@ public sealed record SnapshotOpResult(SnapshotOpKind Kind, int Length = 0, strin
     /// <summary>For Open: the checkpoint of the state; <see langword="null"/> for a new state.</summary>
     internal StateCheckpoint? Checkpoint { get; init; }
 
-    /// <summary>For Persist: the latest index that is durable, including the index shift.</summary>
+    /// <summary>For Persist: the latest index that is durable, including the restore index offset.</summary>
     internal LogIndex DurableIndex { get; init; }
 }

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace RaftSim.Server;
 
-/// <summary>The records of a cluster. After the same entry, every server has the same records.</summary>
+/// <summary>The ACL records: tokens and policies. After the same entry, they are the same on every server.</summary>
 internal sealed class RecordTable
 {
     // Bounds the memory of the change log: each change counts as its name plus this many characters.
@@ -10,7 +10,7 @@ internal sealed class RecordTable
 
     private readonly SortedDictionary<string, ClusterRecord> _records = new(StringComparer.Ordinal);
 
-    // The names of all records that were written or deleted after _changesAfter, in that order.
+    // The names of all records that were written or deleted after _changeLogStart, in that order.
     private readonly List<(LogIndex Index, string Name)> _changeLog = [];
     private LogIndex _changeLogStart;
     private int _changeLogChars;

@@ -22,10 +22,10 @@ public enum CommandEffect : byte
     /// </summary>
     RestoreRefused,
 
-    /// <summary>Records of the cluster were written.</summary>
+    /// <summary>ACL records were written.</summary>
     RecordsWritten,
 
-    /// <summary>The records were kept: a check-and-set index did not match, or there would be too many bytes.</summary>
+    /// <summary>The ACL records were kept: a check-and-set index did not match, or there would be too many bytes.</summary>
     RecordsKept,
 
     /// <summary>No change to this state: the servers have agreed to skip an earlier call of the state machine.</summary>
@@ -151,8 +151,8 @@ public sealed class ReplicatedState
         {
             Cluster.ImportSaved(Restoring.Manifest!, index);
 
-            // A command without a cluster time may also be applied by an older server, which would not shift its time and
-            // indexes.
+            // A command without a cluster time may also be applied by an older server, which would raise neither its
+            // cluster time nor its restore index offset.
             if (command.Clock > Duration.Zero)
             {
                 Cluster.ContinueAfter(Restoring.Manifest!, command.Step.SavedIndex, index);

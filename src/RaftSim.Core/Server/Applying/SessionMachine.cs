@@ -81,19 +81,21 @@ public sealed class SessionMachine(IStateMachine machine)
             return sessionResult;
         }
 
-        AppliedEntry shifted =
-            entry with { Index = entry.Index + entry.IndexShift, IndexShift = 0, IsTick = false, Collector = _events };
+        AppliedEntry userEntry = entry with
+        {
+            Index = entry.Index + entry.IndexShift, IndexShift = 0, IsTick = false, Collector = _events,
+        };
         _events.Open();
         if (Skip.DueAt(entry, WakeAt) <= entry.ClusterTime)
         {
             WakingAt = WakeAt;
-            Inner.Wake(shifted with { Payload = default, Session = null });
+            Inner.Wake(userEntry with { Payload = default, Session = null });
             InvalidateWakeAt();
         }
 
         if (entry.IsTick)
         {
-            return new ApplyResult(entry.Index, default) { Events = _events.Close(shifted.Index) };
+            return new ApplyResult(entry.Index, default) { Events = _events.Close(userEntry.Index) };
         }
 
         WakingAt = null;
@@ -102,17 +104,17 @@ public sealed class SessionMachine(IStateMachine machine)
         if (outcome == ApplyOutcome.Applied && (_adapter is null || entry.RequiresVersion))
         {
             _adapter?.IsUsed = true;
-            Inner.Apply(shifted, _result);
+            Inner.Apply(userEntry, _result);
             InvalidateWakeAt();
         }
 
         byte[] result = _result.WrittenSpan.ToArray();
         if (entry.Session is not null)
         {
-            _sessions.CacheResult(shifted.Index, entry.Session.Target, result, entry.Session.EvictsGaps, outcome);
+            _sessions.CacheResult(userEntry.Index, entry.Session.Target, result, entry.Session.EvictsGaps, outcome);
         }
 
-        return new ApplyResult(entry.Index, result, outcome) { Events = _events.Close(shifted.Index) };
+        return new ApplyResult(entry.Index, result, outcome) { Events = _events.Close(userEntry.Index) };
     }
 
     /// <summary>Clears the cached wake-up time, because the state may have changed.</summary>

@@ -8,14 +8,14 @@ namespace RaftSim.Server;
 /// <param name="IsSkipped">Whether the command was skipped instead.</param>
 internal readonly record struct CachedResult(LogIndex Index, ReadOnlyMemory<byte> Result, bool IsSkipped = false);
 
-/// <summary>A session as it was after some entry. It is immutable, so a snapshot may keep it.</summary>
+/// <summary>The state of a client session. It is immutable, so a snapshot can read it while entries are applied.</summary>
 /// <param name="Id">The index of the entry that opened it.</param>
 /// <param name="IdleTimeout">Its idle timeout.</param>
 /// <param name="UsedAt">The session time of its last use.</param>
 /// <param name="LowWatermark">
 /// The low watermark: commands with lower sequence numbers have completed and are no longer applied.
 /// </param>
-/// <param name="Results">The cached results of the other commands that have been applied.</param>
+/// <param name="Results">The cached results of applied commands from the low watermark on, by sequence number.</param>
 /// <param name="ResultBytes">The total length of these results.</param>
 internal sealed record Session(
     LogIndex Id,
@@ -35,7 +35,7 @@ internal sealed record Session(
 }
 
 /// <summary>
-/// The open client sessions, as replicated state that depends only on the entries. Source: dissertation §6.3.
+/// The open client sessions, which deduplicate retried commands. They depend only on the log. Source: dissertation §6.3.
 /// </summary>
 internal sealed class SessionTable
 {
@@ -79,9 +79,12 @@ internal sealed class SessionTable
         }
     }
 
-    /// <summary>Caches the result of a command that was not a duplicate.</summary>
+    /// <summary>
+    /// Caches the result of a command that was not a duplicate, and evicts results while the session exceeds its size limit.
+    /// <see cref="SessionUse.EvictsGaps"/> selects the eviction rule.
+    /// </summary>
     public void CacheResult(
-        LogIndex index, in SessionNumber command, ReadOnlyMemory<byte> result, bool evictsGaps = false,
+        LogIndex index, in SessionNumber command, ReadOnlyMemory<byte> result, bool evictsLowerNumbers = false,
         ApplyOutcome outcome = ApplyOutcome.Applied)
     {
         Session session = _sessions[command.Session];
@@ -92,7 +95,9 @@ internal sealed class SessionTable
         };
         while (session.ResultBytes > Limits.SessionAnswerBytesMax && session.Results.Count > 1)
         {
-            session = evictsGaps ? Advance(session, session.Results.First().Key + 1) : EvictOldestResult(session);
+            session = evictsLowerNumbers
+                ? Advance(session, session.Results.First().Key + 1)
+                : EvictOldestResult(session);
         }
 
         _sessions[command.Session] = session;
@@ -131,7 +136,8 @@ internal sealed class SessionTable
         return new ApplyResult(index, default);
     }
 
-    // The sequence number is kept, so that its command is not applied again. A lower one may still be in flight.
+    // Drops the result but keeps its sequence number in Evicted, so that a retry is not applied again. Raising the low watermark
+    // past it instead would also reject commands with lower numbers, which may still be in flight.
     private static Session EvictOldestResult(Session session)
     {
         (ulong number, CachedResult oldest) = session.Results.MinBy(static cached => cached.Value.Index);

@@ -21,7 +21,7 @@ internal sealed record StateCheckpoint(DiskId Disk, ClusterId Cluster, LogPositi
     /// <summary>Describes the state to the consensus module, which treats it as a snapshot.</summary>
     public SnapshotHandle Handle => new(Last, Manifest.ConfigurationIndex, Manifest.Configuration, Length: 0);
 
-    /// <summary>The last index plus the index shift, as the state machine sees it.</summary>
+    /// <summary>The last index plus the restore index offset, as the state machine sees it.</summary>
     public LogIndex ShiftedIndex => Last.Index + Manifest.IndexShift;
 
     /// <summary>The running checksum of the results that led to the state.</summary>

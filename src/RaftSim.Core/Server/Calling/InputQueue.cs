@@ -1,8 +1,8 @@
 namespace RaftSim.Server;
 
 /// <summary>
-/// The pending inputs of a server's event loop. Requests can be batched, so that more of them share a round (one loop iteration).
-/// They keep their order with all other requests. A deferred input does not start a round, but joins the next one.
+/// The pending inputs of a server's event loop. Requests can be batched, so that more of them share an iteration.
+/// They keep their order with all other requests. A deferred input does not start an iteration, but joins the next one.
 /// </summary>
 internal sealed class InputQueue
 {
@@ -21,7 +21,7 @@ internal sealed class InputQueue
     /// <summary>The default maximum delay for batched requests and deferred inputs.</summary>
     public static Duration BatchDelayMax => Duration.Milliseconds(2);
 
-    /// <summary>The number of inputs for the next round. Excludes batched requests.</summary>
+    /// <summary>The number of inputs for the next iteration. Excludes batched requests.</summary>
     public int Count { get; private set; }
 
     /// <summary>The number of batched requests.</summary>
@@ -30,11 +30,11 @@ internal sealed class InputQueue
     /// <summary>The deadline for releasing the batched requests.</summary>
     public MonoTime BatchDeadline { get; private set; } = MonoTime.Never;
 
-    /// <summary>Whether a pending input triggers a round.</summary>
+    /// <summary>Whether a pending input triggers an iteration.</summary>
     public bool IsRoundDue => Count > _deferredCount;
 
     /// <summary>
-    /// Adds an input to the next round. A request, or the request to stop, is ordered after the batched requests.
+    /// Adds an input to the next iteration. A request, or the request to stop, is ordered after the batched requests.
     /// </summary>
     public void Post(in ServerInput input)
     {
@@ -56,7 +56,7 @@ internal sealed class InputQueue
     /// <summary>Sets the deadline of a new batch.</summary>
     public void SetBatchDeadline(MonoTime now, Duration delay) => BatchDeadline = now + delay;
 
-    /// <summary>Adds the batched requests to the next round.</summary>
+    /// <summary>Adds the batched requests to the next iteration.</summary>
     public void ReleaseBatch()
     {
         foreach ((ulong id, ServerRequest request) in _batched)
@@ -110,7 +110,7 @@ internal sealed class InputQueue
         return BatchDeadline;
     }
 
-    /// <summary>Takes the inputs of a round, in their order. They are valid until <see cref="ClearTaken"/>.</summary>
+    /// <summary>Takes the inputs of an iteration, in their order. They are valid until <see cref="ClearTaken"/>.</summary>
     public ReadOnlySpan<ServerInput> Take()
     {
         if (_taken.Length > RetainedCapacity && Count < RetainedCapacity)

@@ -7,7 +7,7 @@ internal static class ReadLimits
     public static Duration PreviousRoundTimeout => Duration.Milliseconds(100);
 
     /// <summary>
-    /// The maximum delay between two rounds on a busy machine, during which further clients join the next round.
+    /// The maximum delay between two read rounds on a busy machine, during which further clients join the next round.
     /// </summary>
     public static Duration BatchDelayMax => Duration.Milliseconds(1);
 }

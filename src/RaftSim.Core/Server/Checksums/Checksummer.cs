@@ -25,8 +25,13 @@ internal sealed class Checksummer(IStateMachine machine)
     public RunningChecksum Running { get; private set; }
 
     /// <summary>Discards the samples and the verdict, because the state was replaced.</summary>
-    public void Replace(RunningChecksum running) =>
-        (Running, _report, _verdictIndex, _idle) = (running, ChecksumReport.Empty, LogIndex.Zero, default);
+    public void Replace(RunningChecksum running)
+    {
+        Running = running;
+        _report = ChecksumReport.Empty;
+        _verdictIndex = LogIndex.Zero;
+        _idle = default;
+    }
 
     /// <summary>Takes a sample if an entry is the first of a period.</summary>
     public void BeforeApply(in AppliedEntry entry)

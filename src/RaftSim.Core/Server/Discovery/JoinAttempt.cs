@@ -32,7 +32,9 @@ internal sealed class JoinAttempt
     {
         if (_outcomes.TryGetValue(identity.Address, out Outcome? outcome) && !outcome.IsFinal)
         {
-            (outcome.Server, outcome.Disk, outcome.FailureReason) = (identity.Id, identity.Disk, "");
+            outcome.Server = identity.Id;
+            outcome.Disk = identity.Disk;
+            outcome.FailureReason = "";
         }
     }
 

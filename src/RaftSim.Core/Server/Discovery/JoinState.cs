@@ -25,7 +25,11 @@ internal sealed class JoinState(ThisServer self)
     /// Starts requesting admission, because a cluster still sends messages to the previous server at this address, or has
     /// responded to a probe.
     /// </summary>
-    public void BeginRejoin(MonoTime now) => (IsJoining, _formerClusterHeardAt) = (true, now);
+    public void BeginRejoin(MonoTime now)
+    {
+        IsJoining = true;
+        _formerClusterHeardAt = now;
+    }
 
     /// <summary>Records contact with that former cluster.</summary>
     public void RecordFormerClusterContact(MonoTime now) => _formerClusterHeardAt = _formerClusterHeardAt is null ? null : now;

@@ -114,7 +114,8 @@ internal sealed class LeaderAutopilot(
     public void HandleStats(in Envelope envelope, StatsReply reply, MonoTime now)
     {
         Member sender = members.SenderOf(envelope)!;
-        (sender.IsDiskFull, sender.FreeBytes) = (reply.IsDiskFull, reply.FreeBytes);
+        sender.IsDiskFull = reply.IsDiskFull;
+        sender.FreeBytes = reply.FreeBytes;
 
         // Stats are accepted only from the configured data directory and the effective address. A wiped server's old identity
         // must not look healthy because of its successor's stats, nor an original because of its clone's.

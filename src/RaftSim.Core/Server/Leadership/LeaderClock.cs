@@ -19,13 +19,18 @@ internal sealed class LeaderClock(ThisServer self, ClusterState state, Compatibi
     private MonoTime _baseAt;
     private Term _term;
 
-    /// <summary>Returns the timestamp for a command; zero if the clock cannot start yet.</summary>
+    /// <summary>
+    /// Starts the clock in a new term, and keeps it from falling behind the replicated cluster time. Returns the timestamp for a
+    /// command; zero if the clock cannot start yet.
+    /// </summary>
     public Duration Read(MonoTime now)
     {
         if (self.Raft.Term != _term || _base == Duration.Zero)
         {
             bool starts = state.Clock == Duration.Zero && compatibility.IsSupportedByAll(ClusterCommand.ClockLevel);
-            (_term, _base, _baseAt) = (self.Raft.Term, starts ? _firstTimestamp : state.Clock, now);
+            _term = self.Raft.Term;
+            _base = starts ? _firstTimestamp : state.Clock;
+            _baseAt = now;
         }
 
         if (_base == Duration.Zero)

@@ -83,7 +83,7 @@ internal sealed class Leadership
         if (leaderTerm is not null)
         {
             _members.BeginTerm(now);
-            Proposer.SessionTimeAt(now);
+            Proposer.AdvanceSessionTime(now);
         }
 
         return true;
@@ -101,8 +101,9 @@ internal sealed class Leadership
 
         _isReady = true;
 
-        // Only now is the time accumulated by earlier leaders fully known. This leader counts on from there.
-        Proposer.SessionTimeAt(now);
+        // Resume the session time and the cluster time from their replicated values, which include the last timestamps of
+        // earlier leaders only now that all their entries are applied.
+        Proposer.AdvanceSessionTime(now);
         _clock.Read(now);
         return true;
     }
@@ -127,7 +128,7 @@ internal sealed class Leadership
         acted |= _isReady && CorrectAddresses(now);
         Removals.ReplyIfCommitted();
 
-        // Autopilot must not act on settings that an operator has already replaced.
+        // Autopilot pauses while new settings are committed but not yet applied, so that it does not act on the old ones.
         _awaitsSettings = Proposer.HasSettingsAfter(_applier.Submitted);
         return (!_awaitsSettings && _runner.Run(now)) || acted;
     }
@@ -151,8 +152,9 @@ internal sealed class Leadership
         }
     }
 
-    // Updates the addresses of all moved servers in one configuration change. If only the first were updated, the remaining moved
-    // servers would no longer be a majority. Stragglers get the failure timeout to appear.
+    // Updates the addresses of all moved servers in one configuration change. A move may have been accepted only because a
+    // majority has moved (MemberAddresses.MayMove), which would no longer hold after a partial update. So a new leader waits up
+    // to the failure timeout for the remaining moved servers to announce themselves.
     private bool CorrectAddresses(MonoTime now)
     {
         if (_members.Addresses.IsAtConfiguredAddress && !_members.Addresses.HasMoves)

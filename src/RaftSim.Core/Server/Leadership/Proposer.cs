@@ -130,10 +130,10 @@ internal sealed class Proposer(
     /// <summary>Proposes the command for a request that concerns a client session.</summary>
     public void ProposeInSession(PendingRequest pending, MonoTime now)
     {
-        Duration time = SessionTimeAt(now);
+        AdvanceSessionTime(now);
         (SessionUse use, ReadOnlyMemory<byte> payload) = pending.Request switch
         {
-            OpenSessionRequest open => (new SessionUse(SessionVerb.Open, default, open.Lifetime, time), default),
+            OpenSessionRequest open => (new SessionUse(SessionVerb.Open, default, open.Lifetime, _sessionTime), default),
             KeepSessionRequest keep => (Of(SessionVerb.Keep, new SessionNumber(keep.Session, 0, keep.OldestOpen)), default),
             CloseSessionRequest close => (Of(SessionVerb.Close, new SessionNumber(close.Session, 0, 0)), default),
             ProposeRequest { Session: { } command } propose => (Of(SessionVerb.Propose, command), propose.Payload),
@@ -141,7 +141,7 @@ internal sealed class Proposer(
         };
         Propose(pending, new SessionCommand(use, payload) { Id = pending.Command, Time = self.WallTimeAt(now) }, now);
 
-        SessionUse Of(SessionVerb verb, in SessionNumber target) => new(verb, target, Duration.Zero, time)
+        SessionUse Of(SessionVerb verb, in SessionNumber target) => new(verb, target, Duration.Zero, _sessionTime)
         {
             EvictsGaps = verb == SessionVerb.Propose && !compatibility.IsSupportedByAll(ClusterCommand.SessionGapsLevel),
         };
@@ -155,21 +155,22 @@ internal sealed class Proposer(
             : null;
 
     /// <summary>
-    /// Returns the session time, which continues from the committed one by this leader's clock. Until this leader is ready,
-    /// the result may be too low.
+    /// Advances the session time by the time elapsed on this leader's clock, and at least to the committed session time. It may
+    /// be too low until the entries of earlier terms are applied.
     /// </summary>
-    public Duration SessionTimeAt(MonoTime now)
+    public void AdvanceSessionTime(MonoTime now)
     {
         if (self.Raft.Term != _sessionTimeTerm)
         {
             // This server has just become the leader. Time without a leader is not counted. The first command may arrive in the
             // same step in which this server was elected.
-            (_sessionTimeTerm, _sessionTime, _sessionTimeAt) = (self.Raft.Term, state.SessionTime, now);
+            _sessionTimeTerm = self.Raft.Term;
+            _sessionTime = state.SessionTime;
+            _sessionTimeAt = now;
         }
 
         Duration time = _sessionTime + (now - _sessionTimeAt);
         _sessionTime = state.SessionTime > time ? state.SessionTime : time;
         _sessionTimeAt = now;
-        return _sessionTime;
     }
 }

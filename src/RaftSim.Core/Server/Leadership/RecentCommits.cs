@@ -9,7 +9,7 @@ internal sealed record CommitStats(Duration Window, long Count, Duration TotalLa
 
 /// <summary>
 /// Aggregates a leader's commits over a sliding ten-second window. The host measures and records them, because only it can read
-/// the clock at the end of a round.
+/// the clock at the end of an event-loop iteration.
 /// </summary>
 internal sealed class RecentCommits
 {
@@ -20,7 +20,11 @@ internal sealed class RecentCommits
     private MonoTime _startedAt;
 
     /// <summary>Resets the window, because the server has become the leader of a new term.</summary>
-    public void Begin(MonoTime now) => (_slots, _startedAt) = (new Slot[Slots], now);
+    public void Begin(MonoTime now)
+    {
+        _slots = new Slot[Slots];
+        _startedAt = now;
+    }
 
     /// <summary>Adds entries with the same latency that were committed now.</summary>
     public void Add(long count, Duration latency, MonoTime now)

@@ -71,5 +71,10 @@ internal sealed class TickProposer(ThisServer self, IdGenerator identities, Appl
     }
 
     /// <summary>Stops, because the term has ended.</summary>
-    public void Stop() => (NextDeadline, _proposedIndex, _termStart) = (MonoTime.Never, LogIndex.Zero, null);
+    public void Stop()
+    {
+        NextDeadline = MonoTime.Never;
+        _proposedIndex = LogIndex.Zero;
+        _termStart = null;
+    }
 }

@@ -83,10 +83,18 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
     public LogIndex RecoveredThrough { get; private set; }
 
     /// <summary>Records the identity that the data directory holds.</summary>
-    public void SetIdentity(ServerId id, DiskId disk) => (Id, Disk) = (id, disk);
+    public void SetIdentity(ServerId id, DiskId disk)
+    {
+        Id = id;
+        Disk = disk;
+    }
 
     /// <summary>Records the server's cluster, and whether the log has stored it already.</summary>
-    public void EnterCluster(ClusterId cluster, bool isSaved) => (Cluster, _isClusterUnsaved) = (cluster, !isSaved);
+    public void EnterCluster(ClusterId cluster, bool isSaved)
+    {
+        Cluster = cluster;
+        _isClusterUnsaved = !isSaved;
+    }
 
     /// <summary>Returns the cluster once if the log has yet to store it; otherwise <see langword="null"/>.</summary>
     public ClusterId? TakeUnsavedCluster()
@@ -101,7 +109,8 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
     {
         if (_raft is null)
         {
-            (StartedAt, RecoveredThrough) = (now, raft.Status.LastIndex);
+            StartedAt = now;
+            RecoveredThrough = raft.Status.LastIndex;
         }
 
         _raft = raft;

@@ -16,7 +16,11 @@ internal sealed class WatchedDisk(IDisk disk) : IDisk
         disk.Submit(op);
     }
 
-    public void RecordCompletion() => (_inFlight, _stalledSince) = (_inFlight - 1, null);
+    public void RecordCompletion()
+    {
+        _inFlight--;
+        _stalledSince = null;
+    }
 
     /// <summary>
     /// Returns how long operations have been in flight with none completing, measured from the first call that observed this.

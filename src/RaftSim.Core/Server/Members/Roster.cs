@@ -15,7 +15,7 @@ internal sealed record RosterDelta(ulong Since, ulong Through, IReadOnlyList<Age
 /// <param name="firstVersion">A random number, so that the versions of two leaders differ.</param>
 internal sealed class Roster(ulong firstVersion)
 {
-    // Keeps a message small. A larger roster takes several rounds.
+    // Keeps a message small. A larger roster takes several stats requests.
     private const int DeltaMembersMax = 64;
     private const int EntriesMax = 2 * Limits.ConfigurationServersMax;
 

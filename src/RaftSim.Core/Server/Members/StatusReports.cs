@@ -128,7 +128,7 @@ internal sealed class StatusReports(
 
         return causes.Count == 0
             ? ClientRequests.NoLeader
-            : ClientRequests.NoLeader with { Text = $"{ClientRequests.NoLeader.Text}: {string.Join("; ", causes)}" };
+            : ClientRequests.NoLeader with { Text = ErrorPrefix.NoLeaderWithCauses + string.Join("; ", causes) };
     }
 
     private string NodeNameAt(ServerAddress address)

@@ -104,7 +104,8 @@ public sealed class LogContents
         else if (first is { } entry)
         {
             contents.Configuration = WireCodec.Configurations.Decode(entry.Payload);
-            (contents.ConfigurationIndex, contents.ConfigurationTerm) = (entry.Index, entry.Term);
+            contents.ConfigurationIndex = entry.Index;
+            contents.ConfigurationTerm = entry.Term;
         }
 
         reading.ForEachEntry(entry => contents.Add(entry, isInSnapshot: false));
@@ -163,7 +164,9 @@ public sealed class LogContents
                 Configuration configuration = WireCodec.Configurations.Decode(entry.Payload);
                 if (entry.Index >= ConfigurationIndex)
                 {
-                    (Configuration, ConfigurationIndex, ConfigurationTerm) = (configuration, entry.Index, entry.Term);
+                    Configuration = configuration;
+                    ConfigurationIndex = entry.Index;
+                    ConfigurationTerm = entry.Term;
                 }
 
                 break;

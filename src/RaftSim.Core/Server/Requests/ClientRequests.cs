@@ -11,11 +11,11 @@ internal sealed class ClientRequests(Reporter events, ServerOutbox outbox, Grace
         [PendingStage.Proposed, PendingStage.Reading, PendingStage.Querying, PendingStage.Transferring, PendingStage.CatchingUp];
 
     /// <summary>The reply when no leader was found. The message is Nomad's.</summary>
-    public static ErrorReply NoLeader => new(ServerErrorKind.NoLeader, "No cluster leader");
+    public static ErrorReply NoLeader => new(ServerErrorKind.NoLeader, ErrorPrefix.NoLeader);
 
     /// <summary>The reply to a write that may or may not have been executed.</summary>
     public static ErrorReply OutcomeUnknown => new(ServerErrorKind.OutcomeUnknown,
-        "outcome unknown: the leader did not respond in time, the change may or may not be made");
+        $"{ErrorPrefix.OutcomeUnknown}: the leader did not respond in time, the change may or may not be made");
 
     public PendingRequests Pending { get; } = new();
 

@@ -1,13 +1,13 @@
 namespace RaftSim.Server;
 
-/// <summary>An immutable, reader-specific view of the cluster's records.</summary>
+/// <summary>An immutable, reader-specific view of the cluster's ACL records.</summary>
 /// <typeparam name="T">The implementing type.</typeparam>
 internal interface IRecordView<out T>
 {
     /// <summary>Returns the view with a record added. The view must not contain its name yet.</summary>
     /// <param name="record">The record.</param>
-    /// <param name="shift">The <see cref="ServerReply.IndexShift"/> that came with it.</param>
-    T With(ClusterRecord record, ulong shift);
+    /// <param name="restoreIndexOffset">The <see cref="ServerReply.IndexShift"/> that came with it.</param>
+    T With(ClusterRecord record, ulong restoreIndexOffset);
 
     /// <summary>Returns the view with a record removed, if present.</summary>
     T Without(string name);

@@ -176,7 +176,7 @@ internal sealed class RequestTable(
         pending.Request is GetAutopilotExplanationRequest
             && self.IsStarted ? reports.ExplainNoLeader(now) : ClientRequests.NoLeader;
 
-    // No entry has the index 0, so an index from before the shift matches nothing.
+    // Converts the check-and-set index to a log index. One below the restore index offset becomes 0, which matches no entry.
     private ulong? CasOf(SetAutopilotConfigRequest set) =>
         set is { IsCasShifted: true, Cas: { } cas } ? cas - Math.Min(cas, applier.State.IndexShift) : set.Cas;
 

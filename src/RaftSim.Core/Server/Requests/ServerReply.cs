@@ -9,8 +9,8 @@ public abstract record ServerReply
     private protected ServerReply() { }
 
     /// <summary>
-    /// In replies about settings and records: the <see cref="ClusterState.IndexShift"/>. The HTTP API adds it to their indexes,
-    /// so that those stay monotonic after a restore into a new cluster.
+    /// In replies about settings and ACL records: the <see cref="ClusterState.IndexShift"/>. The HTTP API adds it
+    /// to their indexes, so that those stay monotonic after a restore into a new cluster.
     /// </summary>
     internal ulong IndexShift { get; init; }
 }

@@ -53,7 +53,7 @@ internal sealed class SkipAgreement(
         return SeekAgreement(skip, now);
     }
 
-    // A separate method, because its closure would otherwise be allocated in every round.
+    // A separate method, because its closure would otherwise be allocated in every event-loop iteration.
     private bool SeekAgreement(Skip skip, MonoTime now)
     {
         List<ConfiguredServer> others = [.. self.Raft.Configuration.Servers.ToArray().Where(server => server.Id != self.Id)];
@@ -65,7 +65,8 @@ internal sealed class SkipAgreement(
                 ReportMissing(skip, string.Join(", ", missing.Select(server => members.DisplayName(server.Id))));
             }
 
-            (_polledSkip, NextDeadline) = (skip, now + self.Options.AnnounceInterval);
+            _polledSkip = skip;
+            NextDeadline = now + self.Options.AnnounceInterval;
             others.ForEach(server => announcer.Announce(members.AddressOf(server), wantsResponse: true));
         }
 

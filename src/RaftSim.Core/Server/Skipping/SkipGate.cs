@@ -36,7 +36,9 @@ internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage sta
 
     private SkipState State => self.Skips;
 
-    /// <summary>Queues entries until <see cref="Release"/>, so that a later entry of the same round can still skip one.</summary>
+    /// <summary>
+    /// Queues entries until <see cref="Release"/>, so that a later entry of the same event-loop iteration can still skip one.
+    /// </summary>
     public void Submit(ReadOnlyMemory<AppliedEntry> entries, LogIndex through) => _jobs.Enqueue(new Job(entries, through, null));
 
     /// <inheritdoc/>

@@ -36,7 +36,11 @@ internal sealed class Checkpoints(ThisServer self, IdGenerator identities, Shutd
     public MonoTime NextDeadline { get; private set; } = MonoTime.Never;
 
     /// <summary>At startup: resumes from the checkpoint that the state machine has returned.</summary>
-    public void Recover(StateCheckpoint checkpoint) => (Durable, _latest) = (new(checkpoint, 0), (checkpoint.Last.Index, 0));
+    public void Recover(StateCheckpoint checkpoint)
+    {
+        Durable = new(checkpoint, 0);
+        _latest = (checkpoint.Last.Index, 0);
+    }
 
     /// <summary>Persists the state if a checkpoint is due, or polls whether earlier ones have become durable.</summary>
     public void RunDueWork(MonoTime now)
@@ -50,7 +54,8 @@ internal sealed class Checkpoints(ThisServer self, IdGenerator identities, Shutd
                 Persist();
             }
 
-            (_hasPersistedForStop, shutdown.IsPersisting) = (true, _inFlight.Count > 0);
+            _hasPersistedForStop = true;
+            shutdown.IsPersisting = _inFlight.Count > 0;
         }
 
         if (_inFlight.Count > 0 || (!hasChanged && _pending.Count == 0))

@@ -89,7 +89,8 @@ internal sealed class LogCompactor(
 
     private void BeginMetadataSnapshot(Checkpoints.CheckpointInfo checkpoint)
     {
-        (_nextCheckpoint, _bytesAtSnapshot) = (null, checkpoint.Bytes);
+        _nextCheckpoint = null;
+        _bytesAtSnapshot = checkpoint.Bytes;
         sender.StopServing();
         taker.BeginMetadataSnapshot(checkpoint.Checkpoint);
     }

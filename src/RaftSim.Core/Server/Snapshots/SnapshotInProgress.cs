@@ -32,8 +32,11 @@ internal sealed class SnapshotInProgress(
     public long Length { get; private set; }
 
     /// <summary>Completes the manifest with the checksum of the state, which has been captured now.</summary>
-    public void MarkCaptured(RunningChecksum? checksum) =>
-        (IsCaptured, _prefix) = (true, SnapshotPrefix.Of(SnapshotMap.Encode(manifest with { Checksum = checksum })));
+    public void MarkCaptured(RunningChecksum? checksum)
+    {
+        _prefix = SnapshotPrefix.Of(SnapshotMap.Encode(manifest with { Checksum = checksum }));
+        IsCaptured = true;
+    }
 
     /// <summary>Begins the next chunk. Returns the part of it that the state machine has to fill.</summary>
     public Memory<byte> NextChunk()

@@ -133,7 +133,9 @@ internal sealed class SnapshotInstaller(
             applier.Recover(checkpoint.Manifest, _onDiskIndex);
             applier.RecordWakeAt(_onDiskIndex, result.WakeAt);
             checkpoints.Recover(checkpoint);
-            (IsRecovered, Recovered, RecoveredCluster) = (applier.FatalError is null, checkpoint.Handle, checkpoint.Cluster);
+            IsRecovered = applier.FatalError is null;
+            Recovered = checkpoint.Handle;
+            RecoveredCluster = checkpoint.Cluster;
             if (applier.FatalError is { } error)
             {
                 shutdown.Fail(error);
@@ -258,6 +260,8 @@ internal sealed class SnapshotInstaller(
         _restore = null;
         applier.Recover(restore.Manifest!, _committingThrough);
         store.DropOld();
-        (IsRecovered, Recovered, RecoveredCluster) = (true, restore.Handle, restore.Snapshot.Cluster);
+        IsRecovered = true;
+        Recovered = restore.Handle;
+        RecoveredCluster = restore.Snapshot.Cluster;
     }
 }

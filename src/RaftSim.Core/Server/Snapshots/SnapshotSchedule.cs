@@ -51,7 +51,7 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
             return false;
         }
 
-        // Cached, because this runs in every round and querying the free space is slow.
+        // Cached, because this runs in every event-loop iteration and querying the free space is slow.
         _freeSpace = now < _freeSpace.Until ? _freeSpace : (self.FreeBytes() ?? 0, now + self.Options.HeartbeatInterval);
         return bytes + StoredBytes < _freeSpace.Bytes;
     }
@@ -82,7 +82,8 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
         if (_fetchers.Count > 0 && now >= _checkAt)
         {
             DropCaughtUp(_commitAtCheck ?? self.Raft.Commit, now);
-            (_checkAt, _commitAtCheck) = (now + self.Options.ElectionTimeout, self.Raft.Commit);
+            _checkAt = now + self.Options.ElectionTimeout;
+            _commitAtCheck = self.Raft.Commit;
         }
 
         return _fetchers.Count > 0;

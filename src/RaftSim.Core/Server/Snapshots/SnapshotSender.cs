@@ -24,7 +24,11 @@ internal sealed class SnapshotSender(
     public bool IsFullSnapshotNeeded { get; set; }
 
     /// <summary>Records that a full snapshot has just been stored.</summary>
-    public void MarkFullSnapshotStored() => (_fullSnapshot, IsFullSnapshotNeeded) = (store.Current!.Value.Id, false);
+    public void MarkFullSnapshotStored()
+    {
+        _fullSnapshot = store.Current!.Value.Id;
+        IsFullSnapshotNeeded = false;
+    }
 
     /// <summary>Whether a server waits for a snapshot that has yet to be taken, because its log ends before an index.</summary>
     public bool IsWaitingBefore(ServerId server, LogIndex index, MonoTime now) =>

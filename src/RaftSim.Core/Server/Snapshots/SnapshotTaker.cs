@@ -100,7 +100,8 @@ internal sealed class SnapshotTaker(
         SnapshotInProgress snapshot = _current!;
         apply.Submit(new SnapshotOp(snapshot.Number, SnapshotOpKind.Release));
         _current = null;
-        (_isCorrupt, _restoresSaved) = (false, applier.Restores.CompletedCount);
+        _isCorrupt = false;
+        _restoresSaved = applier.Restores.CompletedCount;
 
         // The state is read concurrently with applying commands, so they may be reported as applied only later.
         applier.ReportSnapshot(snapshot.Handle with { Length = snapshot.Length }, now);

@@ -18,16 +18,16 @@ internal sealed class EventBuffer
 
     // The slots before _first are empty.
     private readonly List<EventBatch> _batches = [];
-    private readonly Queue<(LogIndex Index, ulong Shift)> _replacements = new();
+    private readonly Queue<(LogIndex Index, ulong IndexOffset)> _replacements = new();
     private int _first;
     private long _events;
     private long _bytes;
     private ulong _shift;
 
-    /// <summary>The index after which no event is missing, including the index shift.</summary>
+    /// <summary>The index after which no event is missing, including the restore index offset.</summary>
     public LogIndex Start { get; private set; }
 
-    /// <summary>The index up to which the state machine has applied the log, including the index shift.</summary>
+    /// <summary>The index up to which the state machine has applied the log, including the restore index offset.</summary>
     public LogIndex Applied { get; private set; }
 
     /// <summary>A reader whose cursor is below this index has new events, or has missed some.</summary>
@@ -54,15 +54,15 @@ internal sealed class EventBuffer
     /// describe that change.
     /// </summary>
     /// <param name="index">The index in the log.</param>
-    /// <param name="shift">The <see cref="ClusterState.IndexShift"/> from there on.</param>
-    public void RecordReplacement(LogIndex index, ulong shift) => _replacements.Enqueue((index, shift));
+    /// <param name="indexOffset">The <see cref="ClusterState.IndexShift"/> from there on.</param>
+    public void RecordReplacement(LogIndex index, ulong indexOffset) => _replacements.Enqueue((index, indexOffset));
 
     /// <summary>Records how far the state machine has applied the log. Must be called before the buffer is read.</summary>
     public void AdvanceTo(LogIndex applied)
     {
-        while (_replacements.TryPeek(out (LogIndex Index, ulong Shift) next) && next.Index <= applied)
+        while (_replacements.TryPeek(out (LogIndex Index, ulong IndexOffset) next) && next.Index <= applied)
         {
-            _shift = _replacements.Dequeue().Shift;
+            _shift = _replacements.Dequeue().IndexOffset;
             DropThrough(next.Index + _shift);
         }
 
@@ -130,7 +130,14 @@ internal sealed class EventBuffer
         while (low < high)
         {
             int middle = (low + high) / 2;
-            (low, high) = _batches[middle].Index <= index ? (middle + 1, high) : (low, middle);
+            if (_batches[middle].Index <= index)
+            {
+                low = middle + 1;
+            }
+            else
+            {
+                high = middle;
+            }
         }
 
         return low;

@@ -7,7 +7,11 @@ internal sealed class EventCollector
     private bool _isOpen;
 
     /// <summary>Begins an entry.</summary>
-    public void Open() => (_isOpen, _events) = (true, null);
+    public void Open()
+    {
+        _isOpen = true;
+        _events = null;
+    }
 
     /// <summary>Adds a copy of an event.</summary>
     public void Add(ReadOnlySpan<byte> data)

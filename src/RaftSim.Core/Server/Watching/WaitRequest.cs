@@ -18,7 +18,7 @@ internal abstract record WaitRequest : ServerRequest
 internal sealed record WaitForIndexRequest(LogIndex Index) : WaitRequest;
 
 /// <summary>Waits for events.</summary>
-/// <param name="After">The client's cursor: the last index that it has seen, including the index shift.</param>
+/// <param name="After">The client's cursor: the last index that it has seen, including the restore index offset.</param>
 internal sealed record WatchRequest(LogIndex After) : WaitRequest
 {
     /// <summary>Whether it fails on a server that has had no leader for <see cref="ServerOptions.RpcHoldTimeout"/>.</summary>

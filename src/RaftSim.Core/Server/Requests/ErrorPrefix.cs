@@ -1,0 +1,18 @@
+namespace RaftSim.Server;
+
+/// <summary>
+/// The prefixes of <see cref="ErrorReply.Text"/> that are part of the protocol and must never change. Clients match them, and in
+/// an error forwarded from another server, no field tells what the text already says.
+/// </summary>
+internal static class ErrorPrefix
+{
+    public const string NoLeader = "No cluster leader";
+    public const string NoLeaderWithCauses = NoLeader + ": ";
+    public const string OutcomeUnknown = "outcome unknown";
+
+    public static bool ExplainsNoLeader(ErrorReply error) =>
+        error.Kind == ServerErrorKind.NoLeader && error.Text.StartsWith(NoLeaderWithCauses, StringComparison.Ordinal);
+
+    public static bool SaysOutcomeUnknown(ErrorReply error) =>
+        error.Text.StartsWith(OutcomeUnknown, StringComparison.OrdinalIgnoreCase);
+}
