@@ -49,7 +49,7 @@ internal static class Pacing
                 lines.Add(new(group.Lines[0].At - leadTime, "remove-dead"));
             }
 
-            mayBeDown |= Array.Exists(group.Lines, static line => line.Verb is "stop" or "kill" or "crash");
+            mayBeDown |= Array.Exists(group.Lines, static line => line.Has(VerbTraits.LeavesDown));
             lines.AddRange(group.Lines);
         }
 

@@ -31,9 +31,9 @@ internal sealed class Remedies(WhatIfScenario whatIf)
     private int EligibleVoters => Enumerable.Range(0, whatIf.InitialSize)
         .Count(server => whatIf.Product == Product.Nomad || !_cluster.At(server).IsReplica);
 
-    private bool HasSlowFault => HasAnyVerb("delay", "slow-link", "limit-link", "slow-disk", "stall-disk", "stall-bulk", "pause");
+    private bool HasSlowFault => AnyStepHas(VerbTraits.Slowdown);
 
-    private string WaitCondition => (new WaitConditions(_cluster), HasAnyVerb("add", "restart", "upgrade", "wipe")) switch
+    private string WaitCondition => (new WaitConditions(_cluster), AnyStepHas(VerbTraits.StartsServers)) switch
     {
         (var until, true) =>
             $"{until.Started("each server that has started")}, and autopilot has removed any that are permanently down",
@@ -46,12 +46,11 @@ internal sealed class Remedies(WhatIfScenario whatIf)
         Duration needed = ((Duration[])[RollingPlan.TimeToRemove(_cluster), RollingPlan.TimeToPromote(_cluster)]).Max();
         Duration[] times = [baseWait, baseWait * 2, baseWait * 4];
         times = needed > times[^1] && needed <= _spacingMax ? [.. times, needed] : times;
-        string until = $"wait until {WaitCondition}";
-        yield return Kind("more time between the steps", times, time => new(
-            $"before each step that takes servers out, {until} (estimate: {time})", TimePlaceholder,
+        yield return Kind("more time between the steps", times, time => WaitRemedy(
+            "before each step that takes servers out", time,
             arguments => arguments.With(WhatIfOptions.Spacing, time.ToString())));
-        yield return Kind("one server at a time", times, time => new(
-            $"take the servers out one at a time; before each, {until} (estimate: {time})", TimePlaceholder,
+        yield return Kind("one server at a time", times, time => WaitRemedy(
+            "take the servers out one at a time; before each", time,
             arguments => arguments.With(WhatIfOptions.OneAtATime).With(WhatIfOptions.Spacing, time.ToString())));
 
         // Without force-leave, Nomad's leader can admit and promote a dead server again while gossip lists it as alive.
@@ -63,6 +62,9 @@ internal sealed class Remedies(WhatIfScenario whatIf)
             "an operator must act in time, and a removed server must join again",
             static arguments => arguments.With(WhatIfOptions.RemoveDead))]);
     }
+
+    private Remedy WaitRemedy(string occasion, Duration estimate, Func<WhatIfArguments, WhatIfArguments> apply) =>
+        new($"{occasion}, wait until {WaitCondition} (estimate: {estimate})", TimePlaceholder, apply) { ShortText = occasion };
 
     private IEnumerable<RemedyKind> ClusterKinds()
     {
@@ -118,7 +120,7 @@ internal sealed class Remedies(WhatIfScenario whatIf)
 
         int versions = Enumerable.Range(0, whatIf.Scenario.ServerCount).Select(_cluster.At)
             .DistinctBy(static server => (server.Version, server.UpgradeVersion)).Count();
-        if (versions > 1 || HasAnyVerb("upgrade"))
+        if (versions > 1 || AnyStepHas(VerbTraits.ChangesVersion))
         {
             yield return Setting(nameof(_config.DisableUpgradeMigration), [Flag(!_config.DisableUpgradeMigration)]);
         }
@@ -139,7 +141,7 @@ internal sealed class Remedies(WhatIfScenario whatIf)
         int multiplier = timing.RaftMultiplier ?? 1;
         yield return Timing(
             "raft_multiplier", ((int[])[1, 2, 5]).Where(factor => factor < multiplier || (HasSlowFault && factor > multiplier)));
-        if (HasAnyVerb("stop", "upgrade"))
+        if (AnyStepHas(VerbTraits.GracefulStop))
         {
             yield return Timing("leave_on_terminate", [Flag(timing.LeaveOnTerminate != true)]);
         }
@@ -154,7 +156,7 @@ internal sealed class Remedies(WhatIfScenario whatIf)
             .Except(lines.SelectMany(static line => line.Tokens), StringComparer.OrdinalIgnoreCase).Any());
     }
 
-    private bool HasAnyVerb(params string[] verbs) => whatIf.Lines.Any(line => verbs.Contains(line.Verb, StringComparer.Ordinal));
+    private bool AnyStepHas(VerbTraits trait) => whatIf.Lines.Any(line => line.Has(trait));
 
     private static string Flag(bool value) => value ? "true" : "false";
 

@@ -24,7 +24,7 @@ internal sealed class RemedySearch(WhatIfInput input, WhatIfOutcome failed, What
         foreach (RemedyKind kind in new Remedies(failed.WhatIf).Kinds)
         {
             int before = _attempted.Count;
-            _ = Array.Exists(kind.Variants, Works);
+            CollectWorking(kind.Variants, limit: 1);
             if (_attempted.Count > before)
             {
                 tried.Add(kind);
@@ -35,12 +35,26 @@ internal sealed class RemedySearch(WhatIfInput input, WhatIfOutcome failed, What
         {
             // A kind that changes nothing alone, such as the removal of dead servers, can matter after another.
             Remedy[] medians = [.. new Remedies(failed.WhatIf).Kinds.Select(static kind => kind.MedianVariant)];
-            _ = medians.SelectMany((one, index) => medians.Skip(index + 1).Select(one.And)).Where(Works).Take(PairsMax).Count();
+            CollectWorking(medians.SelectMany((one, index) => medians.Skip(index + 1).Select(one.And)), PairsMax);
         }
 
         return new(_working, [.. tried.Select(static kind => kind.Name)], Advice.LastResortFor(failed), runner.IsInterrupted);
     }
 
+    // Tries the remedies in order, and stops when the given number of them work.
+    private void CollectWorking(IEnumerable<Remedy> remedies, int limit)
+    {
+        int target = _working.Count + limit;
+        foreach (Remedy remedy in remedies)
+        {
+            if (Works(remedy) && _working.Count == target)
+            {
+                return;
+            }
+        }
+    }
+
+    // Runs a remedy, and adds it to the working ones if it passes.
     private bool Works(Remedy remedy)
     {
         if (runner.IsInterrupted || TryBuild(remedy) is not { } whatIf || IsRedundant(whatIf)
@@ -49,7 +63,7 @@ internal sealed class RemedySearch(WhatIfInput input, WhatIfOutcome failed, What
             return false;
         }
 
-        string label = $"trying: {remedy.Text.Split(", wait until ")[0]}";
+        string label = $"trying: {remedy.ShortText ?? remedy.Text}";
         RunStory[] reports = runner.Run(_ => whatIf.Scenario, _seeds, label, failFast: true);
         if (Array.Find(reports, WhatIfOutcome.Fails) is { } failure)
         {

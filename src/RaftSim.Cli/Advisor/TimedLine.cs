@@ -15,11 +15,13 @@ internal sealed record TimedLine(Duration At, string Text)
     public string Verb => Tokens[0];
 
     /// <summary>Whether it is an action rather than an expectation.</summary>
-    public bool IsAction => Verb is not "expect";
+    public bool IsAction => !Has(VerbTraits.Expectation);
 
     /// <summary>Whether it takes servers out of service.</summary>
-    public bool IsOutage => Verb is "stop" or "kill" or "crash" or "wipe" or "pause" or "isolate" or "partition" or "upgrade"
-        or "readdress" or "stall-disk" or "full-disk";
+    public bool IsOutage => Has(VerbTraits.Outage);
+
+    /// <summary>Returns whether its verb has a trait.</summary>
+    public bool Has(VerbTraits trait) => VerbTable.TraitsOf(Verb).HasFlag(trait);
 
     /// <summary>Keeps sums of times from overflowing. A time that is too long for the parser stays too long.</summary>
     public static Duration Clamp(Duration time) => new(Math.Clamp(time.Nanos, 0, SimWorld.DurationMax.Nanos * 2));

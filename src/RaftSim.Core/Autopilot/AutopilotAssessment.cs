@@ -38,9 +38,14 @@ public sealed class AutopilotAssessment
 {
     internal AutopilotAssessment(
         AutopilotState state, IReadOnlyDictionary<string, string> unhealthy, IReadOnlyList<AutopilotAction> actions,
-        IReadOnlyList<string> refusals) =>
-        (IsHealthy, FailureTolerance, Unhealthy, Actions, Refusals) =
-            (state.Healthy, state.FailureTolerance, unhealthy, actions, refusals);
+        IReadOnlyList<string> refusals)
+    {
+        IsHealthy = state.Healthy;
+        FailureTolerance = state.FailureTolerance;
+        Unhealthy = unhealthy;
+        Actions = actions;
+        Refusals = refusals;
+    }
 
     /// <summary>Whether every server is healthy.</summary>
     public bool IsHealthy { get; }

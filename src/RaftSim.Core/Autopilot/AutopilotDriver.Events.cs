@@ -155,6 +155,7 @@ public sealed partial class AutopilotDriver
             _current.Clear();
         }
 
+        // Records a refusal. Returns false if this round or the previous one has reported it.
         public bool IsNew(string text) => _current.Add(text) && !_previous.Contains(text);
 
         public void Clear()

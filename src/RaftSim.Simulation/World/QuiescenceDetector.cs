@@ -12,10 +12,6 @@ namespace RaftSim.Simulation;
 /// <param name="scenario">The scenario that the world runs.</param>
 internal sealed class QuiescenceDetector(SimWorld world, SimScenario scenario)
 {
-    // Verbs that complete when their step executes, and leave no disk or link slow.
-    private static readonly string[] _instantVerbs =
-        ["stop", "kill", "crash", "restart", "add", "remove", "transfer", "isolate", "partition", "heal", "expect"];
-
     private readonly AutopilotConfig _config = scenario.Cluster.Config;
 
     /// <summary>Runs the world, whose clock has just started, until it is permanently quiescent or the scenario ends.</summary>
@@ -27,7 +23,7 @@ internal sealed class QuiescenceDetector(SimWorld world, SimScenario scenario)
         }
 
         // An expectation only observes the cluster.
-        Duration lastActionAt = world.Now + scenario.StartDelay + scenario.Steps.Where(static step => step.Verb is not "expect")
+        Duration lastActionAt = world.Now + scenario.StartDelay + scenario.Steps.Where(static step => step.IsAction)
             .Select(static step => step.At).Append(scenario.DescribedAt).Max();
         Duration end = world.Now + scenario.Duration;
 
@@ -52,8 +48,7 @@ internal sealed class QuiescenceDetector(SimWorld world, SimScenario scenario)
         && scenario.RequestGap == SimScenario.DefaultRequestGap
         && _config.LastContactThreshold >= AutopilotConfig.Default.LastContactThreshold
         && _config.MaxTrailingLogs >= AutopilotConfig.Default.MaxTrailingLogs
-        && scenario.Steps.All(
-            static step => _instantVerbs.Contains(step.Verb, StringComparer.Ordinal) && !CountsWrites(step.Text))
+        && scenario.Steps.All(static step => step.Has(VerbTraits.Instant) && !CountsWrites(step.Text))
         && !scenario.Forbidden.Any(static forbidden => CountsWrites(forbidden.Line));
 
     private static bool CountsWrites(string line) => line.Contains("committed", StringComparison.OrdinalIgnoreCase);

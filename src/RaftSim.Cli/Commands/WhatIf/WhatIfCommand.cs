@@ -53,7 +53,9 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
         }
 
         (WhatIfArguments arguments, bool isCheckUp) = ApplyDefaults(WhatIfArguments.Of(parsed));
-        _ = SeedList.Of(arguments);
+
+        // Rejects invalid seeds before a file or a cluster is read.
+        SeedList.Of(arguments);
         WhatIfInput input = await ReadAsync(arguments, cancellation);
         WhatIfScenario scenario = input.BuildScenario(arguments);
         if (scenario.HasEvents == isCheckUp)

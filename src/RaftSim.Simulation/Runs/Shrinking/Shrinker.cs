@@ -26,10 +26,6 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
     // Removing decisions may delay the failure a little.
     private static readonly Duration _slack = Duration.Seconds(2);
 
-    // Without one of these repair steps, a cluster may legitimately miss an expectation.
-    private static readonly string[] _repairVerbs =
-        ["restart", "heal", "remove-dead", "mend-link", "free-bulk", "free-disk", "autopilot"];
-
     private string _checker = "";
     private ShrunkRun? _best;
     private ShrunkRun? _last;
@@ -113,8 +109,8 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
         foreach (ScenarioStep step in _best!.Scenario.Steps.Reverse())
         {
             SimScenario without = _best.Scenario with { Steps = [.. _best.Scenario.Steps.Where(other => other != step)] };
-            if (without.Steps.Count < _best.Scenario.Steps.Count && step.Verb is not ("expect" or "add")
-                && !(isExpectation && _repairVerbs.Contains(step.Verb, StringComparer.Ordinal))
+            if (without.Steps.Count < _best.Scenario.Steps.Count && step.IsAction && !step.Has(VerbTraits.AddsServers)
+                && !(isExpectation && step.Has(VerbTraits.Repair))
                 && SimScenario.TryParse(without.ToString(), out _, out _))
             {
                 Try(without, isExpectation ? _best.Result.Violation!.Explanation : null);

@@ -33,7 +33,12 @@ internal sealed class FollowerReplication
     public FollowerReplication(
         AgentProcess process, NomadDisk disk, NomadNetwork network, NomadTimeouts timeouts, int follower, Action<Term> onReply)
     {
-        (_process, _disk, _network, _timeouts, _onReply, _term) = (process, disk, network, timeouts, onReply, disk.Term);
+        _process = process;
+        _disk = disk;
+        _network = network;
+        _timeouts = timeouts;
+        _onReply = onReply;
+        _term = disk.Term;
         Follower = follower;
         LastContact = Now;
         SendIfIdle();

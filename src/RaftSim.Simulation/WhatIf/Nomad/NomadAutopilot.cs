@@ -127,7 +127,8 @@ internal sealed class NomadAutopilot(AgentProcess process, NomadLeadership leade
             }
         }
 
-        (_firstSeen, _firstStateTime) = (firstSeen, state.FirstStateTime);
+        _firstSeen = firstSeen;
+        _firstStateTime = state.FirstStateTime;
         State = state with
         {
             Servers = [.. state.Servers.Select(one => one with { Health = new(one.Health.Healthy, firstSeen[one.Server.Id]) })],

@@ -52,7 +52,8 @@ internal sealed class NomadBackend : SimBackend
             new(_context, _scheduler, [.. Enumerable.Range(0, InitialCount).Select(TagsOf)], _warmUp + scenario.DescribedAt);
         foreach (NomadDisk disk in _disks.OfType<NomadDisk>())
         {
-            (disk.Term, disk.Tip) = (initial.Term, initial.Tip);
+            disk.Term = initial.Term;
+            disk.Tip = initial.Tip;
         }
 
         NomadAgent[] up =

@@ -22,10 +22,18 @@ internal sealed class NomadNetwork(int servers)
     public NomadAgent? AgentOf(int server) => _agents[server];
 
     /// <summary>Connects a server's new agent.</summary>
-    public void Attach(int server, NomadAgent agent) => (_agents[server], _isPoweredOff[server]) = (agent, false);
+    public void Attach(int server, NomadAgent agent)
+    {
+        _agents[server] = agent;
+        _isPoweredOff[server] = false;
+    }
 
     /// <summary>Disconnects a server. Its machine refuses connections, or drops them silently if it is powered off.</summary>
-    public void Detach(int server, bool isPoweredOff) => (_agents[server], _isPoweredOff[server]) = (null, isPoweredOff);
+    public void Detach(int server, bool isPoweredOff)
+    {
+        _agents[server] = null;
+        _isPoweredOff[server] = isPoweredOff;
+    }
 
     /// <summary>Partitions some servers from all others, replacing any earlier partition.</summary>
     public void Split(int[] side)

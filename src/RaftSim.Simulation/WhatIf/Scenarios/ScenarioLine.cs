@@ -61,7 +61,7 @@ internal sealed class ScenarioLine
     }
 
     private static string Normalize(string word) =>
-        Find(_keywords, word) ?? Find(ScenarioVerb.Verbs, word) ?? Find(ScenarioCondition.Names, word) ?? word;
+        Find(_keywords, word) ?? Find(VerbTable.Names, word) ?? Find(ScenarioCondition.Names, word) ?? word;
 
     private static string? Find(ReadOnlySpan<string> keywords, string word)
     {

@@ -19,29 +19,6 @@ internal sealed partial class ScenarioVerb(string[] words, ServerResolver resolv
 
     private static readonly Duration _delayMax = Duration.Seconds(60);
 
-    private static readonly string[] _usages =
-    [
-        "crash WHO... [LOSS]", "kill WHO...", "stop WHO...", "restart WHO...", "wipe WHO...", "isolate WHO...",
-        "pause WHO... TIME", "partition WHO... [| WHO...]", "block FROM TO", "heal", "slow-disk WHO TIMES", "full-disk WHO",
-        "free-disk WHO", "stall-disk WHO TIME", "fail-sync WHO", "rot WHO", "slow-link FROM TO TIMES",
-        "limit-link FROM TO BYTES|none", "stall-bulk FROM TO", "free-bulk FROM TO", "cut-link ONE OTHER", "mend-link ONE OTHER",
-        "flap-link ONE OTHER EVERY TIME", "reset-link ONE OTHER", "readdress WHO...", "swap-addresses ONE OTHER",
-        "update-peers WHO", "copy-disk WHO [in-place]", "end-copies", "transfer WHO TO", "remove WHO GONE",
-        "propose WHO TEXT", "autopilot [WHO] SETTING=VALUE...", "add N [version V] [zone ZONE]",
-        "upgrade WHO... VERSION [TIME]", "delay WHO... [| WHO...] TIME", "remove-dead", "expect CONDITION [within TIME]",
-    ];
-
-    private static readonly string[] _worldOnlyVerbs =
-    [
-        "slow-disk", "full-disk", "free-disk", "stall-disk", "fail-sync", "rot", "slow-link", "limit-link", "stall-bulk",
-        "free-bulk", "reset-link", "readdress", "swap-addresses", "update-peers", "copy-disk", "end-copies",
-    ];
-
-    private static readonly string[] _verbs = [.. _usages.Select(static usage => usage.Split(' ')[0])];
-
-    /// <summary>Every verb.</summary>
-    public static ReadOnlySpan<string> Verbs => _verbs;
-
     /// <summary>Executes the line.</summary>
     public Action<SimBackend> Execute { get; private set; } = _ => { };
 
@@ -53,6 +30,7 @@ internal sealed partial class ScenarioVerb(string[] words, ServerResolver resolv
     /// <summary>Parses the line. Returns the error, or null if the line is valid.</summary>
     public LineError? TryRead() => words switch
     {
+        _ when !VerbTable.Names.Contains(words[0]) => UsageError(),
         ["crash", _, _, ..] when !resolver.CanResolve(words[^1]) && words is not ([.., "any", _] or [.., "any", _, "voters"]) =>
             Crash(words[^1]),
         ["crash", _, ..] => ForEach(words.AsSpan(1), (backend, server) => backend.Crash(server, SimDiskCrash.Any)),
@@ -80,7 +58,8 @@ internal sealed partial class ScenarioVerb(string[] words, ServerResolver resolv
         ["add", _, ..] => Add(),
         ["upgrade", _, _, ..] => Upgrade(),
         ["expect", ..] => Expect(),
-        _ when cluster.Product != Product.RaftSim && _worldOnlyVerbs.Contains(words[0], StringComparer.Ordinal) => NotModelled(),
+        _ when cluster.Product != Product.RaftSim && VerbTable.TraitsOf(words[0]).HasFlag(VerbTraits.RaftSimOnly) =>
+            NotModelled(),
         _ => ReadWorldVerb(),
     };
 
@@ -124,13 +103,9 @@ internal sealed partial class ScenarioVerb(string[] words, ServerResolver resolv
     /// <summary>Returns the exception that ends a run with a failed expectation.</summary>
     public static ViolationException Failure(string reason) => new(Name, reason);
 
-    private LineError UsageError()
-    {
-        int index = Array.IndexOf(_verbs, words[0]);
-        return index < 0
-            ? new($"a verb must be one of: {string.Join(", ", _verbs)}", words[0], _verbs)
-            : new($"must be: {_usages[index]}", words[0]);
-    }
+    private LineError UsageError() => VerbTable.UsageOf(words[0]) is { } usage
+        ? new($"must be: {usage}", words[0])
+        : new($"a verb must be one of: {string.Join(", ", VerbTable.Names)}", words[0], VerbTable.Names.ToArray());
 
     private static void Fail(string reason) => throw Failure(reason);
 

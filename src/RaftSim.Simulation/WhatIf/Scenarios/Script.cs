@@ -183,8 +183,7 @@ internal sealed class Script(SimBackend backend)
     private void Execute(ScenarioStep step)
     {
         backend.Log($"scenario: {step}");
-        RunGuarded(
-            () => step.Execute(backend), step.Text.StartsWith("expect", StringComparison.OrdinalIgnoreCase) ? "" : step.Text);
+        RunGuarded(() => step.Execute(backend), step.IsAction ? step.Text : "");
         backend.Recorder?.EndSuppress();
     }
 

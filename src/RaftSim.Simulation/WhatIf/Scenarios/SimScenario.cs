@@ -86,7 +86,7 @@ public sealed record SimScenario
 
     /// <summary>Whether disks may be lost, corrupted or copied. Then even correct servers can violate an invariant.</summary>
     private bool MayLoseData => IsSwarm || Faults.Kinds.Count > 0
-        || Steps.Any(static step => step.Verb is "wipe" or "rot" or "copy-disk");
+        || Steps.Any(static step => step.Has(VerbTraits.DataLoss));
 
     /// <summary>The number of servers at the end of the run.</summary>
     internal int ServerCount => IsSwarm

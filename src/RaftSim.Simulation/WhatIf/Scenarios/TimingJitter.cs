@@ -21,7 +21,7 @@ internal static class TimingJitter
         foreach (IGrouping<Duration, ScenarioStep> group in scenario.Steps.GroupBy(static step => step.At))
         {
             Duration interval = group.Key - previous;
-            if (interval > Duration.Zero && group.Any(static step => step.Verb is not "expect"))
+            if (interval > Duration.Zero && group.Any(static step => step.IsAction))
             {
                 Duration late = _baseJitter + (interval / 10);
                 Duration early = late < interval / 2 ? late : interval / 2;
