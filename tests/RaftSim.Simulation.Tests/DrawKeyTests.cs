@@ -13,8 +13,8 @@ public sealed class DrawKeyTests
     // The known pairs keep their numbers, because all recorded seeds depend on them.
     private static readonly string[] _known =
     [
-        // The first gap matters only to the first strike of a kind that was requested by name. In such a run, the time of
-        // that strike and its strength are correlated.
+        // The first gap matters only to the first injection of a kind that was requested by name. In such a run, the time of
+        // that injection and its severity are correlated.
         "EventFaultKey.Occasion = InjectionKey.FirstGap",
         "ConfigureKey.LastContact = InjectionKey.FirstGap",
         "CopyKey.IsInPlace = InjectionKey.FirstGap",
@@ -38,7 +38,7 @@ public sealed class DrawKeyTests
         "InjectionKey.Other = SideKey.Size",
         "InjectionKey.Other = SlowKey.Times",
 
-        // An ambush strikes where its occasion is, and never prefers the leader.
+        // An event-triggered fault is injected where its event occurs, and never prefers the leader.
         "EventFaultKey.HasSecond = InjectionKey.PrefersLeader",
     ];
 
@@ -52,7 +52,7 @@ public sealed class DrawKeyTests
 
     // The random order of all servers has all keys from its first one on.
     [Fact]
-    public void No_decision_of_a_strike_has_a_key_of_the_order() =>
+    public void No_decision_of_an_injection_shares_a_key_with_the_server_order() =>
         Assert.Empty(_groups.Where(typeof(InjectionKey).IsAssignableFrom).SelectMany(KeysAfterOrder));
 
     [Fact]

@@ -5,10 +5,10 @@ using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation.Tests;
 
-/// <summary>Shows how to use the simulator, from a first useful run to your own state machine and your own promise.</summary>
+/// <summary>Shows how to use the simulator, from a first useful run to your own state machine and your own invariant.</summary>
 public sealed class SampleTests
 {
-    // A first useful simulation needs only a few lines. All faults strike for a minute, and nothing is lost.
+    // A first useful simulation needs only a few lines. All faults are injected for a minute, and nothing is lost.
     [Fact]
     public void One_line_runs_a_cluster_through_every_fault() =>
         new SimWorld(seed: 42, servers: 5).WithFaults(FaultPlan.All).Run(Duration.Seconds(60)).RequireSuccess();

@@ -8,7 +8,7 @@ public sealed class SimNetworkTests
     private readonly FaultCounts _counts = new();
 
     [Fact]
-    public void A_calm_network_delivers_everything_in_order()
+    public void A_fault_free_network_delivers_everything_in_order()
     {
         SimNetwork network = New(seed: 1);
         SendMany(network, 200);
@@ -17,7 +17,7 @@ public sealed class SimNetworkTests
     }
 
     [Fact]
-    public void The_fate_of_messages_depends_only_on_the_seed()
+    public void Message_delivery_depends_only_on_the_seed()
     {
         List<int> Run(ulong seed)
         {
@@ -173,7 +173,7 @@ public sealed class SimNetworkTests
     }
 
     [Fact]
-    public void Damaged_messages_never_arrive()
+    public void Corrupted_messages_never_arrive()
     {
         SimNetwork network = New(seed: 14);
         network.Options = new LinkOptions { CorruptPerMille = 20 };

@@ -9,7 +9,7 @@ public sealed class SimTransportTests() : SimTransportConformance(encodes: false
 /// <summary>Tests that the simulated network meets the contract of a transport when it encodes messages as bytes.</summary>
 public sealed class EncodingSimTransportTests() : SimTransportConformance(encodes: true);
 
-/// <summary>A calm simulated network with addresses for a few servers.</summary>
+/// <summary>A fault-free simulated network with addresses for a few servers.</summary>
 public abstract class SimTransportConformance : TransportConformance
 {
     private const int Places = 10;

@@ -92,17 +92,17 @@ public sealed class AutopilotCheckerTests
     public void A_removal_of_the_last_server_of_a_zone_is_detected()
     {
         Configure(Members([0, 1], 2));
-        AutopilotState told = Told(StateOf(2), "a", "b", "c");
+        AutopilotState zoned = Told(StateOf(2), "a", "b", "c");
         _isHealthJudged = false;
         Set(Config with { EnableRedundancyZones = true });
         Pass(Timeout * 2, heard: [1]);
-        _state = told;
+        _state = zoned;
         Assert.Contains("the last server of zone c", Caught(_safety, () => Remove(2, Members([0, 1]))), StringComparison.Ordinal);
-        _state = Told(told, "a", "c", "c");
+        _state = Told(zoned, "a", "c", "c");
         Remove(2, Members([0, 1]));
-        _state = Told(told, "a", "", "c");
+        _state = Told(zoned, "a", "", "c");
         Remove(2, Members([0, 1]));
-        _state = told;
+        _state = zoned;
         Set(Config);
         Remove(2, Members([0, 1]));
     }
@@ -123,7 +123,7 @@ public sealed class AutopilotCheckerTests
 
     // No false alarm if an autopilot that has just started promotes a healthy server at once.
     [Fact]
-    public void A_young_autopilot_promotes_at_once()
+    public void A_newly_started_autopilot_promotes_at_once()
     {
         Configure(Members([0, 1], 2));
         Compute(StateOf(2));

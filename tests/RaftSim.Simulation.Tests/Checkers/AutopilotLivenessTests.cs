@@ -118,7 +118,7 @@ public sealed class AutopilotLivenessTests
     [Theory]
     [InlineData(0, true)]
     [InlineData(95, false)]
-    public void A_vote_that_is_given_at_once_counts_as_judged(int sinceSeconds, bool isDue)
+    public void A_vote_that_is_given_at_once_counts_as_checked(int sinceSeconds, bool isDue)
     {
         Have(0, new Part(Votes: true));
         Configure(Members([0], 1));
@@ -149,7 +149,7 @@ public sealed class AutopilotLivenessTests
     [Theory]
     [InlineData(EventAction.Promote)]
     [InlineData(EventAction.Demote)]
-    public void A_vote_that_is_refused_again_and_again_is_no_fault_of_autopilot(EventAction action)
+    public void A_promotion_that_Raft_keeps_refusing_is_no_violation(EventAction action)
     {
         Have(0, new Part(Votes: true));
         Have(1, new Part());
@@ -167,7 +167,7 @@ public sealed class AutopilotLivenessTests
     // No false alarm if newer servers wait in an upgrade until there are enough of them. Then their votes are
     // due. If upgrades are disabled, they are due at once.
     [Fact]
-    public void Newer_servers_are_owed_votes_when_there_are_enough()
+    public void Newer_servers_must_be_promoted_when_there_are_enough()
     {
         Have(0, new Part(Votes: true));
         Have(1, new Part(Votes: true));

@@ -52,7 +52,7 @@ public sealed class CallersAnsweredTests
     // A write that was lost with its leader counts as checked whatever reply its caller gets. One that the leader
     // answered does not.
     [Fact]
-    public void Any_answer_after_a_lost_leader_counts_as_judged()
+    public void Any_answer_after_a_lost_leader_counts_as_checked()
     {
         ProposeRequest answered = Forward(term: 3);
         ProposeRequest lost = Forward(term: 3);

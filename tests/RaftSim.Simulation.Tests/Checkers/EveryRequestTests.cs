@@ -3,14 +3,14 @@ using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation.Tests.Checkers;
 
-/// <summary>Tests that default worlds send every kind of request, and that a checker judges its replies.</summary>
+/// <summary>Tests that default worlds send every kind of request, and that a checker verifies its replies.</summary>
 public sealed class EveryRequestTests
 {
     private const ulong SeedsMax = 300;
 
-    // Every type of request has a row, and every judge of a row watches default worlds.
+    // Every type of request has a row, and every checker of a row runs in default worlds.
     [Fact]
-    public void Every_type_of_request_has_a_judge()
+    public void Every_type_of_request_has_a_checker()
     {
         IEnumerable<string> types = typeof(ServerRequest).Assembly.GetTypes()
             .Where(type => type.IsSubclassOf(typeof(ServerRequest)) && !type.IsAbstract).Select(type => type.Name);
@@ -21,11 +21,11 @@ public sealed class EveryRequestTests
         Assert.All(RequestKinds.All, kind => Assert.Subset(checkers, kind.CheckerNames.ToHashSet()));
     }
 
-    // In a few default worlds, leaders and followers receive each kind and serve it, and all of its judges compare
+    // In a few default worlds, leaders and followers receive each kind and serve it, and all of its checkers compare
     // something. A kind that names a server or a session is refused, too.
     [Fact]
     [Extended]
-    public void Default_worlds_send_and_judge_every_kind()
+    public void Default_worlds_send_and_check_every_kind()
     {
         Dictionary<string, RequestCoverage> missing = RequestKinds.All.ToDictionary(kind => kind.Name, Required);
         for (ulong seed = 1; seed <= SeedsMax && missing.Values.Any(use => use != RequestCoverage.None); seed++)

@@ -88,7 +88,7 @@ public sealed class ExpectedChangeTests
     }
 
     [Fact]
-    public void A_server_is_judged_by_its_custom_version()
+    public void A_server_is_classified_by_its_custom_version()
     {
         ServerMetadata[] servers = [Of(0, custom: "1.0"), Of(1, version: "0.5", custom: "1.1")];
         AutopilotConfig custom = AutopilotConfig.Default with { EnableCustomUpgrades = true };

@@ -4,7 +4,7 @@ using RaftSim.Simulation.Tests.Worlds;
 
 namespace RaftSim.Simulation.Tests.Checkers;
 
-/// <summary>Tests the judges of replies: a calm world in which a reply is replaced by a false one must fail.</summary>
+/// <summary>Tests the reply checkers: a fault-free world in which a reply is replaced by a false one must fail.</summary>
 public sealed class FalseAnswerTests
 {
     private static readonly ServerAddress _nowhere = new("nowhere:1");

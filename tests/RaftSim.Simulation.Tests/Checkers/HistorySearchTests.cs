@@ -121,7 +121,7 @@ public sealed class HistorySearchTests
     }
 
     [Fact]
-    public void An_answer_before_its_question_is_refused() => Assert.Throws<ArgumentException>(
+    public void A_response_before_its_invocation_is_refused() => Assert.Throws<ArgumentException>(
         () => HistorySearch.Judge(Register, [new(new('w', 1), 10, 9)]));
 
     [Fact]
@@ -185,7 +185,14 @@ public sealed class HistorySearchTests
             if (i == corrupted)
             {
                 // Corrupts the result, or the state that later operations see.
-                (result, state) = prng.Chance(1, 2) ? (result ^ 1, state) : (result, state ^ 1);
+                if (prng.Chance(1, 2))
+                {
+                    result ^= 1;
+                }
+                else
+                {
+                    state ^= 1;
+                }
             }
 
             now += Below(prng, 3);

@@ -5,7 +5,7 @@ using RaftSim.Raft;
 namespace RaftSim.Simulation.Tests.Checkers;
 
 /// <summary>
-/// Tests that checkers have their own logic. A checker that called the code it checks would share its mistakes.
+/// Tests that checkers have their own logic. A checker that called the code it checks would share its bugs.
 /// </summary>
 public sealed class IndependentCheckerTests
 {

@@ -3,7 +3,7 @@ using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation.Tests.Checkers;
 
-/// <summary>Tests the checkers of what a leader must not put off or leave out.</summary>
+/// <summary>Tests the checkers that require a leader to step down in time, and to confirm reads with a quorum.</summary>
 public sealed class LeaderDutiesTests
 {
     // A leader that outlasts the timeout without a majority, or with a hanging disk, is detected. The checker is given a
@@ -11,7 +11,7 @@ public sealed class LeaderDutiesTests
     [Theory]
     [InlineData(true, "no majority has responded to it")]
     [InlineData(false, "its disk has not moved")]
-    public void A_leader_that_resigns_too_late_is_detected(bool isCutOff, string why)
+    public void A_leader_that_steps_down_too_late_is_detected(bool isCutOff, string why)
     {
         SimWorld? world = null;
         StepDownChecker impatient = new(_ => new MonoTime(world!.Now.Nanos), _ => Duration.Milliseconds(300));
@@ -35,7 +35,7 @@ public sealed class LeaderDutiesTests
 
     // A query must not be answered before a second of three voters has sent something.
     [Fact]
-    public void A_read_that_no_majority_has_vouched_for_is_detected()
+    public void A_read_that_no_majority_has_confirmed_is_detected()
     {
         SimWorld world = Led();
         int leader = world.Leader!.Value;

@@ -6,7 +6,7 @@ using static RaftSim.Simulation.Tests.Checkers.Forge;
 
 namespace RaftSim.Simulation.Tests.Checkers;
 
-/// <summary>Tests that servers take the steps that are due. The election timeout is one second here.</summary>
+/// <summary>Tests the liveness checkers of votes, commits and responses. The election timeout is one second here.</summary>
 public sealed class OwedStepsTests
 {
     private static readonly DiskId Own = new(1, 0);
@@ -84,7 +84,7 @@ public sealed class OwedStepsTests
 
     // No false alarm if a leader writes an entry in the step in which it is asked for its vote, so that its log is newer.
     [Fact]
-    public void A_leader_that_writes_before_it_is_asked_owes_no_vote()
+    public void A_leader_that_writes_before_it_is_asked_need_not_vote()
     {
         VoteLiveness checker = new(_ => _now, _ => Duration.Seconds(1), _ => false);
         checker.Observe(_server.Say(term: 3, role: RaftRole.Leader, configuration: Members([0, 1, 2]), append: [Entry(1, 3)]));
@@ -96,7 +96,7 @@ public sealed class OwedStepsTests
 
     // No false alarm if a request arrives late, from an address that the candidate is known to have left.
     [Fact]
-    public void A_request_from_a_former_address_is_owed_no_vote()
+    public void A_request_from_a_former_address_need_not_get_a_vote()
     {
         VoteLiveness checker = new(_ => _now, _ => Duration.Seconds(1), _ => false);
         checker.Observe(_server.Say(term: 3, configuration: Members([0, 1, 2]), append: [Entry(1, 3)]));
@@ -182,12 +182,12 @@ public sealed class OwedStepsTests
         }
     }
 
-    // A follower owes no answer to an Append if the leader shows later that it knows the follower's log. The network may
+    // A follower need not answer an Append if the leader shows later that it knows the follower's log. The network may
     // have refused the answer, and the leader asks again only if it needs one.
     [Theory]
     [InlineData(4, false)]
     [InlineData(5, true)]
-    public void An_answer_that_the_leader_no_longer_needs_is_not_owed(ulong known, bool isSettled)
+    public void An_answer_that_the_leader_no_longer_needs_is_not_expected(ulong known, bool isSettled)
     {
         ServerObservation seen = _server.Say(term: 3, configuration: Members([0, 1, 2]));
         _replies.Observe(Otherwise(seen, seen.Now with { Leader = new("id1") }));

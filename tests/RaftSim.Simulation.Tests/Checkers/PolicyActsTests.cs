@@ -134,8 +134,8 @@ public sealed class PolicyActsTests
     public void A_second_voter_of_a_zone_may_go_while_an_upgrade_waits()
     {
         Meet(1, 2, 3, 4, 5);
-        (_zones[0], _zones[1], _zones[2], _zones[3]) = ("a", "a", "b", "c");
-        (_zones[4], _zones[5], _versions[4], _versions[5]) = ("a", "b", "2.0", "2.0");
+        SetZones("a", "a", "b", "c", "a", "b");
+        _versions[4] = _versions[5] = "2.0";
         Set(AutopilotConfig.Default with { EnableRedundancyZones = true });
         Configure(Members([0, 1, 2, 3], 4, 5));
         Show([0, 1, 2, 3, 4, 5]);
@@ -148,8 +148,8 @@ public sealed class PolicyActsTests
     public void A_second_newer_voter_of_a_zone_may_go_in_an_upgrade()
     {
         Meet(1, 2, 3, 4, 5);
-        (_zones[0], _zones[1], _zones[2], _zones[3], _zones[4], _zones[5]) = ("", "a", "b", "c", "a", "");
-        (_versions[1], _versions[2], _versions[3], _versions[4]) = ("2.0", "2.0", "2.0", "2.0");
+        SetZones("", "a", "b", "c", "a", "");
+        _versions[1] = _versions[2] = _versions[3] = _versions[4] = "2.0";
         Set(AutopilotConfig.Default with { EnableRedundancyZones = true });
         Configure(Members([0, 1, 2, 3, 4], 5));
         Show([0, 1, 2, 3, 4, 5]);
@@ -160,7 +160,7 @@ public sealed class PolicyActsTests
     public void A_move_within_zones_that_costs_too_much_is_detected()
     {
         Meet(1, 2, 3);
-        (_zones[0], _zones[1], _zones[2], _zones[3]) = ("a", "b", "c", "c");
+        SetZones("a", "b", "c", "c");
         Set(AutopilotConfig.Default with { EnableRedundancyZones = true });
         Configure(Members([0, 1, 2, 3]));
         Show([0, 1, 2, 3]);
@@ -175,7 +175,7 @@ public sealed class PolicyActsTests
     public void Servers_of_unknown_zones_are_expected_to_add_no_votes()
     {
         Meet(1, 2, 3, 4, 5, 6);
-        (_zones[0], _zones[1], _zones[2], _zones[3]) = ("a", "a", "b", "b");
+        SetZones("a", "a", "b", "b");
         _versions[4] = _versions[5] = _versions[6] = "";
         Set(AutopilotConfig.Default with { EnableRedundancyZones = true });
         Configure(Members([0, 1, 2, 3, 4], 5, 6));
@@ -193,6 +193,14 @@ public sealed class PolicyActsTests
         Show([0, 1, 2, 3]);
         Pass(Timeout * 2, 1, 3);
         Act(EventAction.Demote, 2, Members([0, 1], 2, 3));
+    }
+
+    private void SetZones(params string[] zones)
+    {
+        for (int server = 0; server < zones.Length; server++)
+        {
+            _zones[server] = zones[server];
+        }
     }
 
     private void Meet(params int[] servers)
@@ -277,7 +285,7 @@ public sealed class PolicyActsTests
     public void A_zone_that_loses_its_voter_is_detected(string zone, bool hasZones, bool isWrong)
     {
         Meet(1, 2, 3);
-        (_zones[0], _zones[1], _zones[2], _zones[3]) = ("a", zone, "c", "c");
+        SetZones("a", zone, "c", "c");
         Set(AutopilotConfig.Default with { EnableRedundancyZones = hasZones });
         Configure(Members([0, 1, 2], 3));
         Show([0, 1, 2, 3]);
@@ -312,7 +320,7 @@ public sealed class PolicyActsTests
     {
         _judges = [_replaced];
         Meet(1, 2, 3);
-        (_zones[0], _zones[1], _zones[2], _zones[3]) = ("a", "b", "c", "a");
+        SetZones("a", "b", "c", "a");
         Set(AutopilotConfig.Default with { EnableRedundancyZones = true });
         Assert.Contains("no lost zone", Caught(_replaced, () => Promote()), StringComparison.Ordinal);
         Promote(unhealthy: 2);
@@ -355,7 +363,7 @@ public sealed class PolicyActsTests
     {
         _judges = [_order];
         Meet(1, 2, 3, 4);
-        (_zones[0], _zones[1], _zones[2], _zones[3], _zones[4]) = ("a", "b", "c", "d", "b");
+        SetZones("a", "b", "c", "d", "b");
         Set(AutopilotConfig.Default with { EnableRedundancyZones = true });
         int[] voters = [.. Enumerable.Range(0, count)];
         Configure(Members(voters, 4));
@@ -445,9 +453,9 @@ public sealed class PolicyActsTests
         _settings.Observe(observation);
         _registry.Observe(observation);
         _model.Observe(observation);
-        foreach (IChecker judge in _judges)
+        foreach (IChecker checker in _judges)
         {
-            judge.Observe(observation);
+            checker.Observe(observation);
         }
     }
 }

@@ -5,7 +5,7 @@ using static RaftSim.Simulation.Tests.Checkers.Forge;
 
 namespace RaftSim.Simulation.Tests.Checkers;
 
-/// <summary>Tests that a server still keeps its promises after a crash.</summary>
+/// <summary>Tests that a server's votes, term and acknowledged entries survive a crash.</summary>
 public sealed class PromisesKeptTests
 {
     private static readonly DiskId Disk = new(1, 0);

@@ -4,7 +4,7 @@ using static RaftSim.Simulation.Tests.Checkers.Forge;
 
 namespace RaftSim.Simulation.Tests.Checkers;
 
-// A checker that cannot fail is worthless, so each one gets a run that breaks its promise and one that does not.
+// A checker that cannot fail is worthless, so each one gets a run that breaks its invariant and one that does not.
 public sealed class RaftCheckerTests
 {
     // Two leaders in one term are detected, even if the first one has long stepped down (dissertation §3.2,

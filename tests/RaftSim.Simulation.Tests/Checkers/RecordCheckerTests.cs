@@ -5,7 +5,7 @@ using static RaftSim.Simulation.Tests.Checkers.Forge;
 
 namespace RaftSim.Simulation.Tests.Checkers;
 
-/// <summary>Tests the checkers of records and tokens with forged replies, after one of two tokens was deleted.</summary>
+/// <summary>Tests the checkers of ACL records and tokens with forged replies, after one of two tokens was deleted.</summary>
 public sealed class RecordCheckerTests
 {
     private readonly SimWorld _world = new(seed: 1);
@@ -78,9 +78,9 @@ public sealed class RecordCheckerTests
         Caught(_records, () => _records.Replied(new(_leader, write, new ErrorReply(ServerErrorKind.Refused, "no"))));
     }
 
-    // The records of a server are compared with the log, even if no caller reads them.
+    // The ACL records of a server are compared with the log, even if no caller reads them.
     [Fact]
-    public void A_server_with_other_records_is_detected()
+    public void A_server_with_other_ACL_records_is_detected()
     {
         _world.Node(_leader).State.Records.Restore(_before.Records!, _after.Index);
         SimulationFailedException failure = Assert.Throws<SimulationFailedException>(_world.RequireLogs);

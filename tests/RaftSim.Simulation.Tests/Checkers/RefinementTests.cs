@@ -195,10 +195,10 @@ public sealed class RefinementTests
     [Theory]
     [InlineData(3, 3, 5)]
     [InlineData(9, 4, 5)]
-    public void A_follower_that_commits_too_much_is_detected(ulong told, ulong allowed, ulong commit)
+    public void A_follower_that_commits_too_much_is_detected(ulong leaderCommit, ulong allowed, ulong commit)
     {
         RefinementScene scene = Follower(0, 1, 2, 2, 2, 2);
-        scene.Hear(RaftMessageKind.Append, 3, index: 3, logTerm: 2, commit: told, entries: [Entry(4, 2)]);
+        scene.Hear(RaftMessageKind.Append, 3, index: 3, logTerm: 2, commit: leaderCommit, entries: [Entry(4, 2)]);
         scene.Objects($"may do so only up to {allowed}", () => scene.Say(commit: commit));
     }
 

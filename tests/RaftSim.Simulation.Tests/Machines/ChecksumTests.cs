@@ -6,7 +6,7 @@ using RaftSim.Simulation.Tests.Worlds;
 
 namespace RaftSim.Simulation.Tests.Machines;
 
-/// <summary>Tests that servers find a state that differs, and report no other.</summary>
+/// <summary>Tests that servers detect divergence, and raise no false alarm.</summary>
 public sealed class ChecksumTests
 {
     private static readonly Duration _minute = Duration.Seconds(60);
@@ -16,7 +16,7 @@ public sealed class ChecksumTests
     [InlineData(true, false, false)]
     [InlineData(false, true, false)]
     [InlineData(false, false, true)]
-    public void A_server_that_differs_is_named(bool hasChecksum, bool isLeader, bool isBusy)
+    public void A_diverged_server_is_named(bool hasChecksum, bool isLeader, bool isBusy)
     {
         SimWorld world = Start(3, hasChecksum);
         int wrong = (world.Leader!.Value + (isLeader ? 0 : 1)) % 3;
@@ -73,7 +73,7 @@ public sealed class ChecksumTests
     }
 
     [Fact]
-    public void A_leader_that_differs_keeps_its_state_to_itself()
+    public void A_diverged_leader_keeps_its_state_to_itself()
     {
         SimWorld world = Start(3, hasChecksum: true);
         int wrong = world.Leader!.Value;
@@ -88,7 +88,7 @@ public sealed class ChecksumTests
     }
 
     [Fact]
-    public void A_leader_that_differs_sends_no_snapshot()
+    public void A_diverged_leader_sends_no_snapshot()
     {
         SimWorld world = Start(5, hasChecksum: true, static (_, options) =>
             options with { SnapshotEntries = 5, TrailingEntries = 0, ReconciliationEnabled = false });
@@ -112,7 +112,7 @@ public sealed class ChecksumTests
     [Theory]
     [InlineData(2)]
     [InlineData(3)]
-    public void A_tie_names_all(int servers)
+    public void A_tie_reports_all_servers(int servers)
     {
         SimWorld world = Start(servers, hasChecksum: true);
         for (int server = 1; server < servers; server++)
@@ -127,7 +127,7 @@ public sealed class ChecksumTests
     }
 
     [Fact]
-    public void An_absent_server_gets_no_other_blamed()
+    public void An_absent_server_causes_no_false_report()
     {
         SimWorld world = new(1, 3, new SimOptions
         {
@@ -164,7 +164,7 @@ public sealed class ChecksumTests
         Assert.NotEqual(0, found);
     }
 
-    // The checker finds a difference that is not reported. Here it shows in no answer, because no command follows.
+    // The checker finds a divergence that is not reported. Here it shows in no answer, because no command follows.
     [Fact]
     public void A_missing_report_is_found()
     {
@@ -177,7 +177,7 @@ public sealed class ChecksumTests
     [Theory]
     [InlineData(true, "server 1 is reported")]
     [InlineData(false, "servers 0 and 1 have different checksums")]
-    public void An_unexpected_difference_is_found(bool waits, string text)
+    public void An_unexpected_divergence_is_found(bool waits, string text)
     {
         SimWorld world = Start(3, hasChecksum: true);
         ((DriftingMachine)world.StateMachine(1)).Drift();

@@ -4,7 +4,7 @@ using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation.Tests.Machines;
 
-/// <summary>Tests the way out of a command at which every state machine throws.</summary>
+/// <summary>Tests the skipping of a command at which every state machine throws.</summary>
 public sealed class FatalCommandTests
 {
     private const int WaitingMax = 8;

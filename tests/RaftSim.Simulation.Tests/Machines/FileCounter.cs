@@ -56,7 +56,8 @@ internal sealed class FileCounter(Storing storing) : IDiskStateMachine
 
     public void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
     {
-        (Count, Applied) = (Count + 1, Applied + 1);
+        Count++;
+        Applied++;
         Query(default, result);
         if (storing == Storing.AtEveryCommand)
         {

@@ -11,7 +11,7 @@ public sealed class LeaderJobTests
     private static readonly Duration _soon = Duration.Seconds(10);
 
     [Fact]
-    public void Jobs_keep_their_promises_under_all_faults()
+    public void Jobs_keep_their_invariants_under_all_faults()
     {
         for (int seed = 1; seed <= Repeats.Of(4, 400); seed++)
         {
@@ -33,9 +33,9 @@ public sealed class LeaderJobTests
         Assert.True(NextNumber(world, other => other != leader) > number);
     }
 
-    // A pause that is too short for an election still ends the job, and the next run in that term has a new number.
+    // A pause that is too short for an election still ends the job, and the next run in that term has a new fencing token.
     [Fact]
-    public void A_doubt_ends_the_run_but_not_the_term()
+    public void A_short_pause_ends_the_job_but_not_the_term()
     {
         (SimWorld world, int leader, ulong number) = Running();
         Term term = world.Status(leader).Term;
@@ -53,7 +53,7 @@ public sealed class LeaderJobTests
         Assert.False(world.RunUntil(() => world.Checkers.Jobs!.FencingTokenOf(leader) != number, Duration.Seconds(5)));
     }
 
-    // The command of a paused job is applied after those of its successor, so a state machine has to check the number.
+    // The command of a paused job is applied after those of its successor, so a state machine has to check the fencing token.
     [Fact]
     public void A_paused_job_acts_after_its_successor()
     {

@@ -3,7 +3,7 @@ using RaftSim.Simulation.Shrinking;
 
 namespace RaftSim.Simulation.Tests.Machines;
 
-/// <summary>Tests that mistakes in state machines and their workloads end a run with a message that explains them.</summary>
+/// <summary>Tests that bugs in state machines and their workloads end a run with a message that explains them.</summary>
 public sealed class OwnMachineTests
 {
     private static readonly Duration Span = Duration.Seconds(20);
@@ -11,7 +11,7 @@ public sealed class OwnMachineTests
         random => Encoding.UTF8.GetBytes($"set k{random.Below(10)} {random.Below(1_000)}"),
         random => Encoding.UTF8.GetBytes($"k{random.Below(10)}"));
 
-    // A mistake in the state machine is found even in a calm world, where no server restarts, and the message
+    // A bug in the state machine is found even in a fault-free world, where no server restarts, and the message
     // names its cause.
     [Theory]
     [InlineData(Mistake.SnapshotLacksKey, "same-answers", "responds to the query \"k7\" with \"\"")]
@@ -22,9 +22,9 @@ public sealed class OwnMachineTests
     [InlineData(Mistake.CountsQueries, "same-answers", "earlier queries")]
     [InlineData(Mistake.Throws, "no-exceptions", "keys end at k6")]
     [InlineData(Mistake.AnswersNothing, "workload", "ask another one")]
-    public void A_mistake_is_found_and_its_cause_is_reported(Mistake mistake, string checker, string words)
+    public void A_bug_is_found_and_its_cause_is_reported(Mistake bug, string checker, string words)
     {
-        Violation violation = Assert.IsType<Violation>(WorldOf(mistake).Run(Span).Violation);
+        Violation violation = Assert.IsType<Violation>(WorldOf(bug).Run(Span).Violation);
         Assert.Equal(checker, violation.Checker);
         Assert.Contains(words, violation.Explanation, StringComparison.Ordinal);
         Assert.Null(WorldOf(Mistake.None).Run(Span).Violation);
@@ -133,12 +133,12 @@ public sealed class OwnMachineTests
         Assert.DoesNotContain(shrunk!.Decisions, entry => entry.Decision.Kind == DecisionKind.Strike);
     }
 
-    private static SimWorld WorldOf(Mistake mistake) => new(seed: 31, servers: 3, OptionsOf(mistake));
+    private static SimWorld WorldOf(Mistake bug) => new(seed: 31, servers: 3, OptionsOf(bug));
 
-    private static SimOptions OptionsOf(Mistake mistake)
+    private static SimOptions OptionsOf(Mistake bug)
     {
         TickingClock clock = new();
-        return new SimOptions { StateMachine = () => new Store(mistake, clock), Workload = Work };
+        return new SimOptions { StateMachine = () => new Store(bug, clock), Workload = Work };
     }
 
     // Shows a later time at each reading, like the clock of a machine.

@@ -26,7 +26,7 @@ public sealed class ServiceCheckTests
     }
 
     [Fact]
-    public void An_own_state_machine_is_left_alone() => Assert.All(Enumerable.Range(1, 30), static seed =>
+    public void A_custom_state_machine_is_left_alone() => Assert.All(Enumerable.Range(1, 30), static seed =>
     {
         SimWorld world = SimWorld.Swarm((ulong)seed, static options => options with { StateMachine = () => new TallyMachine() });
         Assert.True(world.Options is { LeaderJob: null, FatalCommand: null });
@@ -45,7 +45,7 @@ public sealed class ServiceCheckTests
         check.Run();
         Assert.True(check.HasJudged);
 
-        // Checksums travel with autopilot's questions.
+        // Checksums travel with autopilot's stats requests.
         SimWorld broken = Start(name, TallyFeatures.Checksum, Duration.Seconds(name is "checksums" ? 100 : 2));
         Assert.Throws<SimulationFailedException>(broken.Checkers.Find<ServiceCheck>()!.Run);
         Assert.Equal(name, broken.Result.Violation?.Checker);
@@ -53,7 +53,7 @@ public sealed class ServiceCheckTests
 
     // A server that has become a follower may apply a command after it has passed on the reply.
     [Fact]
-    public void A_flood_allows_for_a_new_leader()
+    public void The_event_buffer_check_tolerates_a_leader_change()
     {
         SimWorld world = Start("watches", TallyFeatures.Events, Duration.Seconds(2));
         int follower = world.Next(world.AwaitLeader());

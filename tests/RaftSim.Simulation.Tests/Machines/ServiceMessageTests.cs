@@ -4,7 +4,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Tests.Machines;
 
-/// <summary>Tests what the author of a job queue is shown.</summary>
+/// <summary>Tests the failure messages of a service test, with a job queue as the service.</summary>
 public sealed class ServiceMessageTests
 {
     private static readonly Workload _jobs = Workload.Of(random => [(byte)random.Below(20)]);
@@ -12,7 +12,7 @@ public sealed class ServiceMessageTests
     [Theory]
     [InlineData(true, "Possible causes: the snapshot lacks a part of the state, such as a field")]
     [InlineData(false, "order of a Dictionary")]
-    public void A_difference_after_a_restore_names_its_causes(bool lacksField, string cause)
+    public void A_divergence_after_a_restore_names_its_causes(bool lacksField, string cause)
     {
         ServiceTest<Jobs> test = new(() => new Jobs { LacksField = lacksField, UsesOrder = !lacksField }, _jobs);
         string message = Assert.Throws<SimulationFailedException>(() => test.Run(seeds: 5)).Message;
@@ -21,7 +21,7 @@ public sealed class ServiceMessageTests
     }
 
     [Fact]
-    public void A_difference_between_versions_names_them() => Assert.Contains(
+    public void A_divergence_between_versions_names_them() => Assert.Contains(
         "One result is from First with CodeVersion 0, and one from Second with CodeVersion 2. Possible causes: the versions",
         Assert.Throws<SimulationFailedException>(() => Upgrade(addsField: true).Run(seeds: 5)).Message, StringComparison.Ordinal);
 
@@ -39,7 +39,11 @@ public sealed class ServiceMessageTests
         Assert.Matches(@"^2 worlds, 0 failed, .* of virtual time\ncommands: \d+ acknowledged", result.ToString());
         Assert.Matches(@"\nfaults: [a-z-]+ \d+", result.ToString());
 
-        bool Note(string invariant, Jobs machine) => judged.Add($"{invariant} {machine.GetType().Name}") || judged.Count > 0;
+        bool Note(string invariant, Jobs machine)
+        {
+            judged.Add($"{invariant} {machine.GetType().Name}");
+            return true;
+        }
     }
 
     private static ServiceTest<First> Upgrade(bool addsField) => new(() => new First(), _jobs)
@@ -61,7 +65,11 @@ public sealed class ServiceMessageTests
 
         public override void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
         {
-            _ = _open.Add(entry.Payload.Span[0]) || _open.Remove(entry.Payload.Span[0]);
+            if (!_open.Add(entry.Payload.Span[0]))
+            {
+                _open.Remove(entry.Payload.Span[0]);
+            }
+
             int next = UsesOrder ? _open.FirstOrDefault() : _open.DefaultIfEmpty().Min();
             result.Write(JsonSerializer.SerializeToUtf8Bytes<int[]>(AddsField ? [next, ++_commands, 0] : [next, ++_commands]));
         }
@@ -72,7 +80,8 @@ public sealed class ServiceMessageTests
         protected override void Load(ReadOnlyMemory<byte> state)
         {
             int[] saved = JsonSerializer.Deserialize<int[]>(state.Span)!;
-            (_commands, _open) = (saved[0], [.. saved[1..]]);
+            _commands = saved[0];
+            _open = [.. saved[1..]];
         }
     }
 

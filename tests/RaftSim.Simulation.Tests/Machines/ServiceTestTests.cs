@@ -33,9 +33,9 @@ public sealed class ServiceTestTests
     [Theory]
     [InlineData(Mistake.WallClock, FaultKind.ClockJump, "lease-lasts", "has a wall clock that jumps")]
     [InlineData(Mistake.CountedFence, FaultKind.Restore, "fence-grows", "an operator restores an archive")]
-    public void A_mistake_is_found_and_shrunk(Mistake mistake, FaultKind fault, string invariant, string cause)
+    public void A_bug_is_found_and_shrunk(Mistake bug, FaultKind fault, string invariant, string cause)
     {
-        ServiceTest<Lock> test = TestOf(mistake, FaultPlan.Of(fault));
+        ServiceTest<Lock> test = TestOf(bug, FaultPlan.Of(fault));
 
         SimulationFailedException failure = Assert.Throws<SimulationFailedException>(() => test.Run(seeds: 20));
 
@@ -91,7 +91,7 @@ public sealed class ServiceTestTests
     }
 
     [Fact]
-    public void A_failure_that_does_not_return_is_reported()
+    public void A_failure_that_does_not_reproduce_is_reported()
     {
         int calls = 0;
         ServiceTest<Lock> test = Calm().Always("fickle", (_, _) => calls++ > 0);
@@ -122,8 +122,8 @@ public sealed class ServiceTestTests
     private static ServiceTest<Lock> Calm() =>
         new(() => new Lock(Mistake.None), _takes) { Faults = FaultPlan.None, Duration = Duration.Seconds(8) };
 
-    private static ServiceTest<Lock> TestOf(Mistake mistake, FaultPlan? faults = null) =>
-        new ServiceTest<Lock>(() => new Lock(mistake), _takes) { Faults = faults ?? FaultPlan.All }
+    private static ServiceTest<Lock> TestOf(Mistake bug, FaultPlan? faults = null) =>
+        new ServiceTest<Lock>(() => new Lock(bug), _takes) { Faults = faults ?? FaultPlan.All }
             .Always("sees-its-entry", (machine, entry) => machine.Last == entry.Index)
             .InOrder("fence-grows", Granted, (earlier, later) => FenceOf(later) > FenceOf(earlier))
             .InOrder(
@@ -135,7 +135,7 @@ public sealed class ServiceTestTests
 
     private static ulong FenceOf(SimCommand command) => ulong.Parse(command.AnswerText, CultureInfo.InvariantCulture);
 
-    private sealed class Lock(Mistake mistake) : SimpleStateMachine
+    private sealed class Lock(Mistake bug) : SimpleStateMachine
     {
         private long _end;
 
@@ -146,12 +146,12 @@ public sealed class ServiceTestTests
         public override void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
         {
             Last = entry.Index;
-            long now = mistake == Mistake.WallClock ? entry.Time.ToDateTimeOffset().Ticks : entry.ClusterTime.Ticks;
+            long now = bug == Mistake.WallClock ? entry.Time.ToDateTimeOffset().Ticks : entry.ClusterTime.Ticks;
             if (now >= _end)
             {
                 _end = now + _lease.Ticks;
                 Grants++;
-                result.Write(Encoding.UTF8.GetBytes(mistake == Mistake.CountedFence ? $"{Grants}" : $"{entry.Index}"));
+                result.Write(Encoding.UTF8.GetBytes(bug == Mistake.CountedFence ? $"{Grants}" : $"{entry.Index}"));
             }
         }
 
@@ -161,7 +161,8 @@ public sealed class ServiceTestTests
         protected override void Load(ReadOnlyMemory<byte> state)
         {
             long[] saved = JsonSerializer.Deserialize<long[]>(state.Span)!;
-            (_end, Grants) = (saved[0], saved[1]);
+            _end = saved[0];
+            Grants = saved[1];
         }
     }
 

@@ -15,7 +15,7 @@ public sealed class StateOnDiskTests
     [Theory]
     [InlineData(0)]
     [InlineData(1_500)]
-    public void Servers_keep_their_promises_under_all_faults(int syncMillis)
+    public void Servers_keep_their_invariants_under_all_faults(int syncMillis)
     {
         SimulationResult[] results =
         [
@@ -146,7 +146,7 @@ public sealed class StateOnDiskTests
     [Theory]
     [InlineData(Storing.AtEveryCommand, "must be stored in one transaction")]
     [InlineData(Storing.OneCallLate, "although its state was durable")]
-    public void A_mistake_is_found(Storing storing, string explanation) => RequireFound(storing, explanation);
+    public void A_persistence_bug_is_found(Storing storing, string explanation) => RequireFound(storing, explanation);
 
     // A crash between the changes of two files is found where the system reports their order.
     [FactOn(Systems.Linux)]
@@ -189,7 +189,7 @@ public sealed class StateOnDiskTests
         })
         .Run(Duration.Seconds(30)).RequireSuccess());
 
-    // The other features of services keep their promises with a state on disk, under all faults. In seed 11, a
+    // The other features of services keep their invariants with a state on disk, under all faults. In seed 11, a
     // follower needs a snapshot while the leader waits for a skip.
     [Theory]
     [InlineData("wakes and watches", 1)]

@@ -4,10 +4,10 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Tests.Machines;
 
-/// <summary>The mistakes that a state machine can have.</summary>
+/// <summary>The bugs that a state machine can have.</summary>
 public enum Mistake
 {
-    /// <summary>No mistake.</summary>
+    /// <summary>No bug.</summary>
     None,
 
     /// <summary>A snapshot lacks the key <c>k7</c>.</summary>
@@ -35,8 +35,8 @@ public enum Mistake
     AnswersNothing,
 }
 
-/// <summary>A small store that contains one mistake. A command is <c>set KEY VALUE</c>, and a query is a key.</summary>
-internal sealed class Store(Mistake mistake, TimeProvider clock) : IStateMachine
+/// <summary>A small store that contains one bug. A command is <c>set KEY VALUE</c>, and a query is a key.</summary>
+internal sealed class Store(Mistake bug, TimeProvider clock) : IStateMachine
 {
     private readonly SortedDictionary<string, string> _answers = new(StringComparer.Ordinal);
     private SortedDictionary<string, string> _values = new(StringComparer.Ordinal);
@@ -47,18 +47,18 @@ internal sealed class Store(Mistake mistake, TimeProvider clock) : IStateMachine
     public void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
     {
         string[] words = Encoding.UTF8.GetString(entry.Payload.Span).Split(' ');
-        if (mistake == Mistake.Throws && words[1] == "k7")
+        if (bug == Mistake.Throws && words[1] == "k7")
         {
             throw new FormatException("keys end at k6");
         }
 
-        _values[words[1]] = mistake == Mistake.Clock ? $"{words[2]} at {clock.GetUtcNow():O}" : words[2];
+        _values[words[1]] = bug == Mistake.Clock ? $"{words[2]} at {clock.GetUtcNow():O}" : words[2];
         if (++_commands % 10 == 0)
         {
             _shown = new(_values, StringComparer.Ordinal);
         }
 
-        if (mistake == Mistake.CountsQueries)
+        if (bug == Mistake.CountsQueries)
         {
             result.Write(Encoding.UTF8.GetBytes($"{_queries}"));
         }
@@ -68,13 +68,13 @@ internal sealed class Store(Mistake mistake, TimeProvider clock) : IStateMachine
     {
         _queries++;
         string key = Encoding.UTF8.GetString(query.Span);
-        string answer = (mistake == Mistake.OldState ? _shown : _values).GetValueOrDefault(key, "");
-        if (mistake == Mistake.OldAnswers && !_answers.TryAdd(key, answer))
+        string answer = (bug == Mistake.OldState ? _shown : _values).GetValueOrDefault(key, "");
+        if (bug == Mistake.OldAnswers && !_answers.TryAdd(key, answer))
         {
             answer = _answers[key];
         }
 
-        if (mistake == Mistake.AnswersNothing)
+        if (bug == Mistake.AnswersNothing)
         {
             throw new NotSupportedException("ask another one");
         }
@@ -82,7 +82,7 @@ internal sealed class Store(Mistake mistake, TimeProvider clock) : IStateMachine
         result.Write(Encoding.UTF8.GetBytes(answer));
     }
 
-    public ISnapshotSource Capture() => mistake == Mistake.SnapshotIsLate
+    public ISnapshotSource Capture() => bug == Mistake.SnapshotIsLate
         ? new LateSource(() => ByteSnapshot.Of(Save()))
         : ByteSnapshot.Of(Save());
 
@@ -92,7 +92,7 @@ internal sealed class Store(Mistake mistake, TimeProvider clock) : IStateMachine
             line => line.Split('=')[0], line => line.Split('=')[1], StringComparer.Ordinal), StringComparer.Ordinal));
 
     private byte[] Save() => Encoding.UTF8.GetBytes(string.Concat(_values
-        .Where(pair => mistake != Mistake.SnapshotLacksKey || pair.Key != "k7")
+        .Where(pair => bug != Mistake.SnapshotLacksKey || pair.Key != "k7")
         .Select(pair => $"{pair.Key}={pair.Value}\n")));
 
     private sealed class LateSource(Func<ISnapshotSource> capture) : ISnapshotSource

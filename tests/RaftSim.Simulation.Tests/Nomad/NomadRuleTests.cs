@@ -3,7 +3,7 @@ using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Simulation.Tests.Nomad;
 
-/// <summary>Tests the rules of the model of Nomad that no recording shows. Each question states its own expectations.</summary>
+/// <summary>Tests the rules of the model of Nomad that no recording shows. Each scenario states its own expectations.</summary>
 public sealed class NomadRuleTests
 {
     [Theory]
@@ -64,7 +64,7 @@ public sealed class NomadRuleTests
     [Theory]
     [InlineData("nomad")]
     [InlineData("raftsim")]
-    public void The_end_of_an_earlier_partition_is_in_the_story(string product) => Assert.Single(
+    public void The_end_of_an_earlier_partition_is_in_the_report(string product) => Assert.Single(
         Tell($"product {product};for 9s", "at 1s isolate s1;at 3s isolate s2;at 5s heal;at 7s partition s0", 1).Lines,
         static line => line.Text.Contains("The earlier partition ends.", StringComparison.Ordinal));
 

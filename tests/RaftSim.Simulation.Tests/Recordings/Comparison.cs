@@ -17,14 +17,14 @@ internal sealed record Timing(ReportEventKind Kind, string Name, decimal[] Recor
 }
 
 /// <summary>
-/// Compares the runs of a recording with the stories of its question, by the rules in tests/compat/WhatIf/README.md.
+/// Compares the runs of a recording with the reports of its scenario, by the rules in tests/compat/WhatIf/README.md.
 /// </summary>
 internal sealed class Comparison
 {
     /// <summary>The recorder's precision in seconds: it polls, and gives up a request after this time.</summary>
     public const decimal Margin = 1;
 
-    /// <summary>From this number of recorded times on, their median is judged.</summary>
+    /// <summary>From this number of recorded times on, their median is checked.</summary>
     public const int SampleMin = 5;
 
     // A process of RaftSim needs up to this many seconds to start, and a simulated server none.
@@ -33,7 +33,7 @@ internal sealed class Comparison
     private readonly Course[] _predicted;
     private readonly decimal _firstSlowStart;
 
-    /// <summary>Asks the question of the first run. The other runs differ only in the names of the servers.</summary>
+    /// <summary>Simulates the scenario of the first run. The other runs differ only in the names of the servers.</summary>
     public Comparison(string name, string recording, int seeds)
     {
         RecordedRun[] runs = RecordedRun.ReadAll(recording);
@@ -68,7 +68,7 @@ internal sealed class Comparison
     /// <summary>The name of the scenario.</summary>
     public string Name { get; }
 
-    /// <summary>The number of stories.</summary>
+    /// <summary>The number of reports.</summary>
     public int Seeds => _predicted.Length;
 
     /// <summary>The recorded runs.</summary>
@@ -95,7 +95,10 @@ internal sealed class Comparison
             .Select(static errors => Invariant($"median: {errors.Key} is off by {Median(errors):0.0} allowances")),
     ];
 
-    /// <summary>Returns the runs that end otherwise than most stories; if the runs differ, than a tenth of them.</summary>
+    /// <summary>
+    /// Returns the recorded runs whose outcome is not the most common prediction. If the recorded outcomes differ, an outcome
+    /// only needs a tenth of the predictions.
+    /// </summary>
     public IEnumerable<string> OutcomeMisses()
     {
         (string usual, int count) =

@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Tests.Recordings;
 /// <param name="At">Seconds since second 0 of the recording; for the longest wait, its length.</param>
 internal sealed record Milestone(ReportEventKind Kind, string Name, decimal At);
 
-/// <summary>What is compared of a run. Recorded runs and stories pass through the same rules.</summary>
+/// <summary>What is compared of a run. Recorded runs and reports pass through the same rules.</summary>
 /// <param name="run">The recorded run that has the actions and the roles.</param>
 /// <param name="longestWait">The longest time without a write.</param>
 internal sealed class Course(RecordedRun run, decimal longestWait)
@@ -30,7 +30,7 @@ internal sealed class Course(RecordedRun run, decimal longestWait)
     /// <summary>The outcome in a few words.</summary>
     public string ShortOutcome { get; private set; } = "";
 
-    /// <summary>Returns the course of a story about a recorded run.</summary>
+    /// <summary>Returns the predicted summary of a recorded run.</summary>
     public static Course Of(RunStory story, RecordedRun run)
     {
         Course course = new(run, Seconds(story.Standstill));

@@ -5,11 +5,11 @@ using RaftSim.Simulation.Stories;
 namespace RaftSim.Simulation.Tests.Recordings;
 
 /// <summary>
-/// One run of a real cluster, in the format of tests/compat/WhatIf/README.md, and the question that describes it.
+/// One run of a real cluster, in the format of tests/compat/WhatIf/README.md, and the scenario that describes it.
 /// </summary>
 internal sealed partial class RecordedRun
 {
-    /// <summary>The time of a question at which second 0 of a recording is.</summary>
+    /// <summary>The scenario time that corresponds to second 0 of a recording.</summary>
     public const decimal Start = 10;
 
     private readonly string[] _cluster;
@@ -24,7 +24,9 @@ internal sealed partial class RecordedRun
         string[] lines = run.TrimEnd().Split('\n');
         Match title = Title().Match(lines[0]);
         Assert.True(title.Success, $"not the title of a run: {lines[0]}");
-        (_leader, _length, _longestWait) = (title.Groups["leader"].Value, Number(title, "length"), Number(title, "wait"));
+        _leader = title.Groups["leader"].Value;
+        _length = Number(title, "length");
+        _longestWait = Number(title, "wait");
         _lines =
         [
             .. lines[1..].Select(static line => line.Split(' ', 3, StringSplitOptions.RemoveEmptyEntries))
@@ -44,7 +46,7 @@ internal sealed partial class RecordedRun
     /// <summary>What was done to the servers, in whole seconds.</summary>
     public IReadOnlyList<(decimal At, string Verb, string Server)> Actions { get; }
 
-    /// <summary>The question about this run. It has the cluster at second 0 and the actions, and nothing that followed.</summary>
+    /// <summary>The scenario of this run. It has the cluster at second 0 and the actions, and nothing that followed.</summary>
     public string Question => string.Join(
         '\n',
         [
@@ -77,9 +79,9 @@ internal sealed partial class RecordedRun
     {
         string other = FirstNonVoters.Contains(server, StringComparer.Ordinal) ? "non-voter" : "server";
         string first = server.Equals(_leader, StringComparison.Ordinal) ? "leader" : other;
-        IEnumerable<string> fate = Actions.Where(action => action.Server.Equals(server, StringComparison.Ordinal))
+        IEnumerable<string> actions = Actions.Where(action => action.Server.Equals(server, StringComparison.Ordinal))
             .Select(static action => FormattableString.Invariant($"{action.Verb} at {action.At}"));
-        return string.Join('/', [first, .. fate]);
+        return string.Join('/', [first, .. actions]);
     }
 
     /// <summary>What the real cluster did.</summary>

@@ -8,8 +8,8 @@ public sealed class RecordingTests
     private const string Stored = "tests/data/WhatIf/recordings";
     private const string Page = "tests/compat/WhatIf/README.md";
 
-    // For every recorded run of both products, the stories have its outcome, its order and its times. With all seeds,
-    // their README has the same figures. With RECORDINGS=FOLDER, fresh recordings are judged in place of the stored ones.
+    // For every recorded run of both products, the reports have its outcome, its order and its times. With all seeds,
+    // their README has the same figures. With RECORDINGS=FOLDER, fresh recordings are checked in place of the stored ones.
     [Theory]
     [InlineData("nomad", 200)]
     [InlineData("builtin", 40)]
@@ -63,7 +63,7 @@ public sealed class RecordingTests
     [InlineData("nomad/stop-leader-mult5", "raft_multiplier=5", "raft_multiplier=1", "range")]
     [InlineData("nomad/stop-leader-leave", "leave_on_terminate=true", "leave_on_terminate=false", "outcome")]
     [InlineData("nomad/kill-leader-back", "2.44 raft", "9.44 raft", "order")]
-    public void A_wrong_question_or_recording_is_noticed(string name, string right, string wrong, string rule)
+    public void A_wrong_scenario_or_recording_is_noticed(string name, string right, string wrong, string rule)
     {
         string recording = Golden.Read($"{Stored}/{name}.txt").Replace(right, wrong, StringComparison.Ordinal);
 

@@ -131,7 +131,7 @@ public sealed class ClusterScenarioTests
     }
 
     [Fact]
-    public void A_question_is_asked_of_another_cluster()
+    public void A_scenario_applies_to_another_cluster()
     {
         SimScenario cluster = SimScenario.Parse("servers 4\nname n1 s0\nautopilot MinQuorum=3 MaxTrailingLogs=7");
         const string Question = "servers 9\nversion 3.0.0\nautopilot MinQuorum=4\nat 1s stop n1";

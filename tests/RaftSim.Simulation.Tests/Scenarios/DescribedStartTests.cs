@@ -2,7 +2,7 @@ using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Simulation.Tests.Scenarios;
 
-/// <summary>Tests that RaftSim's servers start as the lines describe them, in a story and in a checked run.</summary>
+/// <summary>Tests that RaftSim's servers start as the lines describe them, in a report and in a checked run.</summary>
 public sealed class DescribedStartTests
 {
     [Theory]

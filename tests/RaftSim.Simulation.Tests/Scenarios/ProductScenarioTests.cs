@@ -14,7 +14,7 @@ public sealed class ProductScenarioTests
     [InlineData("timing election-timeout=3s;timing FailureTimeout=20S", "timing ElectionTimeout=3s FailureTimeout=20s;for 1m0s")]
     [InlineData("servers 3;down s2;name a s0;name b s1;name c s2", "servers a b c;down c")]
     [InlineData("servers 1;name 7 s0", "servers 1;name 7 s0")]
-    public void A_question_is_written_as_it_is_read(string lines, string expected)
+    public void A_scenario_is_written_as_it_is_read(string lines, string expected)
     {
         string written = Parse(lines).ToString();
         Assert.All(expected.Split(';'), line => Assert.Contains(line, written.Split('\n')));
@@ -66,7 +66,7 @@ public sealed class ProductScenarioTests
         Assert.Contains(rule, Assert.Throws<FormatException>(() => Parse(lines)).Message, StringComparison.Ordinal);
 
     [Fact]
-    public void A_question_about_Nomad_has_no_world() => Assert.StartsWith(
+    public void A_scenario_about_Nomad_has_no_world() => Assert.StartsWith(
         "product nomad: ", Assert.Throws<InvalidOperationException>(() => Parse("product nomad").Run()).Message,
         StringComparison.Ordinal);
 

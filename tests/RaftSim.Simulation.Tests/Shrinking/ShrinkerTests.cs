@@ -122,16 +122,16 @@ public sealed class ShrinkerTests
     [Fact]
     public void Shrinking_respects_its_run_limit_and_reports_progress()
     {
-        List<ShrinkProgress> told = [];
+        List<ShrinkProgress> reports = [];
         Shrinker shrinker = new(Scenario, With(() => new Grudge()))
         {
             RunsMax = 5,
-            Progress = told.Add,
+            Progress = reports.Add,
         };
         ShrunkRun left = Assert.IsType<ShrunkRun>(shrinker.Shrink());
         Assert.Equal(Grudge.Called, left.Result.Violation!.Checker);
         Assert.Equal(6, left.Runs);
-        Assert.Equal([1, 2, 3, 4, 5, 6], told.Select(progress => progress.Runs));
+        Assert.Equal([1, 2, 3, 4, 5, 6], reports.Select(progress => progress.Runs));
     }
 
     [Fact]

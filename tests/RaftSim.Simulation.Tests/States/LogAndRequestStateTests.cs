@@ -68,7 +68,7 @@ public sealed class LogAndRequestStateTests
     }
 
     [Fact]
-    public void A_message_to_a_former_self_is_detected()
+    public void A_message_to_an_earlier_installation_is_detected()
     {
         RaftMessage heartbeat = new() { Kind = RaftMessageKind.Heartbeat, From = Id(1), To = Id(0), Term = new Term(1) };
         _rig.Receive(0, heartbeat, new DiskId(1, 0));

@@ -22,7 +22,7 @@ public sealed class GradeTests
     [Theory]
     [InlineData("timing leave_on_terminate=true;leads s0;waiting s1 s2;at 1s stop s0", "s0 has left, but still counts")]
     [InlineData("leads s0;at 1s wipe s1;at 2s restart s1", "he old identity of s1")]
-    public void Stories_do_not_mislead(string question, string said) => Assert.Contains(
+    public void Reports_do_not_mislead(string question, string said) => Assert.Contains(
         said, string.Join('\n', Tell(question)[0].Lines.Select(static line => line.Text)), StringComparison.Ordinal);
 
     private static RunStory[] Tell(string lines)

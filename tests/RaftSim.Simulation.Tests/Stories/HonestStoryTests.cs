@@ -91,9 +91,9 @@ public sealed class HonestStoryTests
         TextOf(Tell("product nomad\nservers s1 s2 s3 s4 a.b-c\nleads s1\nfor 20s\nat 1s kill s2 a.b-c")),
         StringComparison.Ordinal);
 
-    // Runs have the same outcome only if the same things happen as often; the worst is the usual only at the same times.
+    // The worst run counts as the usual one only if the times of its events match, too.
     [Fact]
-    public void The_same_outcome_means_the_same()
+    public void Outcomes_are_equal_only_with_equal_event_counts()
     {
         const string Cluster = "leads s0\nfor 40s\nautopilot CleanupDeadServers=false\n";
         RunStory once = Tell(Cluster + "at 1s pause s2 8s");

@@ -4,7 +4,7 @@ using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Simulation.Tests.Stories;
 
-/// <summary>Tests that the quick runs of what-if have the same stories as runs with all checkers.</summary>
+/// <summary>Tests that the quick runs of what-if have the same reports as runs with all checkers.</summary>
 public sealed class QuickStoryTests
 {
     private const string Checker = "linearizability";
@@ -30,7 +30,7 @@ public sealed class QuickStoryTests
     [InlineData("servers 5\nat 10s stop any 2")]
     [InlineData("servers 5\nautopilot CleanupDeadServers=false\nat 10s stop any 2")]
     [InlineData("at 1s kill leader\nat 3s restart all\nnever healthy for 40s\nat 50s expect voters 5 within 5s\nexpect leader")]
-    public void A_quick_run_skips_the_final_rest(string question)
+    public void A_quick_run_skips_the_quiescent_end(string question)
     {
         for (ulong seed = 1; seed <= (ulong)Repeats.Of(1, 200); seed++)
         {
@@ -40,7 +40,7 @@ public sealed class QuickStoryTests
     }
 
     [Fact]
-    public void A_quick_run_has_the_same_story_for_random_questions()
+    public void A_quick_run_has_the_same_report_for_random_scenarios()
     {
         Gen<string> step =
             from at in Gen.Choose(0, 12_000)
@@ -67,7 +67,7 @@ public sealed class QuickStoryTests
     [InlineData("at 1s copy-disk follower")]
     [InlineData("faults wipe")]
     [InlineData("swarm")]
-    public void A_question_that_harms_data_has_all_checkers(string line) =>
+    public void A_scenario_that_harms_data_has_all_checkers(string line) =>
         Assert.Contains(Checker, SimScenario.Parse($"{line}\nfor 2s").RunReport(null, 1).Result.Judged);
 
     private static (SimulationResult Full, SimulationResult Quick) Compare(string question, ulong seed)

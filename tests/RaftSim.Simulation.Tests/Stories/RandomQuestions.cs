@@ -4,13 +4,13 @@ using FsCheck.Fluent;
 
 namespace RaftSim.Simulation.Tests.Stories;
 
-/// <summary>A random question, and the names of its first servers.</summary>
+/// <summary>A random scenario, and the names of its first servers.</summary>
 internal sealed record RandomQuestion(string Text, string[] Names)
 {
     public override string ToString() => Text;
 }
 
-/// <summary>Generates questions. In their templates, A and B are two servers, T is a time and D a delay.</summary>
+/// <summary>Generates scenarios. In their templates, A and B are two servers, T is a time and D a delay.</summary>
 internal static class RandomQuestions
 {
     private static readonly string[] _namings = ["s{0}", "s{1}", "nomad-{1}.dc1", "n{1}"];
@@ -36,7 +36,7 @@ internal static class RandomQuestions
         "readdress A", "swap-addresses A B", "copy-disk A", "end-copies", "stall-bulk A B", "limit-link A B 200",
     ];
 
-    /// <summary>Returns a generator of questions about a product, which last for this number of seconds.</summary>
+    /// <summary>Returns a generator of scenarios about a product, which last for this number of seconds.</summary>
     public static Gen<RandomQuestion> About(string product, int seconds)
     {
         bool isRaftSim = product is "raftsim";

@@ -2,7 +2,7 @@ using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Simulation.Tests.Stories;
 
-/// <summary>Tests that a story contains what an operator would have observed.</summary>
+/// <summary>Tests that a report contains what an operator would have observed.</summary>
 public sealed class RunStoryTests
 {
     [Fact]
@@ -42,7 +42,7 @@ public sealed class RunStoryTests
     }
 
     [Fact]
-    public void A_broken_expectation_does_not_end_the_story()
+    public void A_broken_expectation_does_not_end_the_report()
     {
         RunStory story = SimScenario.Parse("at 10s stop s2\nat 11s expect voters 5\nnever unhealthy for 2s").Tell(4);
         Assert.Equal(2, story.Broken.Count);
@@ -51,14 +51,14 @@ public sealed class RunStoryTests
     }
 
     [Fact]
-    public void A_story_does_not_change_the_run()
+    public void A_report_does_not_change_the_run()
     {
         const string Lines = "settled\nrequests every 200ms\nfor 30s\nat 10s stop leader";
-        using StringWriter told = new();
+        using StringWriter reported = new();
         using StringWriter silent = new();
-        SimScenario.Parse(Lines).Tell(5, world => world.Trace = told);
+        SimScenario.Parse(Lines).Tell(5, world => world.Trace = reported);
         SimScenario.Parse("seed 5\n" + Lines).Run(silent);
-        Assert.StartsWith(told.ToString(), silent.ToString(), StringComparison.Ordinal);
+        Assert.StartsWith(reported.ToString(), silent.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]

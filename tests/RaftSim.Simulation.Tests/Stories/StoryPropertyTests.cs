@@ -5,7 +5,7 @@ using static RaftSim.Simulation.Tests.Stories.StoryReader;
 
 namespace RaftSim.Simulation.Tests.Stories;
 
-/// <summary>Tests over random questions that no printed sentence contradicts another.</summary>
+/// <summary>Tests over random scenarios that no printed sentence contradicts another.</summary>
 public sealed class StoryPropertyTests
 {
     // A line covers the events of one second, and its time is rounded.
@@ -15,7 +15,7 @@ public sealed class StoryPropertyTests
     [InlineData("raftsim", 45, 20, 1_000)]
     [InlineData("nomad", 100, 25, 1_500)]
     [InlineData("nomad-enterprise", 100, 10, 500)]
-    public void A_summary_never_contradicts_its_stories(string product, int seconds, int quick, int full) =>
+    public void A_summary_never_contradicts_its_reports(string product, int seconds, int quick, int full) =>
         Prop.ForAll(RandomQuestions.About(product, seconds).ToArbitrary(), Check)
             .Check(Property.Config.WithMaxTest(Repeats.Of(quick, full)));
 
@@ -151,7 +151,7 @@ public sealed class StoryPropertyTests
         Assert.All(story.Lines, line => Assert.Null(Find(line.Text, strange)));
     }
 
-    // The answer for several runs says what their own verdicts say.
+    // The combined result of several runs agrees with their individual verdicts.
     private static void CheckTogether(RunStory[] runs)
     {
         WhatIfAnswer answer = new(runs);

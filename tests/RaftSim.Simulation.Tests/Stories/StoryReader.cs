@@ -3,7 +3,7 @@ using RaftSim.Simulation.Stories;
 
 namespace RaftSim.Simulation.Tests.Stories;
 
-/// <summary>Reads a story as a person would: only its printed times, health and sentences.</summary>
+/// <summary>Reads a report as a person would: only its printed times, health and sentences.</summary>
 internal sealed class StoryReader
 {
     /// <summary>Matches a printed time.</summary>
@@ -38,7 +38,7 @@ internal sealed class StoryReader
 
     public string[] LastNonVoters => Listed(@"^\d+ non-voters?: ");
 
-    /// <summary>Every length of time for which the story says that writes stop or no server leads.</summary>
+    /// <summary>Every length of time for which the report says that writes stop or no server leads.</summary>
     public IEnumerable<Duration> Waits => Sentences
         .Select(static one => Find(one.Text, $"^Writes (?:resume after|stop for up to) {Time}")
             ?? Find(one.Text, $"after {Time} without"))

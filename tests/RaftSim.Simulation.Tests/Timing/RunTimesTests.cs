@@ -65,7 +65,7 @@ public sealed class RunTimesTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_standstill_is_the_time_for_which_callers_waited(bool isAsked)
+    public void Unavailability_is_the_time_for_which_clients_waited(bool isAsked)
     {
         SimWorld world = new(seed: 8, servers: 3);
         world.RunFor(Duration.Seconds(5));

@@ -1,6 +1,6 @@
 namespace RaftSim.Simulation.Tests.Worlds;
 
-/// <summary>Tests ambushes, which combine two faults.</summary>
+/// <summary>Tests event-triggered faults (<c>ambush</c>), which combine two faults.</summary>
 public sealed class AmbushTests
 {
     [Theory]
@@ -9,7 +9,7 @@ public sealed class AmbushTests
     [InlineData(SimState.CrashBeforeFirstSync)]
     [InlineData(SimState.LateAnswersAfterElection)]
     [Extended]
-    public void Every_ambush_occasion_occurs_in_some_world(SimState struck)
+    public void Every_trigger_event_occurs_in_some_world(SimState struck)
     {
         bool isStruck = false;
         for (ulong seed = 1; seed <= 60 && !isStruck; seed++)

@@ -37,8 +37,8 @@ public sealed class ArgumentTests
         ];
         Assert.All(verbs, verb =>
         {
-            ArgumentOutOfRangeException told = Assert.Throws<ArgumentOutOfRangeException>(verb);
-            Assert.Contains("servers are 0 to 2", told.Message, StringComparison.Ordinal);
+            ArgumentOutOfRangeException thrown = Assert.Throws<ArgumentOutOfRangeException>(verb);
+            Assert.Contains("servers are 0 to 2", thrown.Message, StringComparison.Ordinal);
         });
         Assert.Equal(0, world.Faults[FaultKind.Crash] + world.Faults[FaultKind.Partition] + world.Faults[FaultKind.Wipe]);
     }
@@ -79,8 +79,8 @@ public sealed class ArgumentTests
     // Returns the name of the refused argument, and checks that the message contains the rule.
     private static string Refused(Action action)
     {
-        ArgumentOutOfRangeException told = Assert.Throws<ArgumentOutOfRangeException>(action);
-        Assert.Contains("must ", told.Message, StringComparison.Ordinal);
-        return told.ParamName!;
+        ArgumentOutOfRangeException thrown = Assert.Throws<ArgumentOutOfRangeException>(action);
+        Assert.Contains("must ", thrown.Message, StringComparison.Ordinal);
+        return thrown.ParamName!;
     }
 }

@@ -26,7 +26,7 @@ public sealed class CampaignTests
     // A checker counts only in worlds in which it had something to check. Without a second leader there is
     // nothing to compare the first one with, and without a lease there is no promise.
     [Fact]
-    public void Worlds_in_which_a_checker_judged_are_counted()
+    public void Worlds_in_which_a_checker_had_something_to_check_are_counted()
     {
         SimCampaign campaign = new();
         for (ulong seed = 1; seed <= 4; seed++)

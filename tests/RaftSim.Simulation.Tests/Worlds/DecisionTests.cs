@@ -19,7 +19,7 @@ public sealed class DecisionTests
     }
 
     [Fact]
-    public void Strikes_of_named_kinds_stay_where_they_were()
+    public void Injections_of_named_kinds_keep_their_times_in_a_replay()
     {
         FaultPlan plan = FaultPlan.Of(FaultKind.Crash, FaultKind.Remove, FaultKind.Wipe);
         (SimulationResult result, IReadOnlyList<DecisionEntry> all) = Run(704, only: null, plan);
@@ -56,7 +56,7 @@ public sealed class DecisionTests
     [Theory]
     [InlineData(711)]
     [InlineData(712)]
-    public void The_blows_of_an_ambush_can_replace_it(ulong seed)
+    public void An_event_triggered_fault_can_be_replaced_by_its_injections(ulong seed)
     {
         SimWorld whole = SimWorld.Swarm(seed, faults: FaultPlan.Of(FaultKind.Ambush));
         DecisionLog log = new();
@@ -70,7 +70,7 @@ public sealed class DecisionTests
     }
 
     [Fact]
-    public void Without_any_decision_a_world_is_calm()
+    public void Without_any_decision_a_world_is_fault_free()
     {
         (SimulationResult result, IReadOnlyList<DecisionEntry> none) = Run(706, []);
         Assert.Empty(none);

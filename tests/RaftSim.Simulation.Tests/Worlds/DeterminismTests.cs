@@ -27,9 +27,9 @@ public sealed class DeterminismTests
     public void Writing_a_trace_changes_nothing(ulong seed)
     {
         SimulationResult silent = SimWorld.Swarm(seed).Run(Span).RequireSuccess();
-        (SimulationResult told, string text) = Traced(seed);
+        (SimulationResult traced, string text) = Traced(seed);
         (_, string again) = Traced(seed);
-        Assert.Equal(silent.TraceHash, told.TraceHash);
+        Assert.Equal(silent.TraceHash, traced.TraceHash);
         Assert.Equal(text, again);
         Assert.Contains(" ClusterFormed: ", text, StringComparison.Ordinal);
     }

@@ -28,11 +28,11 @@ public sealed class ExplanationTests
 
         world.Await(() => world.Members() == 4, "the dead server is removed");
         AutopilotExplanation gone = AwaitExplanation(world, asked, now => now.Servers.Count == 4);
-        PastAutopilotEvent[] told = [.. gone.Events.Where(one => one.Server == id)];
+        PastAutopilotEvent[] events = [.. gone.Events.Where(one => one.Server == id)];
         Assert.Equal(
-            [AutopilotEventKind.Health, AutopilotEventKind.Action, AutopilotEventKind.Action], told.Select(one => one.Kind));
-        Assert.All(told, one => Assert.Equal($"s{dead}.global", one.Name));
-        Assert.Equal($"removed failed server s{dead}.global", told[^1].Text);
+            [AutopilotEventKind.Health, AutopilotEventKind.Action, AutopilotEventKind.Action], events.Select(one => one.Kind));
+        Assert.All(events, one => Assert.Equal($"s{dead}.global", one.Name));
+        Assert.Equal($"removed failed server s{dead}.global", events[^1].Text);
         Assert.Equal(gone.Events.OrderBy(one => one.Time), gone.Events);
         Assert.All(gone.Events, one => Assert.True(one.Time >= calm.FirstStateTime && one.Time <= gone.Time));
     }

@@ -17,7 +17,7 @@ public sealed class FaultCountTests(ITestOutputHelper output)
     [Theory]
     [MemberData(nameof(Kinds))]
     [Extended]
-    public void A_fault_that_has_fired_has_changed_the_run(FaultKind kind)
+    public void A_counted_fault_has_changed_the_run(FaultKind kind)
     {
         int fired = 0;
         for (ulong seed = 1; seed <= 4; seed++)

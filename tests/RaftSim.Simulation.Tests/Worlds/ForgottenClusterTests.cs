@@ -7,7 +7,7 @@ namespace RaftSim.Simulation.Tests.Worlds;
 public sealed class ForgottenClusterTests
 {
     // A server that answered once, forgot the cluster in a crash and was removed is added again. It must be able to answer
-    // the leader that asks whether it answers.
+    // the leader's reachability probe.
     [Fact]
     public void A_server_that_forgot_the_cluster_is_added_again()
     {

@@ -58,7 +58,7 @@ public sealed class FormingTests
     {
         SimWorld world = WorldWithEmptyFollowers();
 
-        // No message to its former self reaches the first server, so only the two followers can prevent it.
+        // No message to its earlier installation reaches the first server, so only the two followers can prevent it.
         Array.ForEach([3, 4, 5, 6], other => world.Block(other, 0));
         world.Wipe(0);
         world.Restart(0);

@@ -59,7 +59,7 @@ public sealed class MemberViewTests
 
     // A late announcement from before an upgrade does not hide the roster for good, although no newer one follows it.
     [Fact]
-    public void A_late_announcement_is_outlived_by_the_roster()
+    public void A_late_announcement_is_corrected_by_the_roster()
     {
         SimWorld world = new(seed: 6);
         List<(int From, int To, Envelope Envelope)> announced = [];

@@ -31,7 +31,7 @@ public sealed class OldReleaseTests
     }
 
     [Fact]
-    public void The_oldest_release_makes_way_for_a_named_fault()
+    public void The_oldest_release_is_upgraded_in_time_for_a_named_fault()
     {
         SimWorld world = Enumerable.Range(1, 100)
             .Select(static seed => SimWorld.Swarm((ulong)seed, servers: 3, FaultPlan.Of(FaultKind.OldRelease, FaultKind.Tokens)))

@@ -43,7 +43,7 @@ public sealed class OutputDigestTests
 
         Assert.Equal(["ServerEvent.Text"], Ignored([happened], static one => OutputDigest.Of(one)));
 
-        // Neither reply has an index that could be shifted.
+        // Neither reply has an index to which the restore index offset applies.
         Assert.Equal(
             ["JoinReply.Error", "JoinReply.Warning", "ServerReply.IndexShift"],
             Ignored([asked.Reply!, new JoinReply(1, "a", "b")], OutputDigest.Of));

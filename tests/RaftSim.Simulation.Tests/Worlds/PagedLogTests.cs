@@ -221,7 +221,8 @@ public sealed class PagedLogTests
             CheckersOf = BoundOf,
         });
 
-    private static IChecker[] BoundOf(SimWorld world) => [new LogMemory(_ => MemoryBytes, server => world.Node(server).Raft!)];
+    private static IChecker[] BoundOf(SimWorld world) =>
+        [new LogMemory(_ => MemoryBytes, server => world.Node(server).Raft!)];
 
     private static ulong CountOf(SimWorld world, int server) => ((TallyMachine)world.StateMachine(server)).Count;
 

@@ -22,7 +22,8 @@ public sealed class PlantedLivenessTests
     [Fact]
     public void A_leader_that_ignores_a_returning_server_is_detected()
     {
-        SimWorld world = Calm(632, out int gone, options => options with { AutopilotStateInterval = Duration.Seconds(86_400) });
+        SimWorld world =
+            Calm(632, out int gone, options => options with { AutopilotStateInterval = Duration.Seconds(86_400) });
         world.Crash(gone);
         world.RunFor(Duration.Seconds(60));
         int old = world.Leader!.Value;
@@ -47,7 +48,7 @@ public sealed class PlantedLivenessTests
         Assert.Contains("not every server has all committed entries", Unlively(world), StringComparison.Ordinal);
     }
 
-    // Creates a calm world of five servers, which are not removed when they are silent. Returns a follower, too.
+    // Creates a fault-free world of five servers, which are not removed when they are silent. Returns a follower, too.
     private static SimWorld Calm(ulong seed, out int follower, Func<ServerOptions, ServerOptions>? adjust = null)
     {
         SimWorld world = new(seed, servers: 5, new SimOptions

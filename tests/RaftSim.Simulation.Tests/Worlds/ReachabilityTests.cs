@@ -3,7 +3,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Tests.Worlds;
 
-/// <summary>Tests that health depends on which servers a leader can reach, and that calm clusters are healthy.</summary>
+/// <summary>Tests that health depends on which servers a leader can reach, and that fault-free clusters are healthy.</summary>
 public sealed class ReachabilityTests
 {
     [Fact]
@@ -78,7 +78,7 @@ public sealed class ReachabilityTests
     }
 
     [Fact]
-    public void A_transfer_in_a_calm_cluster_leaves_it_healthy()
+    public void A_transfer_in_a_fault_free_cluster_leaves_it_healthy()
     {
         // With this delay, a request for stats can overtake the first heartbeat of a new leader.
         SimWorld world = new(3, options: new SimOptions

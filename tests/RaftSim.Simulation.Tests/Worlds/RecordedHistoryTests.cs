@@ -108,7 +108,7 @@ public sealed class RecordedHistoryTests
                     continue;
                 }
 
-                int at = _told.FindIndex(told => told is ReplyObservation reply && ReferenceEquals(reply.Request, request));
+                int at = _told.FindIndex(seen => seen is ReplyObservation reply && ReferenceEquals(reply.Request, request));
                 bool isCommand = request is ProposeRequest;
                 ReadOnlyMemory<byte> result = at < 0 ? default : Reply(at) switch
                 {
@@ -139,9 +139,9 @@ public sealed class RecordedHistoryTests
             Linearizability oracle = new(new CommitHistory(), new LastObservedIndex()) { KnowsResults = true };
             try
             {
-                foreach (object told in _told)
+                foreach (object observation in _told)
                 {
-                    Tell(oracle, told);
+                    Tell(oracle, observation);
                 }
             }
             catch (ViolationException violation)
@@ -152,9 +152,9 @@ public sealed class RecordedHistoryTests
             return null;
         }
 
-        private static void Tell(Linearizability oracle, object told)
+        private static void Tell(Linearizability oracle, object observation)
         {
-            switch (told)
+            switch (observation)
             {
                 case AppliedObservation applied:
                     oracle.Applied(applied);

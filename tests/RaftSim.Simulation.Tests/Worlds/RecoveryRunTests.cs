@@ -6,7 +6,7 @@ using RaftSim.Storage;
 
 namespace RaftSim.Simulation.Tests.Worlds;
 
-/// <summary>Tests the recovery of a membership on copies of simulated folders, and its judge.</summary>
+/// <summary>Tests the recovery of a membership on copies of simulated folders, and its checker.</summary>
 public sealed class RecoveryRunTests
 {
     [Fact]
@@ -24,7 +24,7 @@ public sealed class RecoveryRunTests
     }
 
     [Fact]
-    public void A_lone_voter_is_recovered_only_at_a_new_address()
+    public void A_single_voter_is_recovered_only_at_a_new_address()
     {
         SimWorld world = new(seed: 2, servers: 1);
         world.AwaitLeader();
@@ -39,7 +39,7 @@ public sealed class RecoveryRunTests
     [InlineData("keeps all", "the recovery has written")]
     [InlineData("does not vote", "the recovery has gone from term")]
     [InlineData("writes no entry", "reported as done is missing")]
-    public void A_wrong_plan_is_reported(string mistake, string expected)
+    public void A_wrong_plan_is_reported(string bug, string expected)
     {
         SimWorld world = Formed();
         ViolationException violation =
@@ -49,18 +49,18 @@ public sealed class RecoveryRunTests
 
         MembershipRecovery? Plan(LogReading reading, IReadOnlyList<ServerAddress> listed, Prng prng, out string problem)
         {
-            MembershipRecovery? plan = MembershipRecovery.Plan(reading, mistake is "accepts" ? [listed[0]] : listed, prng, out _);
+            MembershipRecovery? plan = MembershipRecovery.Plan(reading, bug is "accepts" ? [listed[0]] : listed, prng, out _);
             problem = "no";
-            return plan is null || mistake is "refuses" ? null : plan with { Batch = Spoil(plan, mistake) };
+            return plan is null || bug is "refuses" ? null : plan with { Batch = Spoil(plan, bug) };
         }
     }
 
-    private static LogBatch Spoil(MembershipRecovery plan, string mistake)
+    private static LogBatch Spoil(MembershipRecovery plan, string bug)
     {
-        Configuration written = mistake is "keeps all" ? plan.Before : plan.After;
+        Configuration written = bug is "keeps all" ? plan.Before : plan.After;
         LogEntry[] entry = [new(plan.Index, plan.Term, EntryKind.Configuration, Wire.WireCodec.Configurations.Encode(written))];
-        ReadOnlyMemory<LogEntry>[] entries = mistake is "writes no entry" ? [] : [entry];
-        ServerId vote = mistake is "does not vote" ? default : plan.Self.Id;
+        ReadOnlyMemory<LogEntry>[] entries = bug is "writes no entry" ? [] : [entry];
+        ServerId vote = bug is "does not vote" ? default : plan.Self.Id;
         return new LogBatch(1, null, new HardState(plan.Term, vote), null, entries);
     }
 

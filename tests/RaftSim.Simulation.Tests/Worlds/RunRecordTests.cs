@@ -10,7 +10,7 @@ namespace RaftSim.Simulation.Tests.Worlds;
 public sealed class RunRecordTests
 {
     [Fact]
-    public void Every_change_of_a_lane_is_recorded()
+    public void Every_change_of_a_row_is_recorded()
     {
         SimWorld world = new(seed: 11, servers: 3) { Record = new RunRecord() };
         int leader = world.AwaitLeader();
@@ -60,7 +60,7 @@ public sealed class RunRecordTests
     }
 
     [Fact]
-    public void The_fate_of_every_message_is_recorded()
+    public void The_outcome_of_every_message_is_recorded()
     {
         SimWorld world = new(seed: 14, servers: 3) { Record = new RunRecord() };
         int leader = world.AwaitLeader();
@@ -164,7 +164,7 @@ public sealed class RunRecordTests
     }
 
     [Fact]
-    public void Strikes_are_recorded_with_their_effects_and_change_nothing()
+    public void Injected_faults_are_recorded_with_their_effects_and_change_nothing()
     {
         FaultPlan plan = FaultPlan.Of(FaultKind.Partition, FaultKind.Crash, FaultKind.Pause, FaultKind.Drop);
         UInt128 without = SimWorld.Swarm(3, 3, plan, zones: 0).Run(Duration.Seconds(20)).TraceHash;

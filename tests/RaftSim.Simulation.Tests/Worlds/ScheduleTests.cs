@@ -15,7 +15,7 @@ public sealed class ScheduleTests
 {
     private static readonly int _count = Repeats.Of(quick: 20, full: 300);
 
-    // No sequence of actions breaks a promise, and the cluster always recovers (dissertation §3.2, §3.6).
+    // No sequence of actions violates an invariant, and the cluster always recovers (dissertation §3.2, §3.6).
     [Fact]
     public void No_schedule_causes_a_violation()
     {

@@ -15,7 +15,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
     /// <summary>Every kind of fault in a swarm.</summary>
     public static TheoryData<FaultKind> Kinds => [.. FaultPlan.All.Kinds];
 
-    // No seed in the range breaks a promise. Every kind of fault strikes and much work is done, so the success is
+    // No seed in the range violates an invariant. Every kind of fault is injected and much work is done, so the success is
     // meaningful.
     [Fact]
     [Extended]
@@ -58,10 +58,10 @@ public sealed class SwarmTests(ITestOutputHelper output)
         }
     }
 
-    // In a relay, leaders follow each other quickly, and entries of several terms are committed at once. Only an
+    // Under leader churn, leaders follow each other quickly, and entries of several terms are committed at once. Only an
     // entry of the current term may cause this (dissertation, figure 3.7).
     [Fact]
-    public void In_a_relay_entries_of_several_terms_are_committed_at_once()
+    public void Under_leader_churn_entries_of_several_terms_are_committed_at_once()
     {
         SimulationResult result =
             SimWorld.Swarm(2_020, 5, FaultPlan.Of(FaultKind.Relay)).Run(Duration.Seconds(60)).RequireSuccess();
@@ -84,7 +84,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
         }
     }
 
-    // If a fault was requested by name but could not strike, the run fails instead of passing without a test.
+    // If a fault was requested by name but could not be injected, the run fails instead of passing without a test.
     [Fact]
     public void A_requested_fault_that_never_occurs_fails_the_run()
     {

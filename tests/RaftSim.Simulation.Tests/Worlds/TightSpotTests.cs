@@ -10,12 +10,14 @@ public sealed class TightSpotTests
     // A leader gives up with its own removal uncommitted, a snapshot replaces a longer log of a server that has led, and a
     // candidate receives a vote of an earlier term.
     [Fact]
-    public void Half_a_removal_a_contradicted_tail_and_a_late_vote_are_reached()
+    public void An_uncommitted_self_removal_a_conflicting_tail_and_a_late_vote_are_reached()
     {
         Spots spots = new();
         for (ulong seed = 1; spots is not { HasHalfRemoval: true, HasContradictedTail: true, HasLateVote: true }; seed++)
         {
-            Assert.True(seed <= 20, $"half a removal: {spots.HasHalfRemoval}; a contradicted tail: {spots.HasContradictedTail}; "
+            Assert.True(
+                seed <= 20,
+                $"half a removal: {spots.HasHalfRemoval}; a contradicted tail: {spots.HasContradictedTail}; "
                 + $"a late vote: {spots.HasLateVote}");
             SimOptions options = new()
             {

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace RaftSim.Simulation.Tests.Worlds;
 
-/// <summary>Tests that the trace shows the fate of messages, and does not change the run.</summary>
+/// <summary>Tests that the trace shows the outcome of messages, and does not change the run.</summary>
 public sealed class TraceTests
 {
     private static readonly FaultPlan Plan = FaultPlan.Of(
@@ -10,7 +10,7 @@ public sealed class TraceTests
         FaultKind.Partition, FaultKind.CutLink, FaultKind.BulkStall, FaultKind.BurstLoss, FaultKind.Crash);
 
     [Fact]
-    public void The_fate_of_a_message_is_traced_with_its_cause()
+    public void The_outcome_of_a_message_is_traced_with_its_cause()
     {
         using StringWriter trace = new();
         SimWorld world = SimWorld.Swarm(32, 3, Plan, zones: 0);
@@ -29,9 +29,9 @@ public sealed class TraceTests
                 "is lost: the network is partitioned", "is lost: the link is cut", "is lost: the link blocks bulk traffic",
                 "is lost: a burst of packet loss", "is lost: its connection has ended", "is lost: the receiver is down",
             ],
-            fate => Assert.True(Count(fate) > 0, $"no message {fate}"));
+            outcome => Assert.True(Count(outcome) > 0, $"no message {outcome}"));
 
-        long Count(string fate) => Regex.Count(
-            text, $@"^\S+ s[0-2] -> s[0-2] [A-Z][A-Za-z]+ {fate}$", RegexOptions.Multiline);
+        long Count(string outcome) => Regex.Count(
+            text, $@"^\S+ s[0-2] -> s[0-2] [A-Z][A-Za-z]+ {outcome}$", RegexOptions.Multiline);
     }
 }
